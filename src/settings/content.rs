@@ -15,14 +15,15 @@ use crate::model::content::{
 use crate::model::message::Class;
 use crate::model::reason;
 
-/// Leaves room for `(광고)` within the 40 bytes that every vendor allows.
+/// Maximum length of `default_subject`. It leaves room for `(광고)` within the 40 bytes that every
+/// vendor allows.
 const DEFAULT_SUBJECT_BYTES_MAX: usize = 34;
 const ADVERTISER_BYTES_MAX: usize = 60;
 
 /// How one destination completes neutral payloads.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct ContentSettings {
-    /// For an LMS that has no subject.
+    /// The subject of an LMS that has none.
     pub default_subject: Option<String>,
     pub advertiser: Option<Advertiser>,
     /// This vendor's codes for the Alimtalk templates that payloads name.
@@ -39,21 +40,30 @@ impl ContentSettings {
                 );
             }
         }
+
         let codes = section.table("alimtalk_templates");
-        let renaming = |(name, code): (&str, &DeValue<'_>)| {
-            Some((
-                name.to_owned(),
-                word(code).map_err(|what| codes.problem(name, what)).ok()?,
-            ))
-        };
+        let default_subject = section.get(
+            "default_subject",
+            "''",
+            unless_empty(korean_line(DEFAULT_SUBJECT_BYTES_MAX)),
+        );
+        // The table is read even if it is absent, so that its keys are known.
+        let advertiser = advertiser(section);
+
+        let mut alimtalk_templates = BTreeMap::new();
+        for (name, code) in codes.entries() {
+            match word(code) {
+                Ok(code) => {
+                    alimtalk_templates.insert(name.to_owned(), code);
+                }
+                Err(what) => codes.problem(name, what),
+            }
+        }
+
         Self {
-            default_subject: section.get(
-                "default_subject",
-                "''",
-                unless_empty(korean_line(DEFAULT_SUBJECT_BYTES_MAX)),
-            ),
-            advertiser: section.has("advertising").then_some(advertiser(section)),
-            alimtalk_templates: codes.entries().into_iter().filter_map(renaming).collect(),
+            default_subject,
+            advertiser: section.has("advertising").then_some(advertiser),
+            alimtalk_templates,
         }
     }
 }
@@ -65,6 +75,7 @@ fn advertiser(destination: &Section<'_>) -> Advertiser {
             section.missing(key, r#"is missing; for example: advertising = { name = "Shop", opt_out_number = "080-123-4567" }"#);
         }
     }
+
     let toll_free = text("a toll-free number such as \"080-123-4567\"", |number| {
         captures!(r"^080-?\d{3,4}-?\d{4}$", number).map(|_| number.to_owned())
     });
@@ -82,13 +93,11 @@ pub(crate) fn templates(root: &Section<'_>) -> Vec<Template> {
     let mut templates: Vec<Template> = Vec::new();
     for section in root.tables("template") {
         let template = template(&section);
-        if !template.name.is_empty() && templates.iter().any(|other| other.name == template.name) {
+        let name = &template.name;
+        if !name.is_empty() && templates.iter().any(|other| other.name == *name) {
             section.problem(
                 "name",
-                format!(
-                    "is {:?}, which another template already uses",
-                    template.name
-                ),
+                format!("is {:?}, which another template already uses", name),
             );
         }
         templates.push(template);
@@ -97,10 +106,10 @@ pub(crate) fn templates(root: &Section<'_>) -> Vec<Template> {
 }
 
 fn template(section: &Section<'_>) -> Template {
-    if !["text", "alimtalk", "brand"]
+    let has_content = ["text", "alimtalk", "brand"]
         .iter()
-        .any(|key| section.has(key))
-    {
+        .any(|key| section.has(key));
+    if !has_content {
         section.missing(
             "text",
             "is missing; for example: text = \"Order #{no} is ready.\"",
@@ -118,6 +127,7 @@ fn template(section: &Section<'_>) -> Template {
         "'TRANSACTIONAL'",
         text("\"TRANSACTIONAL\" or \"ADVERTISING\"", Class::parse),
     );
+
     Template {
         name: section.required("name", "\"order_ready\"", word),
         class: if section.has("brand") {
@@ -181,6 +191,7 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
             "is missing; write the text that is registered with Kakao",
         );
     }
+
     let own_text = section.optional("text", "the value of text", with_placeholders);
     let alimtalk = Alimtalk {
         template: section.required("template", "\"order_1\"", word),
@@ -195,6 +206,7 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
         link: section.optional("link", "", part(Link::parse)),
         ..Alimtalk::default()
     };
+
     if let Err(error) = alimtalk.validate_fixed_parts()
         && section.are_sound(&["text", "title", "header", "highlight", "items", "summary"])
     {
@@ -206,7 +218,7 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
     alimtalk
 }
 
-/// A table of texts, which is read like the same part of a payload.
+/// Parses a table of texts, which is read like the same part of a payload.
 fn part<T>(
     parse: fn(&str) -> Result<T, ContentError>,
 ) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
@@ -217,6 +229,7 @@ fn part<T>(
                 r#"a table such as { name = "Open", url = "https://shop.example/#{no}" }"#,
             )
         })?;
+
         let mut fields = serde_json::Map::new();
         for (key, field) in table {
             let text = match field.get_ref().as_integer() {
@@ -225,11 +238,13 @@ fn part<T>(
             };
             fields.insert(key.get_ref().to_string(), text.into());
         }
+
         parse(&serde_json::Value::from(fields).to_string())
             .map_err(|error| format!("is invalid: {}", reason::detail(&error.reason)))
     }
 }
 
+/// Parses a text that may contain placeholders such as `#{name}`.
 fn with_placeholders(value: &DeValue<'_>) -> Result<String, String> {
     let text = value
         .as_str()
@@ -237,6 +252,7 @@ fn with_placeholders(value: &DeValue<'_>) -> Result<String, String> {
         .ok_or_else(|| wrong(value, "a text"))?;
     variables::names(text)
         .map_err(|error| format!("is invalid: {}", reason::detail(&error.reason)))?;
+
     // The file's line endings are no part of the message, and Kakao compares texts exactly.
     Ok(text.replace("\r\n", "\n"))
 }
@@ -252,6 +268,7 @@ fn word(value: &DeValue<'_>) -> Result<String, String> {
         .ok_or_else(|| wrong(value, "a name without spaces"))
 }
 
+/// Parses one line of at most `bytes_max` bytes that a Korean text message can carry.
 fn korean_line(bytes_max: usize) -> impl Fn(&DeValue<'_>) -> Result<String, String> {
     move |value| {
         let line = normalize::for_euc_kr(value.as_str().unwrap_or_default().trim());
@@ -259,11 +276,11 @@ fn korean_line(bytes_max: usize) -> impl Fn(&DeValue<'_>) -> Result<String, Stri
         let fits = (1..=bytes_max).contains(&size.bytes)
             && size.unencodable.is_none()
             && !line.contains(char::is_control);
-        fits.then_some(line).ok_or_else(|| {
-            wrong(
-                value,
-                &format!("one line of at most {bytes_max} bytes in EUC-KR"),
-            )
-        })
+
+        if !fits {
+            let expected = format!("one line of at most {bytes_max} bytes in EUC-KR");
+            return Err(wrong(value, &expected));
+        }
+        Ok(line)
     }
 }

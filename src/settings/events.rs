@@ -16,6 +16,7 @@ pub struct EventSettings {
     pub(crate) webhook: Option<EventWebhookSettings>,
 }
 
+/// Where events are posted, and how they are signed.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct EventWebhookSettings {
     pub(crate) url: String,
@@ -41,6 +42,7 @@ impl EventSettings {
                 "is required with `webhook`; for example: secret = \"file:events.secret\"",
             );
         }
+
         let timeout = section.get("timeout", "'10s'", duration("1s", "1m"));
         let (proxy, proxy_password) = proxy::read(&section, secrets);
         let ca_file = section.get("ca_file", "''", unless_empty(path(secrets.beside)));
@@ -52,6 +54,7 @@ impl EventSettings {
             proxy_password,
             ca_file,
         });
+
         Self {
             keep: section.get("keep", "'7d'", duration("1h", "3650d")),
             webhook,

@@ -40,6 +40,7 @@ impl LimitSettings {
     }
 }
 
+/// A maximum number of messages per minute, hour or day, such as `20/d`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Quota {
     pub(crate) messages: u32,

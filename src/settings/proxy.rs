@@ -18,6 +18,7 @@ pub(crate) fn read(
         "''",
         unless_empty(secrets.get(|_| Ok(()))),
     );
+
     if section.are_sound(&["proxy", "proxy_password"]) {
         match (address.as_deref().and_then(split_user), &password) {
             (Some(_), None) => {
@@ -30,6 +31,7 @@ pub(crate) fn read(
             _ => {}
         }
     }
+
     (address, password)
 }
 
@@ -38,9 +40,10 @@ pub(crate) fn with_password(address: Option<&str>, password: Option<&Secret>) ->
     let (Some((scheme, user, host)), Some(password)) = (split_user(address?), password) else {
         return address.map(str::to_owned);
     };
+
     let user = percent_decode_str(user).decode_utf8_lossy();
-    let [user, password] =
-        [&*user, password.reveal()].map(|text| utf8_percent_encode(text, NON_ALPHANUMERIC));
+    let user = utf8_percent_encode(&user, NON_ALPHANUMERIC);
+    let password = utf8_percent_encode(password.reveal(), NON_ALPHANUMERIC);
     Some(format!("{scheme}://{user}:{password}@{host}"))
 }
 
@@ -60,9 +63,13 @@ fn address(value: &DeValue<'_>) -> Result<String, String> {
                 .into(),
         );
     }
-    let uri = url(&with_user.map_or(text.to_owned(), |(scheme, _, host)| {
-        format!("{scheme}://{host}")
-    }))?;
+
+    // `url` refuses a user name, so the address is validated without it.
+    let without_user = match with_user {
+        Some((scheme, _, host)) => format!("{scheme}://{host}"),
+        None => text.to_owned(),
+    };
+    let uri = url(&without_user)?;
     match uri.path() {
         "" | "/" if with_user.is_some() => Ok(text.to_owned()),
         "" | "/" => Ok(uri.to_string()),

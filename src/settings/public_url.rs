@@ -12,7 +12,7 @@ const EXPECTED: &str = "an HTTPS address like \"https://messages.example.com\"";
 /// An HTTPS origin. It is displayed as browsers write it in the `Origin` header.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PublicUrl {
-    /// In lower case, and without the default port.
+    /// The host and port, in lower case and without the default port.
     authority: String,
 }
 
@@ -25,6 +25,7 @@ impl PublicUrl {
         if !text.to_ascii_lowercase().starts_with("https://") || !text.is_ascii() {
             return Err(format!("must be {EXPECTED}, in ASCII"));
         }
+
         let uri = url(text)?;
         if uri.path() != "/" || text.contains(['?', '#']) {
             return Err(
@@ -33,6 +34,7 @@ impl PublicUrl {
                     .into(),
             );
         }
+
         let host = uri.host().unwrap_or_default().to_ascii_lowercase();
         let authority = match uri.port_u16() {
             None | Some(443) => host,

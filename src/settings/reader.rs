@@ -1,6 +1,18 @@
 //! Reads settings key by key. One call names a key, its default and its parser. So a single pass
 //! finds every error with its line, including unknown keys, and also lists all keys for the
 //! documentation.
+//!
+//! A [`Section`] wraps one TOML table. Its methods do not fail: they record a problem in the shared
+//! [`Notes`], and return a stand-in value so that reading can continue. A section remembers the
+//! keys that it was asked for, and reports all others as unknown when it is dropped.
+//!
+//! # Invariants
+//!
+//! - **A key exists only by being read.** There is no separate schema. Code therefore reads a key
+//!   even if another setting makes it irrelevant, or else it would be reported as unknown.
+//! - **A stand-in value causes no second error.** A check across keys first asks
+//!   [`Section::are_sound`] whether they were valid.
+//! - **Every default is valid.** It is TOML text, and passes through the key's own parser.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -32,7 +44,7 @@ pub struct Key {
     pub section: String,
     /// `poll`, or `quick.times` in a nested table.
     pub name: String,
-    /// In TOML syntax; empty for a required key.
+    /// The default in TOML syntax; empty for a required key.
     pub default: String,
 }
 
@@ -42,7 +54,9 @@ pub(crate) struct Notes {
     problems: RefCell<Vec<Problem>>,
     keys: RefCell<Vec<Key>>,
     syntax_error_lines: RefCell<BTreeSet<usize>>,
+    /// The byte offset of each line feed.
     line_ends: Vec<usize>,
+    /// The lines that begin a section.
     header_lines: BTreeSet<usize>,
 }
 
@@ -60,6 +74,7 @@ impl Notes {
         }
     }
 
+    /// Notes a problem at the byte offset `at`.
     pub(crate) fn problem(&self, at: usize, place: String, what: impl Into<String>) {
         let line = self.line_at(at);
         self.problems.borrow_mut().push(Problem {
@@ -71,11 +86,11 @@ impl Notes {
 
     /// Notes the first syntax error of a line. The rest of the file is still checked.
     pub(crate) fn syntax_error(&self, at: usize, message: &str) {
-        if self
+        let is_first = self
             .syntax_error_lines
             .borrow_mut()
-            .insert(self.line_at(at))
-        {
+            .insert(self.line_at(at));
+        if is_first {
             self.problem(at, String::new(), format!("is not valid TOML: {message}"));
         }
     }
@@ -84,8 +99,10 @@ impl Notes {
         1 + self.line_ends.partition_point(|end| *end < at)
     }
 
+    /// The problems in the order of their lines, and the keys that were asked for.
     pub(crate) fn into_parts(self) -> (Vec<Problem>, Vec<Key>) {
         let mut problems = self.problems.into_inner();
+
         // On a line with a syntax error, and below a section header with one, the parser has only
         // guessed.
         let broken = self.syntax_error_lines.into_inner();
@@ -98,6 +115,7 @@ impl Notes {
                     .is_some_and(|header| broken.contains(header))
         };
         problems.retain(|problem| problem.place.is_empty() || !is_guess(problem.line));
+
         problems.sort_by_key(|problem| problem.line);
         (problems, self.keys.into_inner())
     }
@@ -106,13 +124,18 @@ impl Notes {
 /// A TOML table. Dropping it reports every unread key as unknown.
 pub(crate) struct Section<'a> {
     notes: &'a Notes,
-    /// `name` is like `[relay]`. `inside` is the key prefix of a nested table, like `quick.`.
+    /// The section's header, like `[relay]`. Empty for the root.
     name: String,
+    /// The key prefix of a nested table, like `quick.`.
     inside: String,
+    /// The table's byte offset in the file.
     at: usize,
+    /// `None` if the file lacks this table.
     table: Option<&'a DeTable<'a>>,
+    /// The keys that have been asked for.
     known: RefCell<Vec<&'static str>>,
     takes_any_key: Cell<bool>,
+    /// The number of problems that were noted before this section was opened.
     problems_before: usize,
 }
 
@@ -128,16 +151,14 @@ impl<'a> Section<'a> {
         at: usize,
         table: Option<&'a DeTable<'a>>,
     ) -> Self {
-        let known = RefCell::default();
-        let takes_any_key = Cell::new(false);
         Self {
             notes,
             name,
             inside,
             at,
             table,
-            known,
-            takes_any_key,
+            known: RefCell::default(),
+            takes_any_key: Cell::new(false),
             problems_before: notes.problems.borrow().len(),
         }
     }
@@ -154,18 +175,17 @@ impl<'a> Section<'a> {
         given.unwrap_or_else(|| read(&parsed(default)).expect("defaults are allowed"))
     }
 
-    /// For a key without a fixed default. `default` is only for the documentation.
+    /// The key's value, or `None` if it is absent or invalid. `default` is only for the
+    /// documentation.
     pub(crate) fn optional<T>(
         &self,
         key: &'static str,
         default: &str,
         read: impl Fn(&DeValue<'_>) -> Result<T, String>,
     ) -> Option<T> {
-        let section = self.name.clone();
-        let name = format!("{}{key}", self.inside);
         let known = Key {
-            section,
-            name,
+            section: self.name.clone(),
+            name: format!("{}{key}", self.inside),
             default: default.replace('\'', "\""),
         };
         let mut keys = self.notes.keys.borrow_mut();
@@ -173,10 +193,19 @@ impl<'a> Section<'a> {
             keys.push(known);
         }
         drop(keys);
+
         let (value, _) = self.value(key)?;
-        read(value).map_err(|what| self.problem(key, what)).ok()
+        match read(value) {
+            Ok(value) => Some(value),
+            Err(what) => {
+                self.problem(key, what);
+                None
+            }
+        }
     }
 
+    /// The value of a key that must be present. `T::default()` stands in for a missing or invalid
+    /// one.
     pub(crate) fn required<T: Default>(
         &self,
         key: &'static str,
@@ -196,6 +225,7 @@ impl<'a> Section<'a> {
             "[class]" => (format!("[class.{key}]"), String::new()),
             name => (name.to_owned(), format!("{}{key}.", self.inside)),
         };
+
         let (table, at) = match self.value(key) {
             None => (None, self.at),
             Some((DeValue::Table(table), at)) => (Some(table), at),
@@ -209,37 +239,41 @@ impl<'a> Section<'a> {
                 (None, at)
             }
         };
+
         Self::new(self.notes, name, inside, at, table)
     }
 
     /// The tables in an array. `None` if the key is missing or not an array.
     pub(crate) fn inner_tables(&self, key: &'static str) -> Option<Vec<Self>> {
-        let mut tables = Vec::new();
+        let (value, _) = self.value(key)?;
+        let entries = value.as_array()?;
         let inside = format!("{}{key}.", self.inside);
-        for entry in self.value(key)?.0.as_array()?.iter() {
-            match entry.get_ref().as_table() {
-                None => self.problem(
-                    key,
-                    format!("has an entry that {}", wrong(entry.get_ref(), "a table")),
-                ),
-                table => tables.push(Self::new(
-                    self.notes,
-                    self.name.clone(),
-                    inside.clone(),
-                    entry.span().start,
-                    table,
-                )),
-            }
+
+        let mut tables = Vec::new();
+        for entry in entries.iter() {
+            let Some(table) = entry.get_ref().as_table() else {
+                let what = wrong(entry.get_ref(), "a table");
+                self.problem(key, format!("has an entry that {}", what));
+                continue;
+            };
+            tables.push(Self::new(
+                self.notes,
+                self.name.clone(),
+                inside.clone(),
+                entry.span().start,
+                Some(table),
+            ));
         }
         Some(tables)
     }
 
-    /// All `[[key]]`.
+    /// All sections with the header `[[key]]`.
     pub(crate) fn tables(&self, key: &'static str) -> Vec<Self> {
         let name = format!("[[{key}]]");
         let Some((value, at)) = self.value(key) else {
             return Vec::new();
         };
+
         let entries = value
             .as_array()
             .into_iter()
@@ -248,6 +282,7 @@ impl<'a> Section<'a> {
             .filter_map(|entry| Some((entry.get_ref().as_table()?, entry.span().start)))
             .map(|(table, at)| Self::new(self.notes, name.clone(), String::new(), at, Some(table)))
             .collect();
+
         if tables.is_empty() {
             self.notes.problem(
                 at,
@@ -267,12 +302,14 @@ impl<'a> Section<'a> {
             name,
             default: "{}".into(),
         });
+
         let entries = self.table.into_iter().flat_map(|table| table.iter());
         entries
             .map(|(key, value)| (key.get_ref().as_ref(), value.get_ref()))
             .collect()
     }
 
+    /// Keeps a key from being reported as unknown.
     pub(crate) fn allow_key(&self, key: &'static str) {
         let mut known = self.known.borrow_mut();
         if !known.contains(&key) {
@@ -318,26 +355,29 @@ impl<'a> Section<'a> {
     pub(crate) fn problem(&self, key: &str, what: impl Into<String>) {
         let entry = self.table.and_then(|table| table.get_key_value(key));
         let at = entry.map_or(self.at, |(key, _)| key.span().start);
-        let value = entry
-            .and_then(|(_, value)| value.get_ref().as_str())
-            .filter(|_| !FREE_TEXT.contains(&key));
-        let what = invisible::explain(
-            invisible::explain(what.into(), value.unwrap_or_default()),
-            key,
-        );
+
+        // An invisible character in the value or the key may be the cause, so the error names it.
+        let value = match entry {
+            Some((_, value)) if !FREE_TEXT.contains(&key) => value.get_ref().as_str(),
+            _ => None,
+        };
+        let what = invisible::explain(what.into(), value.unwrap_or_default());
+        let what = invisible::explain(what, key);
+
         self.notes.problem(at, self.place(key), what);
     }
 
     /// Notes a missing key, unless the key may be on a line with a syntax error.
     pub(crate) fn missing(&self, key: &str, what: impl Into<String>) {
-        if self
+        let first_line = self.notes.line_at(self.at);
+        let may_be_unparsed = self
             .notes
             .syntax_error_lines
             .borrow()
-            .range(self.notes.line_at(self.at)..)
+            .range(first_line..)
             .next()
-            .is_none()
-        {
+            .is_some();
+        if !may_be_unparsed {
             self.problem(key, what);
         }
     }
@@ -349,6 +389,7 @@ impl<'a> Section<'a> {
         }
     }
 
+    /// Marks the key as known, and returns its value and byte offset.
     fn value(&self, key: &'static str) -> Option<(&'a DeValue<'a>, usize)> {
         self.allow_key(key);
         self.table?

@@ -1,4 +1,13 @@
-//! Resolves secrets. The settings file contains only references to them.
+//! Resolves secrets. The settings file contains only references to them: `credential:NAME`,
+//! `file:PATH` or `env:NAME`.
+//!
+//! # Invariants
+//!
+//! - **Every reference passes through [`Secrets::get`].** That is how all of them can be listed,
+//!   and how most commands load the settings without reading any.
+//! - **No error or debug output shows a secret.** An invalid reference is not quoted either,
+//!   because it may be the secret itself.
+//! - **A `file:` secret is private.** It is refused if the group or others have any access to it.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -22,14 +31,17 @@ impl Secret {
     pub fn new(value: String) -> Self {
         Self(value)
     }
+
     /// Resolves a reference such as `file:PATH`.
     pub fn read(place: &str) -> Result<Self, String> {
         Secrets::new(Reading::All, Path::new("")).get(|_| Ok(()))(&DeValue::String(place.into()))
     }
+
     /// The plain value.
     pub fn reveal(&self) -> &str {
         &self.0
     }
+
     /// Whether `given` equals the secret. Compares digests, to prevent timing attacks.
     pub fn is(&self, given: &str) -> bool {
         digest(&SHA256, given.as_bytes()).as_ref() == digest(&SHA256, self.0.as_bytes()).as_ref()
@@ -42,12 +54,13 @@ impl fmt::Debug for Secret {
     }
 }
 
+/// How secrets are resolved while one settings file is read.
 #[derive(Clone, Copy)]
 pub(crate) struct Secrets<'a> {
     pub(crate) read: Reading<'a>,
     /// The folder of the settings file, where relative paths start.
     pub(crate) beside: &'a Path,
-    /// The agent runs as the owner of this folder.
+    /// The state directory, whose owner is the agent's user.
     pub(crate) state_dir: Option<&'a Path>,
 }
 
@@ -57,7 +70,7 @@ pub(crate) enum Reading<'a> {
     Nothing,
     /// Like `Nothing`, but collects the references.
     References(&'a RefCell<Vec<Reference>>),
-    /// Not credentials and environment variables, which only the service is given.
+    /// Only files. Credentials and environment variables are given only to the service.
     Files,
     All,
 }
@@ -102,20 +115,22 @@ impl Secrets<'_> {
             if let Reading::References(found) = self.read {
                 found.borrow_mut().push(self.reference(place));
             }
-            if !(self.read == Reading::All || self.read == Reading::Files && place.0 == "file") {
+
+            let (kind, name) = place;
+            let is_wanted =
+                self.read == Reading::All || self.read == Reading::Files && kind == "file";
+            if !is_wanted {
                 return Ok(Secret::default());
             }
-            let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
-            let text = self.fetch(place, credentials.as_deref().map(Path::new));
-            let text = text.and_then(|text| {
-                one_line(text).and_then(|line| {
-                    check(&line)
-                        .map_err(|error| invisible::explain(error, &line))
-                        .map(|()| line)
-                })
-            });
-            text.map(Secret)
-                .map_err(|what| format!("({}:{}) {what}", place.0, place.1))
+
+            let resolve = || {
+                let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
+                let text = self.fetch(place, credentials.as_deref().map(Path::new))?;
+                let line = one_line(text)?;
+                check(&line).map_err(|error| invisible::explain(error, &line))?;
+                Ok(Secret(line))
+            };
+            resolve().map_err(|what: String| format!("({}:{}) {what}", kind, name))
         }
     }
 
@@ -132,20 +147,23 @@ impl Secrets<'_> {
         (kind, name): (&str, &str),
         credentials: Option<&Path>,
     ) -> Result<String, String> {
-        let read = |path: &Path| read_file(path).map_err(|error| unreadable(path, &error));
         match kind {
-            "credential" => read(&credentials.map(|folder| folder.join(name)).ok_or_else(|| {
-                format!(
-                    "can only be read by the service: systemd provides it if the unit has LoadCredential={name}:PATH"
-                )
-            })?),
+            "credential" => {
+                let Some(folder) = credentials else {
+                    return Err(format!(
+                        "can only be read by the service: systemd provides it if the unit has LoadCredential={name}:PATH"
+                    ));
+                };
+                let path = folder.join(name);
+                read_file(&path).map_err(|error| unreadable(&path, &error))
+            }
             "env" => std::env::var(name).map_err(|_| "is not set, or is not valid UTF-8".into()),
             _ => self.read_private(&self.beside.join(name)),
         }
     }
 
-    /// An error has the whole remedy, so that mending the mode does not just reveal the wrong
-    /// owner.
+    /// Reads a file that only its owner may access. An error gives the whole remedy, so that
+    /// mending the mode does not just reveal the wrong owner.
     fn read_private(self, path: &Path) -> Result<String, String> {
         let file = std::fs::metadata(path).map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied => format!(
@@ -154,28 +172,32 @@ impl Secrets<'_> {
             ),
             _ => unreadable(path, &error),
         })?;
+
         let agent = self
             .state_dir
             .and_then(|folder| std::fs::metadata(folder).ok())
             .map(|folder| folder.uid());
         let chmod = format!("chmod 600 '{}'", path.display());
-        let remedy = agent.filter(|agent| ![0, file.uid()].contains(agent)).map(|agent| {
+        // Root can read the file whoever owns it.
+        let other_user = agent.filter(|agent| ![0, file.uid()].contains(agent));
+        let remedy = other_user.map(|agent| {
             let agent = user::name(agent).unwrap_or_else(|| agent.to_string());
             format!(
                 "does not belong to the agent's user; run: sudo chown {agent} '{}' && sudo {chmod}",
                 path.display()
             )
         });
+
         if file.mode() & 0o077 != 0 {
             return Err(match remedy {
                 Some(remedy) => format!("is accessible to other users, and {remedy}"),
                 None => format!("is accessible to other users; run: {chmod}"),
             });
         }
-        read_file(path).map_err(|error| {
-            remedy
-                .filter(|_| error.kind() == ErrorKind::PermissionDenied)
-                .unwrap_or_else(|| unreadable(path, &error))
+
+        read_file(path).map_err(|error| match remedy {
+            Some(remedy) if error.kind() == ErrorKind::PermissionDenied => remedy,
+            _ => unreadable(path, &error),
         })
     }
 }
@@ -187,11 +209,13 @@ fn unreadable(path: &Path, error: &std::io::Error) -> String {
     }
 }
 
+/// Splits a reference to a secret into its kind and its name. `None` for any other text.
 pub(crate) fn place(text: &str) -> Option<(&str, &str)> {
     text.split_once(':')
         .filter(|(kind, name)| ["credential", "file", "env"].contains(kind) && !name.is_empty())
 }
 
+/// The only line of a secret. Blank lines and a byte order mark are ignored.
 fn one_line(text: String) -> Result<String, String> {
     let mut lines = text
         .trim_start_matches('\u{feff}')

@@ -27,7 +27,7 @@ pub struct AgentSettings {
     pub environment: String,
     /// The only recipients outside production.
     pub allowed_recipients: Vec<String>,
-    /// For sending hours and displayed times.
+    /// The time zone of sending hours and displayed times.
     pub timezone: TimeZone,
     /// The region of phone numbers that have no country code.
     pub region: Region,
@@ -38,35 +38,41 @@ pub struct AgentSettings {
 impl AgentSettings {
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
         const ZONE: &str = "'Asia/Seoul'";
+        // Errors must not quote phone numbers.
+        let recipient = |entry: &DeValue<'_>| match entry.as_str() {
+            Some(number) => Ok(number.to_owned()),
+            None => Err("is not a quoted string".into()),
+        };
+        let default_zone = || {
+            TimeZone::get("Asia/Seoul").unwrap_or_else(|_| {
+                section.problem(
+                    "timezone",
+                    "defaults to Asia/Seoul, which is not installed; install the tzdata package",
+                );
+                TimeZone::UTC
+            })
+        };
+        let region = |value: &DeValue<'_>| some_text(value)?.parse().map_err(str::to_owned);
+        let period = |value: &DeValue<'_>| match list(time_of_day)(value)?[..] {
+            [] => Ok(None),
+            [from, until] if from != until => Ok(Some((from, until))),
+            _ => Err(
+                "is not a period, expected two different times like [\"21:00\", \"08:00\"], or []"
+                    .into(),
+            ),
+        };
+
         let agent = Self {
             state_dir: section.get("state_dir", "'/var/lib/onceward'", path(secrets.beside)),
             environment: section.get("environment", "'production'", some_text),
-            // Errors must not quote phone numbers.
-            allowed_recipients:
-                section.get("allowed_recipients", "[]", |value| {
-                    list(|entry| {
-                        entry.as_str().map(str::to_owned).ok_or_else(|| "is not a quoted string".into())
-                    })(value)
-                }),
-            timezone: section.optional("timezone", ZONE, zone).unwrap_or_else(|| {
-                TimeZone::get("Asia/Seoul").unwrap_or_else(|_| {
-                    section.problem(
-                        "timezone",
-                        "defaults to Asia/Seoul, which is not installed; install the tzdata package",
-                    );
-                    TimeZone::UTC
-                })
-            }),
-            region: section.get("region", "'KR'", |value| some_text(value)?.parse().map_err(str::to_owned)),
-            quiet_hours: section.get("quiet_hours", "[]", |value| match list(time_of_day)(value)?[..] {
-                [] => Ok(None),
-                [from, until] if from != until => Ok(Some((from, until))),
-                _ => {
-                    Err("is not a period, expected two different times like [\"21:00\", \"08:00\"], or []"
-                        .into())
-                }
-            }),
+            allowed_recipients: section.get("allowed_recipients", "[]", list(recipient)),
+            timezone: section
+                .optional("timezone", ZONE, zone)
+                .unwrap_or_else(default_zone),
+            region: section.get("region", "'KR'", region),
+            quiet_hours: section.get("quiet_hours", "[]", period),
         };
+
         if section.are_sound(&["environment", "allowed_recipients"])
             && agent.environment != "production"
             && agent.allowed_recipients.is_empty()
@@ -80,6 +86,7 @@ impl AgentSettings {
                 ),
             );
         }
+
         agent
     }
 }
@@ -146,6 +153,7 @@ pub struct SourceSettings {
     pub ca_file: Option<PathBuf>,
 }
 
+/// The kinds of database that can hold a shared outbox.
 pub(crate) enum SharedDatabase {
     Postgres,
 }
@@ -181,15 +189,13 @@ impl SourceSettings {
                 .map(str::to_owned)
                 .ok_or_else(|| NOT_A_URL.to_owned())
         };
+        let name = text(
+            "up to 40 letters, digits, - and _, and not \"outbox\"",
+            |text| Self::can_be_called(text).then(|| text.to_owned()),
+        );
+
         let source = Self {
-            name: section.required(
-                "name",
-                "\"shop\"",
-                text(
-                    "up to 40 letters, digits, - and _, and not \"outbox\"",
-                    |text| Self::can_be_called(text).then(|| text.to_owned()),
-                ),
-            ),
+            name: section.required("name", "\"shop\"", name),
             url: section.required(
                 "url",
                 "\"postgres://onceward@db.example.com/shop\"",
@@ -198,12 +204,14 @@ impl SourceSettings {
             password: section.get("password", "''", unless_empty(secrets.get(|_| Ok(())))),
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
         };
+
         if section.are_sound(&["url", "ca_file"])
             && !source.url.is_empty()
             && let Err(problem) = source.validate_url()
         {
             section.problem("url", problem);
         }
+
         if above
             .iter()
             .any(|other| other.name == source.name && !other.name.is_empty())
@@ -213,6 +221,7 @@ impl SourceSettings {
                 format!("is {:?}, which another source already uses", source.name),
             );
         }
+
         source
     }
 }
@@ -231,24 +240,29 @@ pub struct WindowSettings {
 
 impl WindowSettings {
     pub(crate) fn read(section: Section<'_>) -> Self {
-        let (opens, closes) =
-            section.get("window", "['08:00', '20:50']", |value| match list(time_of_day)(value)?[..] {
-                [opens, closes] if opens != closes => Ok((opens, closes)),
-                _ => {
-                    Err("is not a time window, expected two different times like [\"08:00\", \"20:50\"]"
-                        .into())
-                }
-            });
+        let window = |value: &DeValue<'_>| match list(time_of_day)(value)?[..] {
+            [opens, closes] if opens != closes => Ok((opens, closes)),
+            _ => Err(
+                "is not a time window, expected two different times like [\"08:00\", \"20:50\"]"
+                    .into(),
+            ),
+        };
+        let (opens, closes) = section.get("window", "['08:00', '20:50']", window);
+
         let before_closing = closes.wrapping_sub(jiff::SignedDuration::from_mins(10));
         let relay_until =
             section.optional("relay_until", "ten minutes before the end", time_of_day);
         let relay_until = relay_until.unwrap_or(before_closing);
-        let after_opening = |time: Time| time.duration_until(opens).as_secs().rem_euclid(86_400);
-        let is_inside = relay_until != opens && after_opening(relay_until) >= after_opening(closes)
+
+        // The window may span midnight, so times are compared by their distance to the next
+        // opening.
+        let until_opening = |time: Time| time.duration_until(opens).as_secs().rem_euclid(86_400);
+        let is_inside = relay_until != opens && until_opening(relay_until) >= until_opening(closes)
             || relay_until == closes;
         if section.are_sound(&["window", "relay_until"]) && !is_inside {
             section.problem("relay_until", "is not inside the window");
         }
+
         Self {
             opens,
             closes,
@@ -277,10 +291,11 @@ impl ListenSettings {
                 .ok()
                 .filter(|address: &SocketAddr| address.ip().is_loopback())
         });
-        let long = |token: &str| match token.len() {
+        let long_enough = |token: &str| match token.len() {
             16.. => Ok(()),
             _ => Err("is too short, expected at least 16 characters".into()),
         };
+
         let listen = Self {
             socket: section.get(
                 "socket",
@@ -288,15 +303,17 @@ impl ListenSettings {
                 path(secrets.beside),
             ),
             http: section.get("http", "''", unless_empty(loopback)),
-            token: section.get("token", "''", unless_empty(secrets.get(long))),
+            token: section.get("token", "''", unless_empty(secrets.get(long_enough))),
             public_url: section.get("public_url", "''", unless_empty(PublicUrl::read)),
         };
+
         if listen.public_url.is_some() && listen.http.is_none() && section.are_sound(&["http"]) {
             section.problem(
                 "public_url",
                 "requires an address for the proxy to forward to. Set http = \"127.0.0.1:7780\"",
             );
         }
+
         listen
     }
 }
@@ -330,22 +347,23 @@ pub struct AlertSettings {
 
 impl AlertSettings {
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
-        let command = |value: &DeValue<'_>| match list(some_text)(value)? {
+        let command = |value: &DeValue<'_>| {
+            let words = list(some_text)(value)?;
             // The service's PATH differs from that of the administrator's shell.
-            words
-                if words
-                    .first()
-                    .is_some_and(|program| !program.starts_with('/')) =>
+            if words
+                .first()
+                .is_some_and(|program| !program.starts_with('/'))
             {
-                Err(
+                return Err(
                     "must start with an absolute path, for example [\"/usr/local/bin/notify\"]"
                         .into(),
-                )
+                );
             }
-            words => Ok(words),
+            Ok(words)
         };
         let secret_url = || unless_empty(secrets.get(|text| url(text).map(drop)));
         let (proxy, proxy_password) = proxy::read(&section, secrets);
+
         Self {
             webhook: section.get("webhook", "''", secret_url()),
             heartbeat: section.get("heartbeat", "''", secret_url()),
@@ -373,7 +391,8 @@ pub struct RetentionSettings {
 }
 
 impl RetentionSettings {
-    /// Also returns `undecided`, for which callers that build this type have no field.
+    /// Reads the section. `undecided` is returned separately, because a new field would break
+    /// callers that build this type.
     pub(crate) fn read(section: Section<'_>) -> (Self, Option<Duration>) {
         let retention = Self {
             bodies: section.get("bodies", "'30d'", duration("1h", "3650d")),
@@ -383,7 +402,7 @@ impl RetentionSettings {
             section.problem("bodies", "must not be longer than [retention].keys");
         }
 
-        // Only that many days are counted.
+        // `undecided` must fit in the whole days between the two limits.
         let days = retention.keys.saturating_sub(retention.bodies).as_secs() / 86_400;
         let undecided = section.optional("undecided", "", duration("1d", "3650d"));
         if section.are_sound(&["bodies", "keys"])
@@ -394,6 +413,7 @@ impl RetentionSettings {
                 "must not be longer than [retention].keys minus bodies",
             );
         }
+
         (retention, undecided)
     }
 }

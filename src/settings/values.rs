@@ -10,7 +10,7 @@ use toml::de::DeValue;
 
 use super::reader::{nearest, wrong};
 
-/// `500ms`, `10s`, `15m`, `2h` or `30d`.
+/// Parses a duration such as `500ms`, `10s`, `15m`, `2h` or `30d`.
 pub fn parse_duration(text: &str) -> Option<Duration> {
     let span: jiff::Span = text.parse().ok()?;
     span.to_duration(jiff::SpanRelativeTo::days_are_24_hours())
@@ -56,6 +56,7 @@ impl std::fmt::Display for Rate {
     }
 }
 
+/// A parser of strings. `expected` describes the valid ones in an error.
 pub(crate) fn text<T>(
     expected: &str,
     parse: impl Fn(&str) -> Option<T>,
@@ -68,7 +69,7 @@ pub(crate) fn text<T>(
     }
 }
 
-/// `""` means that it is not set.
+/// Makes a parser optional: `""` means that the key is not set.
 pub(crate) fn unless_empty<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Option<T>, String> {
@@ -81,6 +82,7 @@ pub(crate) fn unless_empty<T>(
     }
 }
 
+/// A parser of arrays, whose error names every invalid entry.
 pub(crate) fn list<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Vec<T>, String> {
@@ -89,6 +91,7 @@ pub(crate) fn list<T>(
             .as_array()
             .ok_or_else(|| wrong(value, "an array in [ ]"))?;
         let results: Vec<_> = entries.iter().map(|entry| read(entry.get_ref())).collect();
+
         let errors: Vec<&str> = results
             .iter()
             .filter_map(|result| Some(result.as_ref().err()?.as_str()))
@@ -99,19 +102,19 @@ pub(crate) fn list<T>(
                 errors.join("; and one that ")
             ));
         }
+
         results.into_iter().collect()
     }
 }
 
+/// A parser of integers from `first` to `last`, inclusive.
 pub(crate) fn whole(first: i64, last: i64) -> impl Fn(&DeValue<'_>) -> Result<u32, String> {
     move |value| {
         let number = integer(value).filter(|number| (first..=last).contains(number));
         let number = number.and_then(|number| u32::try_from(number).ok());
         number.ok_or_else(|| {
-            wrong(
-                value,
-                &format!("a number from {first} to {last}, without quotes"),
-            )
+            let expected = format!("a number from {first} to {last}, without quotes");
+            wrong(value, &expected)
         })
     }
 }
@@ -127,6 +130,7 @@ pub(crate) fn yes_or_no(value: &DeValue<'_>) -> Result<bool, String> {
         .ok_or_else(|| wrong(value, "true or false, without quotes"))
 }
 
+/// A parser of durations from `first` to `last`, inclusive.
 pub(crate) fn duration(
     first: &str,
     last: &str,
@@ -137,14 +141,13 @@ pub(crate) fn duration(
             parse_duration(first) <= Some(*given) && Some(*given) <= parse_duration(last)
         };
         given.filter(within).ok_or_else(|| {
-            wrong(
-                value,
-                &format!("a duration from {first} to {last}, like \"{last}\""),
-            )
+            let expected = format!("a duration from {first} to {last}, like \"{last}\"");
+            wrong(value, &expected)
         })
     }
 }
 
+/// Parses a size in bytes. Only zero may be written without a unit.
 pub(crate) fn size(value: &DeValue<'_>) -> Result<u64, String> {
     let parse = |text: &str| {
         let units = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40)];
@@ -175,12 +178,13 @@ pub(crate) fn time_of_day(value: &DeValue<'_>) -> Result<Time, String> {
 pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     let name = value.as_str().unwrap_or_default();
     // "Etc/Unknown" is a name that stands for no zone.
-    if let Some(zone) = TimeZone::get(name)
-        .ok()
-        .filter(|zone| !name.is_empty() && !zone.is_unknown())
+    if let Ok(zone) = TimeZone::get(name)
+        && !name.is_empty()
+        && !zone.is_unknown()
     {
         return Ok(zone);
     }
+
     let known: Vec<String> = jiff::tz::db()
         .available()
         .map(|name| name.to_string())
@@ -198,8 +202,8 @@ pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     ))
 }
 
-/// Only the name of a place is suggested. Among abbreviations and offsets, one other character
-/// means other hours.
+/// A spelling suggestion for a time zone. Only the name of a place is suggested: among
+/// abbreviations and offsets, a single different character means a different time.
 fn nearest_zone<'a>(name: &str, known: &'a [String]) -> Option<&'a str> {
     let city = |zone: &'a String| Some(zone.rsplit_once('/').filter(|(area, _)| *area != "Etc")?.1);
     let wanted = name.rsplit('/').next().filter(|city| city.len() > 4)?;
@@ -224,6 +228,7 @@ pub(crate) fn url(text: &str) -> Result<Uri, String> {
     let uri = text.parse::<Uri>().ok();
     let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
     let uri = uri.ok_or("is not a URL like \"https://api.example.com/send\"")?;
+
     let host = uri.host().unwrap_or_default();
     let authority = uri.authority().map_or("", |all| all.as_str());
     if authority.contains('@') {
@@ -234,6 +239,7 @@ pub(crate) fn url(text: &str) -> Result<Uri, String> {
     if host.is_empty() || (authority != host && uri.port_u16().is_none()) {
         return Err("has no host, or a port that is not a number".into());
     }
+
     Ok(uri)
 }
 
@@ -246,6 +252,7 @@ pub(crate) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<U
             || host
                 .parse::<std::net::IpAddr>()
                 .is_ok_and(|address| address.is_loopback());
+
         if uri.scheme_str() == Some("http") && !is_here && !insecure_http {
             return Err(format!(
                 "uses unencrypted http to {host}; use https, or set \

@@ -21,8 +21,9 @@ use super::secret::Secret;
 /// Where Debian's and Red Hat's libpq connect if no host is given.
 const DEFAULT_SOCKET_DIRECTORY: &str = "/var/run/postgresql";
 
+/// The connection parameters of a shared outbox.
 pub(crate) struct PostgresUrl {
-    /// Never empty.
+    /// The servers to try. Never empty.
     pub(crate) hosts: Vec<Host>,
     pub(crate) shuffles_hosts: bool,
     pub(crate) target: Target,
@@ -53,7 +54,7 @@ pub(crate) enum Target {
 
 pub(crate) struct TlsOptions {
     pub(crate) mode: SslMode,
-    /// `None` stands for the system's CA store.
+    /// The CA certificates. `None` stands for the system's CA store.
     pub(crate) ca_file: Option<PathBuf>,
     pub(crate) client: Option<ClientCertificate>,
     pub(crate) channel_binding: ChannelBinding,
@@ -95,8 +96,8 @@ pub(crate) struct TcpOptions {
 }
 
 impl PostgresUrl {
-    /// `ca_file` is the default for `sslrootcert`. An error continues a sentence whose subject is
-    /// the URL.
+    /// Parses a connection string. `ca_file` is the default for `sslrootcert`. An error continues a
+    /// sentence whose subject is the URL.
     pub(crate) fn parse(text: &str, ca_file: Option<&Path>) -> Result<Self, String> {
         let mut options = Options(syntax::keywords(text)?);
         let hosts = read_hosts(&mut options)?;
@@ -110,6 +111,7 @@ impl PostgresUrl {
         } else {
             Target::Any
         };
+
         let url = Self {
             hosts,
             shuffles_hosts: options
@@ -131,12 +133,14 @@ impl PostgresUrl {
             tls: TlsOptions::read(&mut options, ca_file)?,
             tcp: TcpOptions::read(&mut options)?,
         };
+
         // These values describe what the driver does anyway.
         options.choice("client_encoding", &[("UTF8", ()), ("UTF-8", ())])?;
         options.choice("gssencmode", &[("disable", ()), ("prefer", ())])?;
         options.choice("ssl_min_protocol_version", &[("TLSv1.2", ())])?;
         options.choice("sslcompression", &[("0", ())])?;
         options.refuse_unread()?;
+
         Ok(url)
     }
 
@@ -144,6 +148,7 @@ impl PostgresUrl {
     /// directory.
     pub(super) fn validate_setting(text: &str, ca_file: Option<&Path>) -> Result<(), String> {
         let keywords = syntax::keywords(text)?;
+
         if keywords.contains_key("password")
             || (text.contains("password=") && !keywords.contains_key("sslpassword"))
         {
@@ -152,17 +157,21 @@ impl PostgresUrl {
         if ca_file.is_some() && keywords.contains_key("sslrootcert") {
             return Err("has `sslrootcert`, and `ca_file` is also set; remove one of them".into());
         }
+
         for key in ["sslrootcert", "sslcert", "sslkey"] {
-            if keywords.get(key).is_some_and(|path| {
+            let is_relative = keywords.get(key).is_some_and(|path| {
                 !path.starts_with('/') && (key, path.as_str()) != ("sslrootcert", "system")
-            }) {
+            });
+            if is_relative {
                 return Err(format!("needs an absolute path for `{key}`"));
             }
         }
+
         Self::parse(text, ca_file).map(drop)
     }
 }
 
+/// Combines the lists `host`, `hostaddr` and `port` by position. A single port serves all hosts.
 fn read_hosts(options: &mut Options) -> Result<Vec<Host>, String> {
     let names = options.list::<String>("host")?;
     let addresses = options.list::<IpAddr>("hostaddr")?;
@@ -174,6 +183,7 @@ fn read_hosts(options: &mut Options) -> Result<Vec<Host>, String> {
     if ports.len() > 1 && ports.len() != count {
         return Err("needs a single `port`, or one for each host".into());
     }
+
     let host = |index: usize| {
         let address = addresses.get(index).copied().flatten();
         let name = names
@@ -207,10 +217,9 @@ impl TlsOptions {
             ("verify-ca", VerifyCa),
             ("verify-full", VerifyFull),
         ];
-        let (mode, ca_file) = match (
-            options.choice("sslmode", &modes)?,
-            options.text("sslrootcert").as_deref(),
-        ) {
+        let named_mode = options.choice("sslmode", &modes)?;
+        let root_certificate = options.text("sslrootcert");
+        let (mode, ca_file) = match (named_mode, root_certificate.as_deref()) {
             (None | Some(Require | VerifyFull), Some("system")) => (VerifyFull, None),
             (_, Some("system")) => {
                 return Err("has sslrootcert=system, which needs sslmode=verify-full".into());
@@ -220,6 +229,7 @@ impl TlsOptions {
                 file.map(Path::new).or(default_ca_file).map(Path::to_owned),
             ),
         };
+
         // Without a host name check, any certificate from a public CA would pass.
         if mode == VerifyCa && ca_file.is_none() {
             return Err(
@@ -227,6 +237,7 @@ impl TlsOptions {
                     .into(),
             );
         }
+
         let is_direct = options
             .choice("sslnegotiation", &[("postgres", false), ("direct", true)])?
             .unwrap_or(false);
@@ -236,6 +247,7 @@ impl TlsOptions {
                     .into(),
             );
         }
+
         let client = match (options.text("sslcert"), options.text("sslkey")) {
             (Some(chain), Some(key)) => Some(ClientCertificate {
                 chain: chain.into(),
@@ -244,6 +256,7 @@ impl TlsOptions {
             (None, None) => None,
             _ => return Err("needs both `sslcert` and `sslkey` for a client certificate".into()),
         };
+
         let bindings = [
             ("disable", ChannelBinding::Disable),
             ("prefer", ChannelBinding::Prefer),
@@ -255,6 +268,7 @@ impl TlsOptions {
         let sends_sni = options
             .choice("sslsni", &[("0", false), ("1", true)])?
             .unwrap_or(true);
+
         Ok(Self {
             mode,
             ca_file,
@@ -274,7 +288,7 @@ impl TcpOptions {
             keepalives: options.number::<u64>("keepalives")? != Some(0),
             keepalives_idle: options.duration("keepalives_idle", Duration::from_secs)?,
             keepalives_interval: options.duration("keepalives_interval", Duration::from_secs)?,
-            // Release 0.1.0 accepted only the second name.
+            // The second name is for settings that were written for release 0.1.0.
             keepalives_count: options
                 .number::<u32>("keepalives_count")?
                 .or(options.number("keepalives_retries")?)

@@ -17,7 +17,7 @@ impl Options {
         self.text(key).map(|value| parse(key, &value)).transpose()
     }
 
-    /// Zero and negative values select the default.
+    /// A duration in the given unit. Zero and negative values select the default.
     pub(super) fn duration(
         &mut self,
         key: &str,
@@ -31,7 +31,10 @@ impl Options {
 
     /// Comma-separated values. An empty one selects the default.
     pub(super) fn list<T: FromStr>(&mut self, key: &str) -> Result<Vec<Option<T>>, String> {
-        let item = |item: &str| (!item.is_empty()).then(|| parse(key, item)).transpose();
+        let item = |item: &str| match item {
+            "" => Ok(None),
+            _ => parse(key, item).map(Some),
+        };
         self.text(key)
             .iter()
             .flat_map(|list| list.split(','))
@@ -47,22 +50,27 @@ impl Options {
         let Some(value) = self.0.remove(key) else {
             return Ok(None);
         };
+
         let chosen = choices
             .iter()
             .find(|(name, _)| name.eq_ignore_ascii_case(&value));
-        chosen.map(|(_, choice)| Some(*choice)).ok_or_else(|| {
-            let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-            format!(
-                "has an unsupported value for `{key}`; supported: {}",
-                names.join(", ")
-            )
-        })
+        if let Some((_, choice)) = chosen {
+            return Ok(Some(*choice));
+        }
+
+        let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
+        Err(format!(
+            "has an unsupported value for `{key}`; supported: {}",
+            names.join(", ")
+        ))
     }
 
+    /// Fails if an option has not been read.
     pub(super) fn refuse_unread(self) -> Result<(), String> {
         let Some(key) = self.0.keys().next() else {
             return Ok(());
         };
+
         let advice = match key.as_str() {
             "passfile" => "set the source's `password` instead",
             "sslpassword" => "decrypt the key with `openssl pkey` instead",

@@ -16,10 +16,13 @@ pub(super) fn without_scheme(text: &str) -> Option<&str> {
 }
 
 pub(super) fn keywords(text: &str) -> Result<Keywords, String> {
-    without_scheme(text).map_or_else(|| from_pairs(text), from_url)
+    match without_scheme(text) {
+        Some(url) => from_url(url),
+        None => from_pairs(text),
+    }
 }
 
-/// `USER:PASSWORD@HOST:PORT,HOST:PORT/DATABASE?KEYWORD=VALUE`, where every part is optional.
+/// Parses `USER:PASSWORD@HOST:PORT,HOST:PORT/DATABASE?KEYWORD=VALUE`, where every part is optional.
 fn from_url(url: &str) -> Result<Keywords, String> {
     let (login, rest) = url
         .split_once('@')
@@ -30,6 +33,7 @@ fn from_url(url: &str) -> Result<Keywords, String> {
     if authority.contains('@') {
         return Err("has more than one @; write %40 for an @ in the user name or password".into());
     }
+
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let (hosts, ports): (Vec<_>, Vec<_>) = authority
         .split(',')
@@ -37,6 +41,8 @@ fn from_url(url: &str) -> Result<Keywords, String> {
         .collect::<Result<_, _>>()?;
     let hosts = hosts.join(",");
     let ports = ports.join(",");
+
+    // An option in the query overrides the same part of the URL.
     let mut keywords = from_query(query)?;
     for (key, value) in [
         ("user", user),
@@ -49,6 +55,7 @@ fn from_url(url: &str) -> Result<Keywords, String> {
             keywords.entry(key.into()).or_insert(decode(value)?);
         }
     }
+
     Ok(keywords)
 }
 
@@ -71,11 +78,10 @@ fn host_and_port(text: &str) -> Result<(&str, &str), &'static str> {
 fn from_query(query: &str) -> Result<Keywords, String> {
     let mut keywords = Keywords::new();
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-        let pair = if pair == "ssl=true" {
-            "sslmode=require"
-        } else {
-            pair
-        }; // JDBC's spelling
+        let pair = match pair {
+            "ssl=true" => "sslmode=require", // JDBC's spelling
+            other => other,
+        };
         let (key, value) = pair
             .split_once('=')
             .ok_or("has an option without a value; write NAME=VALUE")?;
@@ -84,12 +90,13 @@ fn from_query(query: &str) -> Result<Keywords, String> {
     Ok(keywords)
 }
 
-/// `host=db user='my name'`
+/// Parses pairs such as `host=db user='my name'`.
 fn from_pairs(text: &str) -> Result<Keywords, String> {
     let pair =
         Regex::new(r"^(\w+)\s*=\s*(?:'((?:\\.|[^\\'])*)'|((?:\\.|[^\\\s'])(?:\\.|[^\\\s])*))\s*")
             .expect("a valid pattern");
     let escape = Regex::new(r"\\(.)").expect("a valid pattern");
+
     let mut keywords = Keywords::new();
     let mut rest = text.trim_start();
     loop {
@@ -98,11 +105,9 @@ fn from_pairs(text: &str) -> Result<Keywords, String> {
             .get(2)
             .or(found.get(3))
             .map_or("", |value| value.as_str());
-        insert(
-            &mut keywords,
-            found[1].into(),
-            escape.replace_all(value, "$1").into_owned(),
-        );
+        let value = escape.replace_all(value, "$1").into_owned();
+        insert(&mut keywords, found[1].into(), value);
+
         rest = &rest[found[0].len()..];
         if rest.is_empty() {
             return Ok(keywords);
@@ -110,7 +115,8 @@ fn from_pairs(text: &str) -> Result<Keywords, String> {
     }
 }
 
-/// The last value wins, except that repeated hosts and ports form a list, as in release 0.1.0.
+/// Adds an option. The last value wins, except that repeated hosts and ports form a list, for
+/// settings that were written for release 0.1.0.
 fn insert(keywords: &mut Keywords, key: String, value: String) {
     let value = match keywords.get(&key) {
         Some(list) if matches!(key.as_str(), "host" | "hostaddr" | "port") => {
