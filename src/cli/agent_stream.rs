@@ -30,6 +30,8 @@ impl<'a> AgentStream<'a> {
         })
     }
 
+    /// Retries `transfer` until it completes, the agent fails to answer a ping, or the deadline
+    /// passes.
     fn while_alive(
         &mut self,
         mut transfer: impl FnMut(&mut UnixStream) -> io::Result<usize>,
@@ -40,19 +42,22 @@ impl<'a> AgentStream<'a> {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 done => return done,
             }
+
             if is_frozen || clock::mono() >= self.deadline {
                 return Err(io::Error::new(
                     ErrorKind::TimedOut,
                     "timed out; it may be frozen",
                 ));
             }
+
             is_frozen = self
                 .ping()
                 .is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
         }
     }
 
-    /// Every release refuses an unknown request at once, without using a database.
+    /// Checks on a second connection that the agent responds. Every release refuses an unknown
+    /// request at once, without using a database.
     fn ping(&self) -> io::Result<()> {
         let stream = UnixStream::connect(self.socket)?;
         stream.set_read_timeout(Some(PING_TIMEOUT))?;

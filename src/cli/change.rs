@@ -1,17 +1,18 @@
-//! `hold`, `release`, `cancel` and `settle`.
+//! `hold`, `release` and `cancel`.
+//!
+//! A change that could send a message twice, or that affects every message, is first requested as a
+//! dry run. Its result, the *plan*, decides whether the operator must confirm.
 
 use std::io::IsTerminal;
-use std::path::Path;
 
-use super::filter::Filters;
+use super::filter::{self, FilterArgs};
 use super::print::errln;
 use super::reach::Context;
-use super::vendor_list::{self, ListArgs};
 use super::{ids, input};
 use crate::operations::messages::batch::Changed;
 use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Fate, Filter, Kind, Limit,
-    Refusal, ReleaseRestored, Replace, Selection, Settle,
+    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Filter, Kind, Limit, Refusal,
+    ReleaseRestored, Replace, Selection,
 };
 
 /// A release asks about messages that have been due for this long.
@@ -26,10 +27,7 @@ pub struct ChangeArgs {
     #[arg(long)]
     all: bool,
     #[command(flatten)]
-    filters: Filters,
-    /// Filter by source (the name of an outbox)
-    #[arg(long, value_name = "NAME")]
-    source: Option<String>,
+    filters: FilterArgs,
     /// Show what would change without changing anything
     #[arg(long)]
     dry_run: bool,
@@ -82,8 +80,21 @@ pub struct CancelArgs {
     change: ChangeArgs,
 }
 
+/// Whether a risky change must be confirmed first.
+#[derive(Clone, Copy, PartialEq)]
+enum Confirm {
+    IfRisky,
+    Never,
+}
+
+impl Confirm {
+    fn unless(yes: bool) -> Self {
+        if yes { Self::Never } else { Self::IfRisky }
+    }
+}
+
 pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
-    change(context, Action::Hold, args, true)
+    change(context, Action::Hold, args, Confirm::Never)
 }
 
 pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
@@ -92,14 +103,18 @@ pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
     } else {
         Action::Release
     };
+    let confirm = Confirm::unless(args.yes);
+
     if let Some(job) = args.job {
-        return change_new_job(context, action, job, args.change, args.yes);
-    }
-    match args.over_limit {
-        _ if args.restored => release_restored(context, args),
-        _ if args.replace => replace(context, action, args.change, args.yes),
-        Some(limit) => change_over_limit(context, action, limit, args.change, args.yes),
-        None => change(context, action, args.change, args.yes),
+        change_new_job(context, action, job, args.change, confirm)
+    } else if args.restored {
+        release_restored(context, args)
+    } else if args.replace {
+        replace(context, action, args.change, confirm)
+    } else if let Some(limit) = args.over_limit {
+        change_over_limit(context, action, limit, args.change, confirm)
+    } else {
+        change(context, action, args.change, confirm)
     }
 }
 
@@ -110,6 +125,7 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
         dry_run: args.change.dry_run,
         note: args.change.note,
     };
+
     if !request.dry_run {
         let plan = context.ask(&ReleaseRestored {
             dry_run: true,
@@ -118,6 +134,7 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
         if plan.changed + plan.still_held == 0 && !args.yes {
             return ids::report(plan);
         }
+
         if !args.yes || plan.may_repeat > 0 {
             let risk = if plan.may_repeat > 0 {
                 " A customer may get a message twice, or against their wish."
@@ -133,15 +150,15 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
             input::confirm(&format!("{preview}{WARNING}{risk}"), args.yes)?;
         }
     }
-    let changed = context.ask(&request)?;
-    ids::report(changed)
+
+    ids::report(context.ask(&request)?)
 }
 
 fn replace(
     context: &Context,
     action: Action,
     args: ChangeArgs,
-    is_sure: bool,
+    confirm: Confirm,
 ) -> Result<(), Refusal> {
     let Selected {
         names,
@@ -166,7 +183,7 @@ fn replace(
                 ..request.clone()
             })
         };
-        if request.dry_run || is_sure {
+        if request.dry_run || confirm == Confirm::Never {
             return ask(request);
         }
 
@@ -175,12 +192,13 @@ fn replace(
         } else if let plan @ Changed { changed: 1.., .. } = plan()? {
             input::confirm(&plan.text, false)?;
         }
+
         ask(request)
     })
 }
 
-/// Asks on a terminal before it releases old messages, second versions, or any that no vendor can
-/// check. A script gets the warning first, and goes on.
+/// Asks on a terminal before releasing old messages, second versions, or messages that no vendor
+/// can look up. Without a terminal, it prints the warning and continues.
 fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
     let is_terminal = std::io::stdin().is_terminal();
     // For a script, the request itself reports what is wrong with it.
@@ -191,6 +209,7 @@ fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<()
     if plan.unverified == 0 && plan.oldest_days < OLD_DAYS && !plan.has_other_versions {
         return Ok(());
     }
+
     if !is_terminal {
         errln!("{}", plan.text);
         return Ok(());
@@ -204,12 +223,13 @@ fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<()
 }
 
 pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
+    let action = Action::Cancel;
     if let Some(job) = args.job {
-        return change_new_job(context, Action::Cancel, job, args.change, true);
-    }
-    match args.over_limit {
-        Some(limit) => change_over_limit(context, Action::Cancel, limit, args.change, true),
-        None => change(context, Action::Cancel, args.change, args.yes),
+        change_new_job(context, action, job, args.change, Confirm::Never)
+    } else if let Some(limit) = args.over_limit {
+        change_over_limit(context, action, limit, args.change, Confirm::Never)
+    } else {
+        change(context, action, args.change, Confirm::unless(args.yes))
     }
 }
 
@@ -218,7 +238,7 @@ fn change_new_job(
     action: Action,
     job: String,
     args: ChangeArgs,
-    is_sure: bool,
+    confirm: Confirm,
 ) -> Result<(), Refusal> {
     let request = ChangeNewJob {
         job,
@@ -226,7 +246,8 @@ fn change_new_job(
         dry_run: args.dry_run,
         note: args.note,
     };
-    if !is_sure && !args.dry_run {
+
+    if confirm == Confirm::IfRisky && !args.dry_run {
         confirm_release(|| {
             context.ask(&ChangeNewJob {
                 dry_run: true,
@@ -234,6 +255,7 @@ fn change_new_job(
             })
         })?;
     }
+
     ids::report(context.ask(&request)?)
 }
 
@@ -242,7 +264,7 @@ fn change_over_limit(
     action: Action,
     limit: Limit,
     args: ChangeArgs,
-    is_sure: bool,
+    confirm: Confirm,
 ) -> Result<(), Refusal> {
     let request = ChangeOverLimit {
         limit,
@@ -250,7 +272,8 @@ fn change_over_limit(
         dry_run: args.dry_run,
         note: args.note,
     };
-    if !is_sure && !args.dry_run {
+
+    if confirm == Confirm::IfRisky && !args.dry_run {
         confirm_release(|| {
             context.ask(&ChangeOverLimit {
                 dry_run: true,
@@ -258,6 +281,7 @@ fn change_over_limit(
             })
         })?;
     }
+
     ids::report(context.ask(&request)?)
 }
 
@@ -265,40 +289,39 @@ fn change_over_limit(
 struct Selected {
     /// Ids or keys, or `-`.
     names: Vec<String>,
-    /// Without those names.
+    /// The request, whose `messages` are still empty.
     request: Change,
     meant_before_ms: Option<i64>,
 }
 
 fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Selected, Refusal> {
-    args.all |= args.filters.batch.is_some() && args.messages.is_empty();
-    let filter = args
-        .filters
-        .build(args.source.clone(), &context.settings.agent.timezone)?;
-    let narrows = filter
-        != Filter {
-            source: args.source.clone(),
-            ..Filter::default()
-        }
-        .into();
-    let usage = |text: &str| Err(Refusal::new(Kind::Usage, text));
-    match (args.all, args.messages.is_empty(), narrows) {
-        (false, true, false) => return usage("specify message ids or keys, or use --all"),
-        (false, true, true) => {
+    args.all |= args.filters.has_batch() && args.messages.is_empty();
+    let selection = args.filters.build(&context.settings.agent.timezone)?;
+    let has_filter = filter::narrows(&selection);
+
+    if !args.all {
+        let usage = |text: &str| Err(Refusal::new(Kind::Usage, text));
+        if args.messages.is_empty() && has_filter {
             return usage("add --all to change every message that matches these filters");
         }
-        (false, false, true) => return usage("specify either ids or keys, or --all with filters"),
-        _ => {}
+        if args.messages.is_empty() {
+            return usage("specify message ids or keys, or use --all");
+        }
+        if has_filter {
+            return usage("specify either ids or keys, or --all with filters");
+        }
     }
+
     let Selection {
         filter,
         meant_before_ms,
-    } = filter;
+    } = selection;
+    let source = filter.source.clone();
     let request = Change {
         action,
         messages: Vec::new(),
         all: args.all.then_some(filter),
-        source: args.source,
+        source,
         dry_run: args.dry_run,
         note: args.note,
     };
@@ -313,7 +336,7 @@ fn change(
     context: &Context,
     action: Action,
     args: ChangeArgs,
-    is_sure: bool,
+    confirm: Confirm,
 ) -> Result<(), Refusal> {
     let Selected {
         names,
@@ -329,7 +352,8 @@ fn change(
     };
 
     let is_bulk = request.all.is_some();
-    if is_bulk && !request.dry_run && !is_sure {
+    let may_ask = confirm == Confirm::IfRisky && !request.dry_run;
+    if is_bulk && may_ask {
         let is_everything = request.all == Some(Filter::default()) && meant_before_ms.is_none();
         let plan = ask(Change {
             dry_run: true,
@@ -344,14 +368,14 @@ fn change(
         }
         confirm_release(|| Ok(plan))?;
     }
-    let asks = matches!(action, Action::Release | Action::ReleaseNow)
-        && !(is_bulk || request.dry_run || is_sure);
+
+    let is_release = matches!(action, Action::Release | Action::ReleaseNow);
     ids::apply(names, |messages| {
         let request = Change {
             messages,
             ..request.clone()
         };
-        if asks {
+        if is_release && !is_bulk && may_ask {
             confirm_release(|| {
                 ask(Change {
                     dry_run: true,
@@ -360,55 +384,5 @@ fn change(
             })?;
         }
         ask(request)
-    })
-}
-
-#[derive(clap::Args)]
-#[command(group = clap::ArgGroup::new("fate").required(true), after_help = "\
-Look up the message id at the vendor first. If you use --not-sent for a message that was sent, the customer receives it twice.
-
-Examples:
-  onceward settle --from history.xlsx --dry-run
-  onceward settle ow-19b2c3d4e5f0123456789abcdef --sent --note 'found in their list'")]
-pub struct SettleArgs {
-    /// Message ids or keys; - reads them from standard input, one per line
-    #[arg(required_unless_present = "from")]
-    messages: Vec<String>,
-    /// The vendor sent the message: mark it SENT
-    #[arg(long, group = "fate")]
-    sent: bool,
-    /// The vendor rejected it or could not deliver it: mark the message FAILED and do not resend it
-    #[arg(long, group = "fate")]
-    failed: bool,
-    /// The vendor never received the message: send it again. Requires --note
-    #[arg(long, group = "fate")]
-    not_sent: bool,
-    /// Evidence for the outcome, recorded in the audit log
-    #[arg(long, value_name = "TEXT")]
-    note: Option<String>,
-    /// Source to use if the key exists in several outboxes
-    #[arg(long, value_name = "NAME")]
-    source: Option<String>,
-    #[command(flatten)]
-    list: ListArgs,
-}
-
-pub fn settle(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
-    if let Some(file) = args.list.from.take() {
-        return vendor_list::run(settings, &file, args.list, args.note);
-    }
-    let context = Context::load(settings)?;
-    let fate = match (args.sent, args.failed) {
-        (true, _) => Fate::Sent,
-        (_, true) => Fate::Failed,
-        _ => Fate::NotSent,
-    };
-    ids::apply(args.messages, |messages| {
-        context.ask(&Settle {
-            messages,
-            source: args.source.clone(),
-            fate,
-            note: args.note.clone(),
-        })
     })
 }

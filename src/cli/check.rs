@@ -49,6 +49,7 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     let count = settings.destinations.len();
     let file = settings.file.clone();
     let context = Context::new(settings)?;
+
     if args.ledger {
         return ledger(&context, args.json);
     }
@@ -68,6 +69,7 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
         };
         return first_contact(&context, &request, args);
     }
+
     let mut all = Verdicts::default();
     if args.destination.is_none() {
         let destinations = if count == 1 {
@@ -81,6 +83,7 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
             format!("{}: {count} {destinations}", path.display()),
         );
     }
+
     if !context.has_agent() {
         all.add(Grade::Warning, "agent", "not running; messages stay queued");
     }
@@ -94,15 +97,18 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
         }
         Err(refusal) => all.add(Grade::Bad, "agent", refusal.text),
     }
+
     print(&all, args.json)
 }
 
+/// Runs `--send-to`: sends one real message, and waits for the verdicts on it.
 fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Result<(), Refusal> {
     if !context.has_agent() {
         return Err(Refusal::try_again(
             "the agent is not running, and only the agent sends messages. Start it first",
         ));
     }
+
     if !args.yes {
         let can_ask = !args.json && stdin().is_terminal();
         if can_ask {
@@ -118,6 +124,7 @@ fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Resu
             ));
         }
     }
+
     let Begun {
         mut verdicts,
         follow,
@@ -132,9 +139,11 @@ fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Resu
         };
         verdicts.verdicts.extend(rest.verdicts);
     }
+
     print(&verdicts, args.json)
 }
 
+/// Prints the verdicts, and fails if any is bad.
 fn print(all: &Verdicts, json: bool) -> Result<(), Refusal> {
     if json {
         print::json(all)?;
@@ -148,6 +157,7 @@ fn print(all: &Verdicts, json: bool) -> Result<(), Refusal> {
             print::labelled(&grade, &format!("{:<22} {}", one.what, one.text));
         }
     }
+
     if all.verdicts.iter().any(|one| one.verdict == Grade::Bad) {
         Err(Refusal::new(Kind::No, ""))
     } else {
@@ -157,6 +167,7 @@ fn print(all: &Verdicts, json: bool) -> Result<(), Refusal> {
 
 fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
     let books = context.ask(&Ledger {})?;
+
     if json {
         print::json(&books)?;
     } else {
@@ -181,6 +192,7 @@ fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
             );
         }
     }
+
     if books.agree {
         Ok(())
     } else {

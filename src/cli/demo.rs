@@ -60,6 +60,14 @@ pub struct Args {
     dir: Option<PathBuf>,
 }
 
+/// What became of one of the [`MESSAGES`].
+struct Row {
+    scenario: &'static str,
+    message_id: String,
+    status: Status,
+    is_as_expected: bool,
+}
+
 pub fn run(args: &Args) -> Result<(), Refusal> {
     let temporary = std::env::temp_dir().join(format!("onceward-demo-{}", std::process::id()));
     let folder = args.dir.clone().unwrap_or(temporary);
@@ -69,6 +77,7 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
             format!("{}: already exists", folder.display()),
         ));
     }
+
     let folder = std::path::absolute(&folder).unwrap_or(folder);
     let done = demo(&folder);
     if args.dir.is_none() {
@@ -82,6 +91,7 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
     if done.is_ok() {
         outln!("\nNext, send a message of your own: docs/tutorial.md");
     }
+
     done
 }
 
@@ -92,6 +102,7 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
     })?;
     let settings = Arc::new(settings(folder, &vendor)?);
     vendor.refuse(true)?;
+
     let agent = Agent::start(&settings, true)?;
     let result = send(
         &Operator::new(settings, Some(agent.dispatcher().clone())),
@@ -100,14 +111,12 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
     agent.stop();
     let rows = result?;
 
-    let as_expected = rows
-        .iter()
-        .all(|(at, _, status)| *status == MESSAGES[*at].2);
-    let table = rows.iter().map(|(at, id, status)| {
-        let counts = vendor.ledger().counts(id);
+    let as_expected = rows.iter().all(|row| row.is_as_expected);
+    let table = rows.iter().map(|row| {
+        let counts = vendor.ledger().counts(&row.message_id);
         vec![
-            MESSAGES[*at].0.to_owned(),
-            status.as_str().to_owned(),
+            row.scenario.to_owned(),
+            row.status.as_str().to_owned(),
             counts.arrived.to_string(),
             counts.refused.to_string(),
             counts.accepted.to_string(),
@@ -117,23 +126,20 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
         &["WHAT HAPPENS", "STATUS", "REQUESTS", "REFUSED", "ACCEPTED"],
         table,
     );
+
     let totals = vendor.ledger().totals();
     outln!("\nThe last three columns were counted by the sandbox vendor.");
-    match totals.duplicates {
-        0 if as_expected => outln!("Every message is accounted for, and none was sent twice."),
-        0 => {
-            return Err(Refusal::new(
-                Kind::No,
-                "some messages did not reach their expected status",
-            ));
-        }
-        duplicates => {
-            return Err(Refusal::new(
-                Kind::No,
-                format!("{duplicates} messages were sent twice: this is a bug"),
-            ));
-        }
+    let duplicates = totals.duplicates;
+    if duplicates != 0 {
+        let text = format!("{duplicates} messages were sent twice: this is a bug");
+        return Err(Refusal::new(Kind::No, text));
     }
+    if !as_expected {
+        let text = "some messages did not reach their expected status";
+        return Err(Refusal::new(Kind::No, text));
+    }
+
+    outln!("Every message is accounted for, and none was sent twice.");
     Ok(())
 }
 
@@ -149,24 +155,27 @@ fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
             "timeout = \"2s\"\nreports = { poll = \"1s\" }",
         )
         + "\n[retry]\nquick = { times = 3, every = \"1s\" }\n";
+
     let config = folder.join("onceward.toml");
     init::make_folder(folder, 0o700)?;
     init::write_new(&config, 0o600, &text)?;
     let password = folder.join(SAMPLE_PASSWORD_FILE);
     init::write_new(&password, 0o600, "demo\n")?;
+
     let settings = Settings::load_with_secrets(&config)?;
     init_for(Owner::Caller, &settings.agent.state_dir, &[password])?;
     Ok(settings)
 }
 
-/// Enqueues the messages and waits for their expected statuses. Returns each index, id and status.
-fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<(usize, String, Status)>, Refusal> {
+/// Enqueues the messages, and waits until they have their expected statuses or the time is up.
+fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<Row>, Refusal> {
     let who = "demo";
     let opt_out = AddOptOuts {
         recipients: vec!["010-0000-5678".into()],
         ..AddOptOuts::default()
     };
     opt_out.answer(operator, who)?;
+
     let message = |(at, (_, recipient, _)): (usize, &(&str, &str, Status))| {
         let payload = r#"{"text":"Hello from the demo"}"#;
         lines::read(&format!(
@@ -178,24 +187,23 @@ fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<(usize, String, Sta
         .enumerate()
         .map(message)
         .collect::<Result<Vec<_>, _>>()?;
-    Enqueue {
+
+    let first = Enqueue {
         messages: messages[..1].to_vec(),
-    }
-    .answer(operator, who)?;
+    };
+    first.answer(operator, who)?;
     end_outage_once_noticed(operator, vendor)?;
 
     // Enqueue twice, as if the application had run twice.
-    Enqueue {
-        messages: messages.clone(),
-    }
-    .answer(operator, who)?;
-    let put = Enqueue { messages }.answer(operator, who)?.messages;
+    let all = Enqueue { messages };
+    all.answer(operator, who)?;
+    let repeats = all.answer(operator, who)?.messages;
 
     let bar = ProgressBar::new(MESSAGES.len() as u64);
     let end = clock::mono() + TIMEOUT;
     loop {
         let mut rows = Vec::new();
-        for (at, put) in put.iter().enumerate() {
+        for (put, (scenario, _, expected)) in repeats.iter().zip(MESSAGES) {
             let Put::Same { message_id } = put else {
                 return Err(Refusal::new(
                     Kind::No,
@@ -207,16 +215,16 @@ fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<(usize, String, Sta
                 source: None,
                 reveal: false,
             };
-            rows.push((
-                at,
-                message_id.clone(),
-                show.answer(operator, who)?.message.status,
-            ));
+            let status = show.answer(operator, who)?.message.status;
+            rows.push(Row {
+                scenario,
+                message_id: message_id.clone(),
+                status,
+                is_as_expected: status == expected,
+            });
         }
-        let ended = rows
-            .iter()
-            .filter(|(at, _, status)| *status == MESSAGES[*at].2)
-            .count();
+
+        let ended = rows.iter().filter(|row| row.is_as_expected).count();
         bar.set_position(ended as u64);
         if ended == MESSAGES.len() || clock::mono() > end {
             bar.finish_and_clear();
@@ -230,10 +238,10 @@ fn end_outage_once_noticed(operator: &Operator, vendor: &Sandbox) -> Result<(), 
     let end = clock::mono() + TIMEOUT;
     while clock::mono() < end {
         let destinations = inbox::destinations(&*operator.read()?)?;
-        if destinations
+        let is_noticed = destinations
             .iter()
-            .any(|destination| destination.condition() == Some(DestinationCondition::Closed))
-        {
+            .any(|destination| destination.condition() == Some(DestinationCondition::Closed));
+        if is_noticed {
             outln!(
                 "The vendor is down, so the first message waits on the disk. Now the vendor comes back.\n"
             );
@@ -241,6 +249,7 @@ fn end_outage_once_noticed(operator: &Operator, vendor: &Sandbox) -> Result<(), 
         }
         std::thread::sleep(Duration::from_millis(50));
     }
+
     Err(Refusal::new(
         Kind::No,
         "the agent did not notice that the vendor is down",

@@ -28,7 +28,7 @@ use crate::operations::text::moment::{future, send_time};
 use crate::operations::{Enqueue, Kind, Refusal, Show};
 use crate::policy::route;
 
-/// Of unused input.
+/// The origin under which unused input is recorded.
 const ORIGIN: &str = "enqueue";
 const BATCH_MESSAGES: usize = 256;
 /// Maximum bytes per request, unless one line alone has more. Both fit into the API's body limit.
@@ -101,11 +101,13 @@ pub struct Args {
     dry_run: bool,
 }
 
+/// The results of all batches so far.
 #[derive(Default)]
 struct Tally {
     ids: Vec<String>,
     new: usize,
     same: usize,
+    /// Messages whose key is already used with different content.
     other: usize,
     bad: usize,
     /// Whether `ids` is needed. Without it, a file of any size is read in constant memory.
@@ -115,17 +117,20 @@ struct Tally {
 }
 
 impl Tally {
-    /// A dry run stores nothing, so repeats across batches are detected here.
+    /// Corrects the result of a dry run for a key that an earlier batch had. The agent cannot
+    /// detect that, because a dry run stores nothing.
     fn correct_preview(&mut self, context: &Context, message: &NewMessage, put: Put) -> Put {
         let (Some(previewed), Put::New { message_id, .. }) = (&mut self.previewed, &put) else {
             return put;
         };
+
         let digest = if route::keeps_first(&context.settings, &message.kind) {
             first::identity
         } else {
             fingerprint::of_parts
         };
         let content = digest(&message.kind, &message.recipient, &message.payload_text());
+
         match previewed.get(&message.dedup_key) {
             Some(first) if *first == content => Put::Same {
                 message_id: message_id.clone(),
@@ -137,6 +142,12 @@ impl Tally {
                 previewed.insert(message.dedup_key.clone(), content);
                 put
             }
+        }
+    }
+
+    fn keep_id(&mut self, id: String) {
+        if self.keeps_ids {
+            self.ids.push(id);
         }
     }
 
@@ -160,12 +171,12 @@ pub(super) fn summary(new: usize, known: usize, conflicts: usize, rejected: usiz
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if args.job.job.is_some() {
         let run = args.job.run_program(&args.input, args.dry_run)?;
-        return Job {
+        let job = Job {
             settings,
             dry_run: args.dry_run,
             json: args.json,
-        }
-        .enqueue(run);
+        };
+        return job.enqueue(run);
     }
 
     let input = job::only_file(&args.input)?.map(Input::open);
@@ -179,16 +190,14 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         ..Tally::default()
     };
     let mut unused = Unused::new(context, dry_run);
+
     if let Some(input) = input {
         let input = input.inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, None)))?;
         let result = from_file(context, input, json, &mut tally, &mut unused).inspect_err(|_| {
-            unused.add_if_first(UnusedInput::new(
-                ORIGIN,
-                None,
-                "",
-                "the file could not be read to its end",
-            ))
+            let cause = "the file could not be read to its end";
+            unused.add_if_first(UnusedInput::new(ORIGIN, None, "", cause));
         });
+
         if args.dry_run {
             errln!("Dry run: nothing was queued.");
         }
@@ -199,23 +208,29 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     } else if let Some(key) = args.key.clone() {
         let message = from_flags(context, args)
             .inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, Some(&key))))?;
-        let due = message
-            .not_before_ms
-            .filter(|_| !dry_run)
-            .map(|ms| due(context, &message, ms));
+        let due = match message.not_before_ms {
+            Some(ms) if !dry_run => Some(due(context, &message, ms)),
+            _ => None,
+        };
         put(context, vec![(0, message)], json, &mut tally, &mut unused)?;
+
         if dry_run {
             errln!("Dry run: nothing was queued. {}.", tally.summary());
         } else if !json {
-            tally.ids.iter().for_each(|id| outln!("{id}"));
+            for id in &tally.ids {
+                outln!("{id}");
+            }
         }
-        if let (1, Some(due)) = (tally.new, due) {
+        if tally.new == 1
+            && let Some(due) = due
+        {
             errln!("{due}");
         }
     } else {
         let text = "specify --key, --kind, --to and one of --text, --template and --payload for one message, or a file for many";
         return Err(Refusal::new(Kind::Usage, text));
     }
+
     if tally.bad > 0 {
         return Err(Refusal::new(Kind::BadData, ""));
     }
@@ -234,6 +249,7 @@ fn from_flags(context: &Context, args: Args) -> Result<NewMessage, Refusal> {
     let time = |text: Option<String>| text.map(|text| future(&text, zone)).transpose();
     check_can_render(context, &args)?;
     let payload = args.payload.to_json()?;
+
     Ok(NewMessage {
         dedup_key: args.key.unwrap_or_default(),
         kind: args.kind.unwrap_or_default(),
@@ -249,27 +265,24 @@ fn from_flags(context: &Context, args: Args) -> Result<NewMessage, Refusal> {
     })
 }
 
-/// An HTTP destination that has not opted in would receive the placeholders instead of the text.
+/// Refuses `--template` and `--var` for an HTTP destination that has not opted in to neutral
+/// payloads, because it would receive the placeholders instead of the text.
 fn check_can_render(context: &Context, args: &Args) -> Result<(), Refusal> {
     let settings = &context.settings;
     let routed = || route::destination(&settings.routes, args.kind.as_deref()?);
-    match args
-        .dest
-        .as_deref()
-        .or_else(routed)
-        .and_then(|name| settings.destination(name))
+    let name = args.dest.as_deref().or_else(routed);
+
+    if let Some(destination) = name.and_then(|name| settings.destination(name))
+        && args.payload.needs_rendering()
+        && destination.capabilities().neutral.is_none()
     {
-        Some(destination)
-            if args.payload.needs_rendering() && destination.capabilities().neutral.is_none() =>
-        {
-            let text = format!(
-                "--template and --var need payload = \"neutral\" in the destination {}",
-                destination.name
-            );
-            Err(Refusal::new(Kind::BadData, text))
-        }
-        _ => Ok(()),
+        let text = format!(
+            "--template and --var need payload = \"neutral\" in the destination {}",
+            destination.name
+        );
+        return Err(Refusal::new(Kind::BadData, text));
     }
+    Ok(())
 }
 
 pub(super) fn print_preview(key: &str, preview: &Preview) {
@@ -279,11 +292,12 @@ pub(super) fn print_preview(key: &str, preview: &Preview) {
         preview.destination,
         preview.recipient
     );
-    preview.texts.iter().for_each(|text| outln!("{text}"));
-    preview
-        .notes
-        .iter()
-        .for_each(|note| outln!("Warning: {note}."));
+    for text in &preview.texts {
+        outln!("{text}");
+    }
+    for note in &preview.notes {
+        outln!("Warning: {note}.");
+    }
 }
 
 fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
@@ -303,6 +317,7 @@ fn from_file(
     limits::MESSAGE_FILE
         .check("the file", input.length.unwrap_or(0))
         .map_err(io)?;
+
     let bar = progress(input.length);
     let mut batch = Vec::new();
     let mut bytes = 0;
@@ -311,12 +326,14 @@ fn from_file(
             Ok(line) => line,
             Err(error) => return put(context, batch, json, tally, unused).and(Err(io(error))),
         };
+
         let length = line.text.as_ref().map_or(0, String::len);
         if batch.len() == BATCH_MESSAGES || bytes + length > BATCH_BYTES {
             bytes = 0;
             bar.suspend(|| put(context, std::mem::take(&mut batch), json, tally, unused))?;
         }
         bytes += length;
+
         match ingest::json::line(&line) {
             None => {}
             Some(Ok(message)) => batch.push((line.number, message)),
@@ -328,23 +345,20 @@ fn from_file(
                     &error.problem,
                 ));
                 tally.bad += 1;
-                bar.suspend(|| {
-                    errln!(
-                        "{}",
-                        Refusal {
-                            line: Some(line.number),
-                            ..error.into()
-                        }
-                    )
-                });
+                bar.suspend(|| print_at_line(Some(line.number), error.into()));
             }
         }
     }
+
     bar.finish_and_clear();
     put(context, batch, json, tally, unused)
 }
 
-/// Shown only on a terminal, and only for large files.
+fn print_at_line(line: Option<u64>, refusal: Refusal) {
+    errln!("{}", Refusal { line, ..refusal });
+}
+
+/// A progress bar, which is visible only on a terminal and only for large files.
 fn progress(length: Option<u64>) -> ProgressBar {
     let bar = match length {
         Some(length) if length > 1 << 20 && std::io::stderr().is_terminal() => {
@@ -367,6 +381,7 @@ fn put(
     if batch.is_empty() {
         return Ok(());
     }
+
     let (numbers, messages): (Vec<u64>, Vec<NewMessage>) = batch.into_iter().unzip();
     let request = Enqueue { messages };
     let is_dry_run = tally.previewed.is_some();
@@ -376,24 +391,22 @@ fn put(
         context.ask(&request)
     };
     let done = done.inspect_err(|refusal| {
-        request
-            .messages
-            .iter()
-            .for_each(|message| unused.add(refusal.as_unused(ORIGIN, Some(&message.dedup_key))));
+        for message in &request.messages {
+            unused.add(refusal.as_unused(ORIGIN, Some(&message.dedup_key)));
+        }
     })?;
+
     let mut previews = done.previews.iter().cloned();
-    for ((line, message), put) in numbers
-        .into_iter()
-        .zip(&request.messages)
-        .zip(done.messages.clone())
-    {
-        let line = Some(line).filter(|line| *line > 0);
+    let numbered = numbers.into_iter().zip(&request.messages);
+    for ((line, message), put) in numbered.zip(done.messages.clone()) {
+        let line = (line > 0).then_some(line);
         if json {
             outln!(
                 "{}",
                 serde_json::to_string(&done.with_status(&put)).unwrap_or_default()
             );
         }
+
         // In a file, a vendor-specific payload is already its own preview.
         let preview = previews
             .next()
@@ -419,11 +432,10 @@ fn put(
                 } else {
                     &message_id
                 };
-                remarks
-                    .iter()
-                    .filter(|remark| !is_printed(remark))
-                    .for_each(|remark| errln!("{name}: {remark}"));
-                tally.ids.extend(tally.keeps_ids.then_some(message_id));
+                for remark in remarks.iter().filter(|remark| !is_printed(remark)) {
+                    errln!("{name}: {remark}");
+                }
+                tally.keep_id(message_id);
             }
             Put::Same { message_id } => {
                 tally.same += 1;
@@ -434,17 +446,12 @@ fn put(
                 if !json && (line.is_none() || is_lost) {
                     errln!("{}", already_known(message, &message_id, status));
                 }
-                tally.ids.extend(tally.keeps_ids.then_some(message_id));
+                tally.keep_id(message_id);
             }
             Put::OtherContent { .. } if is_dry_run => {
                 tally.other += 1;
-                errln!(
-                    "{}",
-                    Refusal {
-                        line,
-                        ..Refusal::new(Kind::No, "the key is already used with different content")
-                    }
-                );
+                let text = "the key is already used with different content";
+                print_at_line(line, Refusal::new(Kind::No, text));
             }
             Put::OtherContent { message_id } => {
                 tally.other += 1;
@@ -453,13 +460,7 @@ fn put(
                     "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
                      '{key}'`. If it corrects a message that has not gone, `onceward release --replace '{key}'` sends it instead"
                 );
-                errln!(
-                    "{}",
-                    Refusal {
-                        line,
-                        ..Refusal::new(Kind::No, text)
-                    }
-                );
+                print_at_line(line, Refusal::new(Kind::No, text));
             }
             Put::Bad { field, why } => {
                 unused.add(UnusedInput::new(
@@ -469,13 +470,7 @@ fn put(
                     &why,
                 ));
                 tally.bad += 1;
-                errln!(
-                    "{}",
-                    Refusal {
-                        line,
-                        ..Refusal::in_field(Kind::BadData, &field, why)
-                    }
-                );
+                print_at_line(line, Refusal::in_field(Kind::BadData, &field, why));
             }
         }
     }
@@ -488,7 +483,7 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
     let mut all_sent = true;
     let begun = clock::mono();
     for id in ids {
-        let mut told = None;
+        let mut explained = None;
         let story = loop {
             let story = context.ask(&Show {
                 message: id.clone(),
@@ -503,19 +498,23 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
                     "the agent is not running, so the message stays queued. Start the agent to send it",
                 ));
             }
+
             let waits = Some((story.message.due_ms, story.message.reason));
-            if told != waits && clock::mono().saturating_duration_since(begun) > EXPLAIN_AFTER {
+            if explained != waits && clock::mono().saturating_duration_since(begun) > EXPLAIN_AFTER
+            {
                 errln!("{id}: {}", story.next);
-                told = waits;
+                explained = waits;
             }
             std::thread::sleep(POLL_INTERVAL);
         };
+
         let is_sent = story.message.status == Status::Sent;
         all_sent &= is_sent;
         if !is_sent || ids.len() == 1 {
             errln!("{id}: {}", story.happened);
         }
     }
+
     if all_sent {
         Ok(())
     } else {
@@ -536,6 +535,7 @@ fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> Stri
     let status = status
         .map(|status| format!(", and its message is {status}"))
         .unwrap_or_default();
+
     format!(
         "The key {:?} is already known{status}. Nothing was changed.{advice}",
         message.dedup_key

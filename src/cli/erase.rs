@@ -1,10 +1,10 @@
-//! `erase`.
+//! `erase` and `purge`, which delete personal data.
 
 use super::print::{self, outln};
 use super::reach::Context;
 use crate::erase::Erase;
 use crate::operations::text::words;
-use crate::operations::{Kind, Refusal};
+use crate::operations::{Kind, Purge, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -27,6 +27,7 @@ pub fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         to: args.to,
         confirm: args.yes,
     })?;
+
     if args.json {
         print::json(&done)?;
     } else {
@@ -40,16 +41,27 @@ pub fn run(context: &Context, args: Args) -> Result<(), Refusal> {
             words::count(done.messages, "message", "messages"),
             done.cancelled
         );
-        done.leftovers
-            .iter()
-            .for_each(|leftover| outln!("- {}", leftover.text));
+        for leftover in &done.leftovers {
+            outln!("- {}", leftover.text);
+        }
     }
-    match (done.erased, done.complete) {
-        (false, _) => Err(Refusal::new(
-            Kind::Usage,
-            "nothing was erased. Confirm with --yes; it cannot be undone",
-        )),
-        (true, false) => Err(Refusal::try_again("the erasure is incomplete")),
-        (true, true) => Ok(()),
+
+    if !done.erased {
+        let text = "nothing was erased. Confirm with --yes; it cannot be undone";
+        return Err(Refusal::new(Kind::Usage, text));
     }
+    if !done.complete {
+        return Err(Refusal::try_again("the erasure is incomplete"));
+    }
+    Ok(())
+}
+
+pub fn purge(context: &Context) -> Result<(), Refusal> {
+    let purged = context.ask(&Purge {})?;
+    outln!(
+        "Deleted the texts and numbers of {} messages, and the complete records of {} more.",
+        purged.wiped,
+        purged.forgotten
+    );
+    Ok(())
 }

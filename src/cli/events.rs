@@ -35,29 +35,29 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         wait: Duration::ZERO,
         limit: Some(LIMIT_MAX),
     };
+
     let mut next = Some(context.ask(&request)?);
     while let Some(page) = next {
         for paged in &page.events {
             if args.json {
-                outln!(
-                    "{}",
-                    serde_json::to_string(paged).map_err(std::io::Error::from)?
-                );
+                let json = serde_json::to_string(paged).map_err(std::io::Error::from)?;
+                outln!("{json}");
             } else {
                 outln!("{}", line(&paged.event, &context.settings.agent.timezone));
             }
         }
+
         request.after = Some(page.cursor);
         next = if args.follow {
-            wait_for_events(
-                context,
-                &ReadEvents {
-                    wait: POLL,
-                    ..request.clone()
-                },
-            )?
+            let long_poll = ReadEvents {
+                wait: POLL,
+                ..request.clone()
+            };
+            wait_for_events(context, &long_poll)?
+        } else if page.more {
+            Some(context.ask(&request)?)
         } else {
-            page.more.then(|| context.ask(&request)).transpose()?
+            None
         };
     }
     Ok(())
@@ -84,12 +84,14 @@ fn wait_for_events(context: &Context, request: &ReadEvents) -> Result<Option<Eve
                 errln!("onceward: {cause}. Retrying");
             }
         }
+
         std::thread::sleep(POLL.saturating_sub(began.elapsed()));
     }
     Ok(None)
 }
 
-/// Lets `onceward events --follow | head -1` end without waiting for another event.
+/// Whether the reader of stdout is gone. This lets `onceward events --follow | head -1` end without
+/// waiting for another event.
 fn is_output_closed() -> bool {
     let stdout = std::io::stdout();
     let mut fds = [PollFd::new(&stdout, PollFlags::empty())];
@@ -106,6 +108,7 @@ fn line(event: &ResultEvent, zone: &TimeZone) -> String {
         (EventType::Delivery, Some(delivery)) => delivery,
         _ => &data.status,
     };
+
     let details = [
         ("reason", data.reason_code.map(|code| code.as_str())),
         ("code", data.vendor_code.as_deref()),
@@ -116,6 +119,7 @@ fn line(event: &ResultEvent, zone: &TimeZone) -> String {
         .into_iter()
         .filter_map(|(name, value)| Some(format!("  {name}={}", value?)))
         .collect();
+
     format!(
         "{time}  {result:<11}  {}  {}{details}",
         data.message_id, data.dedup_key

@@ -33,9 +33,10 @@ pub fn run(
         meant_before_ms: selection.meant_before_ms,
         after: None,
     };
-    let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
+    let mut remaining = limit.map_or(usize::MAX, |limit| limit as usize);
     let mut exported = Exported::default();
     let mut results = ListResults::default();
+
     loop {
         let mut page = if args.reveal {
             context.ask(&ExportNumbers(request.clone()))?
@@ -43,29 +44,33 @@ pub fn run(
             context.ask(&request)?
         };
         exported.drop_repeats(&mut page);
+
+        // The results of a list are collected from all pages, and printed at the end.
         if request.is_of_batch() {
             results.add(&sheet, &page.rows);
             request.after = page.next;
             if request.after.is_some() {
                 continue;
             }
-            if results.len() > left {
+            if results.len() > remaining {
                 errln!("{MORE_MATCH}");
             }
-            return print::csv(&results.into_file(&sheet, left));
+            return print::csv(&results.into_file(&sheet, remaining));
         }
+
         if request.after.is_none() {
             print::csv(&sheet.message_headings())?;
         }
-        print::csv(&sheet.messages(&page.rows[..page.rows.len().min(left)]))?;
-        if page.rows.len() > left {
+        print::csv(&sheet.messages(&page.rows[..page.rows.len().min(remaining)]))?;
+        if page.rows.len() > remaining {
             errln!("{MORE_MATCH}");
             return Ok(());
         }
         if page.next.is_none() {
             return Ok(());
         }
-        left -= page.rows.len();
+
+        remaining -= page.rows.len();
         request.after = page.next;
     }
 }

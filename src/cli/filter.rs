@@ -7,9 +7,20 @@ use crate::model::lifecycle::Status;
 use crate::operations::text::moment::{Towards, moment};
 use crate::operations::{Filter, Refusal, Selection};
 
+// `--source` is not in `Filters`, because it also disambiguates keys, and so must not conflict with
+// the arguments that exclude that group.
+#[derive(clap::Args)]
+pub struct FilterArgs {
+    #[command(flatten)]
+    filters: Filters,
+    /// Filter by source (the name of an outbox)
+    #[arg(long, value_name = "NAME")]
+    source: Option<String>,
+}
+
 /// The same for lists and for actions.
 #[derive(clap::Args)]
-pub struct Filters {
+struct Filters {
     /// Filter by state, such as ERROR,PARKED
     #[arg(long, value_name = "STATE", value_delimiter = ',', value_parser = state)]
     state: Vec<Status>,
@@ -21,7 +32,7 @@ pub struct Filters {
     key: Option<String>,
     /// Filter by list (the name given to `send`)
     #[arg(long, value_name = "NAME", conflicts_with = "key")]
-    pub batch: Option<String>,
+    batch: Option<String>,
     /// Filter by kind; * is a wildcard
     #[arg(long)]
     kind: Option<String>,
@@ -44,39 +55,48 @@ pub struct Filters {
     trouble: bool,
 }
 
-impl Filters {
-    /// `source` is `--source`, which the callers declare because it also disambiguates keys.
-    pub fn build(self, source: Option<String>, zone: &TimeZone) -> Result<Selection, Refusal> {
-        let since_ms = self
-            .since
-            .map(|text| moment(&text, Towards::Past, zone))
+impl FilterArgs {
+    pub fn has_batch(&self) -> bool {
+        self.filters.batch.is_some()
+    }
+
+    pub fn build(self, zone: &TimeZone) -> Result<Selection, Refusal> {
+        let Self { filters, source } = self;
+        let past = |text: String| moment(&text, Towards::Past, zone);
+        let since_ms = filters.since.map(past).transpose()?;
+        let meant_before_ms = filters.older_than.map(past).transpose()?;
+        let batch_keys = filters
+            .batch
+            .as_deref()
+            .map(BatchName::pattern)
             .transpose()?;
-        let meant_before_ms = self
-            .older_than
-            .map(|text| moment(&text, Towards::Past, zone))
-            .transpose()?;
+
         let filter = Filter {
             source,
-            states: self.state,
-            to: self.to,
-            key: self
-                .batch
-                .as_deref()
-                .map(BatchName::pattern)
-                .transpose()?
-                .or(self.key),
-            kind: self.kind,
-            destination: self.dest,
+            states: filters.state,
+            to: filters.to,
+            key: batch_keys.or(filters.key),
+            kind: filters.kind,
+            destination: filters.dest,
             as_of: None,
             since_ms,
-            undelivered: self.undelivered,
-            trouble: self.trouble,
+            undelivered: filters.undelivered,
+            trouble: filters.trouble,
         };
         Ok(Selection {
             filter,
             meant_before_ms,
         })
     }
+}
+
+/// Whether any filter other than `--source` is set.
+pub fn narrows(selection: &Selection) -> bool {
+    let only_source = Filter {
+        source: selection.source.clone(),
+        ..Filter::default()
+    };
+    *selection != only_source.into()
 }
 
 fn state(text: &str) -> Result<Status, String> {

@@ -1,10 +1,10 @@
-//! `handled`.
+//! `handled`: takes failures off the list of what needs attention.
 
-use super::filter::Filters;
+use super::filter::{self, FilterArgs};
 use super::ids;
 use super::reach::Context;
 use crate::model::problem::ProblemKind;
-use crate::operations::{Filter, Kind, MarkHandled, Refusal};
+use crate::operations::{Kind, MarkHandled, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -25,10 +25,7 @@ pub(super) struct Args {
     #[arg(long, conflicts_with_all = ["all", "messages", "Filters"])]
     unused: bool,
     #[command(flatten)]
-    filters: Filters,
-    /// Filter by source (the name of an outbox)
-    #[arg(long, value_name = "NAME")]
-    source: Option<String>,
+    filters: FilterArgs,
     /// Count the messages without marking them
     #[arg(long)]
     dry_run: bool,
@@ -41,23 +38,23 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
-    let filter = args
-        .filters
-        .build(args.source.clone(), &context.settings.agent.timezone)?;
-    let has_filter = filter
-        != Filter {
-            source: args.source.clone(),
-            ..Filter::default()
-        }
-        .into();
+    let selection = args.filters.build(&context.settings.agent.timezone)?;
+    let has_filter = filter::narrows(&selection);
+    let source = selection.source.clone();
+    let problems = if args.unused {
+        vec![ProblemKind::InputUnused]
+    } else {
+        Vec::new()
+    };
     let request = MarkHandled {
-        all: (args.all || args.unused || has_filter).then_some(filter),
-        problems: Vec::from_iter(args.unused.then_some(ProblemKind::InputUnused)),
-        source: args.source,
+        all: (args.all || args.unused || has_filter).then_some(selection),
+        problems,
+        source,
         dry_run: args.dry_run,
         note: args.note,
         ..MarkHandled::default()
     };
+
     if args.all && !has_filter && !args.dry_run && !args.yes {
         let plan = context.ask(&MarkHandled {
             dry_run: true,
@@ -72,6 +69,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         }
         return ids::report(plan);
     }
+
     ids::apply(args.messages, |messages| {
         context.ask(&MarkHandled {
             messages,

@@ -23,10 +23,12 @@ pub(super) fn apply(
     if arguments != ["-"] {
         return report(request(arguments)?);
     }
+
     let io = |error| unreadable(Path::new("standard input"), &error);
     // The whole list is read first: the command that writes it may still be querying these
     // messages.
     let bytes = limits::ID_LIST.read(std::io::stdin()).map_err(io)?;
+
     let mut batch = Vec::new();
     let mut batch_bytes = 0;
     let mut outcome = Ok(());
@@ -43,19 +45,19 @@ pub(super) fn apply(
                 batch.push(id.to_owned());
             }
             rejected => {
-                let problem = rejected.map_or_else(ToString::to_string, |_| {
-                    "is too long for an id or key".into()
-                });
+                let problem = match rejected {
+                    Ok(_) => "is too long for an id or key".into(),
+                    Err(error) => error.to_string(),
+                };
                 errln!("line {number}: {problem}");
                 outcome = Err(Refusal::new(Kind::BadData, ""));
             }
         }
     }
+
     if batch.is_empty() {
-        return outcome.and(Err(Refusal::new(
-            Kind::Usage,
-            "standard input has no message ids or keys",
-        )));
+        let text = "standard input has no message ids or keys";
+        return outcome.and(Err(Refusal::new(Kind::Usage, text)));
     }
     outcome.and(report(request(batch)?))
 }
@@ -66,6 +68,7 @@ pub(super) fn report(changed: Changed) -> Result<(), Refusal> {
     for refused in &changed.refused {
         errln!("{}: {}", refused.message, refused.why);
     }
+
     match changed.refused.as_slice() {
         [] if changed.in_outboxes > 0 => Err(Refusal::try_again("")),
         [] => Ok(()),

@@ -56,6 +56,7 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = Input::open(&args.file);
     let context = &Context::load(settings)?;
     let Input { reader, name, .. } = input?;
+
     let options = Options {
         region: context.settings.agent.region,
         columns: &args.columns,
@@ -71,10 +72,13 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
             format!("{}: {error}. Nothing was imported.", name.display()),
         )
     })?;
-    list.notes.iter().for_each(|note| errln!("{note}"));
-    list.warnings()
-        .iter()
-        .for_each(|warning| errln!("Warning: {}.", explain(warning)));
+
+    for note in &list.notes {
+        errln!("{note}");
+    }
+    for warning in &list.warnings() {
+        errln!("Warning: {}.", explain(warning));
+    }
 
     let request = ImportOptOuts {
         recipients: Vec::new(),
@@ -86,12 +90,10 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         request,
         ..Import::default()
     };
-    let result = list
-        .entries()
-        .try_for_each(|entry| import.add(context, entry))
-        .and_then(|()| import.flush(context));
+    let result = import.add_all(context, list.entries());
     import.print_summary();
     result?;
+
     if import.rejected > 0 {
         Err(Refusal::new(Kind::BadData, ""))
     } else {
@@ -99,20 +101,23 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     }
 }
 
+/// Whether the opt-outs can apply to a destination whose recipients need not be phone numbers.
 fn accepts_ids(settings: &Settings, covers: &Covers) -> bool {
     let is_http = |destination: &DestinationSettings| destination.capabilities().any_recipient;
-    settings
-        .destination(&covers.destination)
-        .map_or_else(|| settings.destinations.iter().any(is_http), is_http)
+    match settings.destination(&covers.destination) {
+        Some(destination) => is_http(destination),
+        None => settings.destinations.iter().any(is_http),
+    }
 }
 
+/// An import in progress: the batch that is being filled, and the totals so far.
 #[derive(Default)]
 struct Import {
     request: ImportOptOuts,
     /// The position in the file of each recipient in `request`.
     places: Vec<String>,
     batch_bytes: usize,
-    /// A dry run stores nothing, so repeats across batches are counted here.
+    /// The recipients of a dry run so far. It stores nothing, so repeats are counted here.
     seen: HashSet<String>,
     warnings: BTreeSet<String>,
     added: u32,
@@ -122,6 +127,17 @@ struct Import {
 }
 
 impl Import {
+    fn add_all(
+        &mut self,
+        context: &Context,
+        entries: impl Iterator<Item = Entry>,
+    ) -> Result<(), Refusal> {
+        for entry in entries {
+            self.add(context, entry)?;
+        }
+        self.flush(context)
+    }
+
     fn add(&mut self, context: &Context, Entry { place, finding }: Entry) -> Result<(), Refusal> {
         let key = |text: &str| recipient::keys(text, context.settings.agent.region).swap_remove(0);
         match finding {
@@ -158,29 +174,33 @@ impl Import {
         let Some(first) = places.first() else {
             return Ok(());
         };
+
         let response = context
             .ask(&self.request)
             .inspect_err(|_| errln!("The import stopped at {first}."))?;
         self.request.recipients.clear();
         self.batch_bytes = 0;
+
         self.added += response.changed;
         self.known += response.unchanged;
         self.warnings.extend(response.warnings);
-        response
-            .bad
-            .iter()
-            .for_each(|(index, reason)| self.reject(&places[*index], reason));
+        for (index, reason) in &response.bad {
+            self.reject(&places[*index], reason);
+        }
         Ok(())
     }
 
     fn print_summary(&self) {
-        self.warnings.iter().for_each(|warning| errln!("{warning}"));
+        for warning in &self.warnings {
+            errln!("{warning}");
+        }
         if self.excluded > 0 {
             errln!(
                 "{} left out by --where.",
                 words::count(self.excluded, "row", "rows")
             );
         }
+
         let added = words::count(self.added, "opt-out", "opt-outs");
         let verb = if self.request.dry_run {
             "would be added"

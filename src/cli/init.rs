@@ -39,13 +39,14 @@ fn presets() -> impl TypedValueParser<Value = Preset> {
 }
 
 pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
-    let config = args
-        .dir
-        .as_ref()
-        .map_or_else(|| config.to_owned(), |dir| dir.join("onceward.toml"));
+    let config = match &args.dir {
+        Some(dir) => dir.join("onceward.toml"),
+        None => config.to_owned(),
+    };
     let config = std::path::absolute(&config).map_err(|error| cannot(&config, &error))?;
     let folder = config.parent().unwrap_or(Path::new("/"));
     make_folder(folder, 0o755)?;
+
     let preset = args.vendor.clone().unwrap_or_default();
     if !config.exists() {
         let (state_dir, socket) = if config == Path::new(DEFAULT_PATH) {
@@ -56,29 +57,28 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         } else {
             (folder.join("state"), folder.join("onceward.sock"))
         };
-        say(
-            &config,
-            write_new(&config, 0o644, &preset.settings(&state_dir, &socket))?,
-        );
+        let is_new = write_new(&config, 0o644, &preset.settings(&state_dir, &socket))?;
+        print_file(&config, is_new);
         for secret in preset.secrets.iter().map(|name| folder.join(name)) {
-            say(&secret, write_new(&secret, 0o600, "change-me\n")?);
+            let is_new = write_new(&secret, 0o600, "change-me\n")?;
+            print_file(&secret, is_new);
         }
     } else {
-        say(&config, false);
+        print_file(&config, false);
     }
+
     let settings = Settings::load(&config)?;
     if let Some(preset) = &args.vendor {
         require_vendor(&settings, preset.name)?;
     }
+
     let state_dir = &settings.agent.state_dir;
-    let has_witness = inbox::witness_dir(state_dir)
-        .join("witness")
-        .symlink_metadata()
-        .is_ok_and(|file| file.len() > 0);
-    let (made, left) = init::init_with(Owner::of(&settings), &settings)?;
-    say(&sqlite::own_path(state_dir), made.outbox);
-    say(&inbox::path(state_dir), made.inbox);
-    if has_witness && made.inbox && made.outbox {
+    let initialised = init::init_with(Owner::of(&settings), &settings)?;
+    let made = initialised.made;
+    print_file(&sqlite::own_path(state_dir), made.outbox);
+    print_file(&inbox::path(state_dir), made.inbox);
+
+    if initialised.had_witness && made.inbox && made.outbox {
         errln!(
             "\nWarning: an agent has used {} before, and its databases are gone. Its keys would be sent again. \
              If that is a disk or a volume that is not mounted, mount it. If there is a backup, run `onceward restore` before you start the agent.",
@@ -88,7 +88,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     for warning in volumes::warnings(&settings) {
         errln!("\nWarning: {warning}.");
     }
-    for secret in left {
+    for secret in initialised.unowned_secrets {
         outln!(
             "\n{0} keeps its owner, because it is outside {1} or is a link. To let the agent read it: sudo chown --reference='{2}' '{0}'",
             secret.display(),
@@ -106,14 +106,13 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
             "\nThe agent restores the opt-outs that inbox.db has at its next start. Check them with `onceward suppress list`."
         );
     }
-    let start = match config.as_path() {
-        path if path == Path::new(DEFAULT_PATH) && storage::is_in_container() => {
-            "onceward run".to_owned()
-        }
-        path if path == Path::new(DEFAULT_PATH) => {
-            "sudo systemctl enable --now onceward".to_owned()
-        }
-        path => format!("onceward --config {} run", path.display()),
+
+    let start = if config != Path::new(DEFAULT_PATH) {
+        format!("onceward --config {} run", config.display())
+    } else if storage::is_in_container() {
+        "onceward run".to_owned()
+    } else {
+        "sudo systemctl enable --now onceward".to_owned()
     };
     outln!(
         "\nTo send real messages, enter your vendor account in {} and replace or remove the mock vendor's url. To start the agent: {start}",
@@ -122,7 +121,8 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Existing settings are never rewritten, so `--vendor` must not appear to have changed them.
+/// Fails unless the settings have a destination for this vendor. Existing settings are never
+/// rewritten, so `--vendor` must not appear to have changed them.
 fn require_vendor(settings: &Settings, name: &str) -> Result<(), Refusal> {
     if settings
         .destinations
@@ -131,6 +131,7 @@ fn require_vendor(settings: &Settings, name: &str) -> Result<(), Refusal> {
     {
         return Ok(());
     }
+
     let text = format!(
         "{} exists and has no destination for {name}. Add one as described in docs/administrators/vendors.md, or move the file away and run this command again.",
         settings.file.display()
@@ -138,30 +139,26 @@ fn require_vendor(settings: &Settings, name: &str) -> Result<(), Refusal> {
     Err(Refusal::new(Kind::CannotCreate, text))
 }
 
-fn say(path: &Path, made: bool) {
-    outln!(
-        "{} {}",
-        if made { "created" } else { "kept" },
-        path.display()
-    );
+fn print_file(path: &Path, is_new: bool) {
+    let verb = if is_new { "created" } else { "kept" };
+    outln!("{} {}", verb, path.display());
 }
 
-/// Returns false if the file already exists.
+/// Creates and syncs a file. Returns false if it already exists.
 pub fn write_new(path: &Path, mode: u32, text: &str) -> Result<bool, Refusal> {
-    let file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(mode)
-        .open(path);
-    // Root's umask must not hide the settings from the service.
-    let file = file.and_then(|file| {
-        file.set_permissions(Permissions::from_mode(mode))
-            .map(|()| file)
-    });
-    match file.and_then(|mut file| {
-        file.write_all(text.as_bytes())
-            .and_then(|()| file.sync_all())
-    }) {
+    let write = || {
+        let mut file = OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(mode)
+            .open(path)?;
+        // Root's umask must not hide the settings from the service.
+        file.set_permissions(Permissions::from_mode(mode))?;
+        file.write_all(text.as_bytes())?;
+        file.sync_all()
+    };
+
+    match write() {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
         Err(error) => Err(cannot(path, &error)),

@@ -1,5 +1,5 @@
-//! Input files of commands. They are opened before root switches to the agent's user, who may not
-//! be allowed to read them.
+//! Input files and prompts of commands. Files are opened before root switches to the agent's user,
+//! who may not be allowed to read them.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, IsTerminal, Read};
@@ -23,6 +23,7 @@ impl Input {
                 length: None,
             });
         }
+
         let file = File::open(path).map_err(|error| unreadable(path, &error))?;
         let length = file.metadata().ok().map(|metadata| metadata.len());
         Ok(Self {
@@ -33,7 +34,7 @@ impl Input {
     }
 }
 
-/// Invalid content is bad data, not an I/O failure.
+/// The refusal for a failed read. Invalid content is bad data, not an I/O failure.
 pub(super) fn unreadable(name: &Path, error: &io::Error) -> Refusal {
     let refusal = Refusal::unreadable(name, error);
     if error.kind() == ErrorKind::InvalidData {
@@ -62,6 +63,7 @@ pub(super) fn confirm(warning: &str, yes: bool) -> Result<(), Refusal> {
             format!("{warning} Confirm with --yes"),
         ));
     }
+
     errln!("{warning}{}", if yes { "" } else { "\nGo on? [y/N]" });
     if yes || reads_yes()? {
         Ok(())

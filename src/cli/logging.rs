@@ -9,16 +9,16 @@ use log::Level;
 use super::print::plain;
 use crate::base::clock;
 
-/// Set once the settings are loaded.
+/// The time zone of timestamps, which is set once the settings are loaded.
 pub static ZONE: OnceLock<TimeZone> = OnceLock::new();
 
-/// `RUST_LOG` overrides the `default` level.
+/// Installs the logger. `RUST_LOG` overrides the `default` level.
 pub fn start(default: &str) {
     let in_journal = std::env::var_os("JOURNAL_STREAM").is_some();
+    let filter = std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned());
+
     env_logger::Builder::new()
-        .parse_filters(&with_moved_modules(
-            &std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned()),
-        ))
+        .parse_filters(&with_moved_modules(&filter))
         // At trace the HTTP client would print phone numbers and texts.
         .filter_module("ureq", log::LevelFilter::Warn)
         .filter_module("ureq_proto", log::LevelFilter::Warn)
@@ -30,6 +30,7 @@ pub fn start(default: &str) {
                 let time = now.strftime("%Y-%m-%d %H:%M:%S%.3f%:z");
                 return writeln!(out, "{time} {:<5} {text}", record.level());
             }
+
             let level = match record.level() {
                 Level::Error => 3,
                 Level::Warn => 4,
@@ -45,16 +46,18 @@ pub fn start(default: &str) {
 /// path that the module has now.
 fn with_moved_modules(filter: &str) -> String {
     let (directives, pattern) = filter.split_at(filter.find('/').unwrap_or(filter.len()));
-    let is_valid = |one: &&str| {
-        one.split_once('=')
+    let is_valid = |directive: &&str| {
+        directive
+            .split_once('=')
             .is_none_or(|(_, level)| level.trim().parse::<log::LevelFilter>().is_ok())
     };
-    let mut all = directives.to_owned();
-    for rest in directives
+    let own_directives = directives
         .split(',')
         .filter(is_valid)
-        .filter_map(|one| one.trim().strip_prefix("onceward::"))
-    {
+        .filter_map(|directive| directive.trim().strip_prefix("onceward::"));
+
+    let mut all = directives.to_owned();
+    for rest in own_directives {
         let parents = ["base", "model", "store", "engine", "service"]
             .map(|parent| format!("{parent}::{rest}"));
         let renamed = [
@@ -64,12 +67,9 @@ fn with_moved_modules(filter: &str) -> String {
         ]
         .into_iter()
         .filter_map(|(old, new)| Some(format!("{new}{}", rest.strip_prefix(old)?)));
-        all.extend(
-            parents
-                .into_iter()
-                .chain(renamed)
-                .map(|moved| format!(",onceward::{moved}")),
-        );
+        for moved in parents.into_iter().chain(renamed) {
+            all += &format!(",onceward::{moved}");
+        }
     }
     all + pattern
 }

@@ -24,10 +24,11 @@ pub(super) fn page(context: &Context, request: &CreateLogin) -> Result<(), Refus
     let url = context.ask(request)?.url;
     outln!("{url}");
     errln!("The link works once and expires in 10 minutes.");
-    match url
+
+    let local_address = url
         .strip_prefix("http://")
-        .and_then(|rest| rest.split('/').next())
-    {
+        .and_then(|rest| rest.split('/').next());
+    match local_address {
         Some(address) => {
             let port = address.rsplit(':').next().unwrap_or_default();
             errln!(
@@ -39,9 +40,11 @@ pub(super) fn page(context: &Context, request: &CreateLogin) -> Result<(), Refus
                 );
             }
         }
-        None => qr::lines(&url)
-            .iter()
-            .for_each(|line| print::white_on_black(line)),
+        None => {
+            for line in qr::lines(&url) {
+                print::white_on_black(&line);
+            }
+        }
     }
     Ok(())
 }
@@ -65,11 +68,14 @@ fn list(context: &Context, logins: &[StoredLogin]) {
     if logins.is_empty() {
         return outln!("There are no logins. Create one with `onceward page`.");
     }
+
     let row = |login: &StoredLogin| {
-        let rights = match (login.may_act, login.may_send_lists) {
-            (false, _) => "view",
-            (true, false) => "view, change",
-            (true, true) => "view, change, send lists",
+        let rights = if !login.may_act {
+            "view"
+        } else if login.may_send_lists {
+            "view, change, send lists"
+        } else {
+            "view, change"
         };
         let state = if login.is_link {
             "unused link"
@@ -77,6 +83,7 @@ fn list(context: &Context, logins: &[StoredLogin]) {
             "logged in"
         };
         let expires = print::time(login.expires_at_ms, &context.settings.agent.timezone);
+
         vec![
             login.id.clone(),
             login.who.clone(),

@@ -42,12 +42,13 @@ const ENVIRONMENT: [(&str, &str); 2] = [
 pub fn man(command: Option<&str>) -> Result<(), Refusal> {
     let table = built_table();
     let page = match command {
-        None => Some(&table),
-        Some(name) => table.find_subcommand(name),
+        None => &table,
+        Some(name) => table
+            .find_subcommand(name)
+            .ok_or_else(|| Refusal::not_found(format!("unknown command {:?}", name)))?,
     };
-    let no_command =
-        || Refusal::not_found(format!("unknown command {:?}", command.unwrap_or_default()));
-    Ok(write(page.ok_or_else(no_command)?, &mut std::io::stdout())?)
+
+    Ok(write(page, &mut std::io::stdout())?)
 }
 
 /// Writes the manual pages of the program and all commands, for packaging.
@@ -58,16 +59,15 @@ pub fn all_pages(folder: &Path) -> Result<(), Refusal> {
         let name = command
             .get_display_name()
             .unwrap_or_else(|| command.get_name());
-        write(
-            command,
-            &mut File::create(folder.join(format!("{name}.1")))?,
-        )?;
+        let mut file = File::create(folder.join(format!("{name}.1")))?;
+        write(command, &mut file)?;
         rest.extend(command.get_subcommands());
     }
     Ok(())
 }
 
-/// Building gives each subcommand its full name. `help` gets no page.
+/// The clap definition after building, which gives each subcommand its full name. `help` gets no
+/// page.
 fn built_table() -> clap::Command {
     let mut table = table().disable_help_subcommand(true);
     table.build();
@@ -78,6 +78,7 @@ fn write(command: &clap::Command, out: &mut impl Write) -> std::io::Result<()> {
     Man::new(command.clone())
         .source(concat!("onceward ", env!("CARGO_PKG_VERSION")))
         .render(out)?;
+
     let mut more = Roff::default();
     for (title, lines) in [("FILES", &FILES[..]), ("ENVIRONMENT", &ENVIRONMENT[..])] {
         more.control("SH", [title]);

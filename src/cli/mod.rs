@@ -1,19 +1,23 @@
 //! The command line. Each command runs a request from `operations`, which `reach.rs` routes to the
 //! agent.
+//!
+//! A command that has already printed its errors returns a `Refusal` with an empty text, which only
+//! sets the exit code.
 // Output goes through `print`, which escapes control characters.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
+mod adopt;
 mod agent_stream;
 mod change;
 mod check;
 mod data;
 mod demo;
+mod drain;
 mod enqueue;
 mod erase;
 mod events;
 mod export;
 mod filter;
-mod flow;
 mod handled;
 mod ids;
 mod import;
@@ -24,12 +28,13 @@ mod lists;
 mod logging;
 mod logins;
 mod manual;
-mod messages;
 mod offsite;
 mod opt_outs;
+mod pause;
 mod payload;
 mod print;
 mod qr;
+mod queue;
 pub mod reach;
 mod reload;
 mod report;
@@ -38,7 +43,11 @@ mod resend;
 mod run;
 mod sandbox;
 mod schema;
+mod settle;
+mod show;
+mod source;
 mod sql;
+mod status;
 mod unused;
 mod vendor_list;
 
@@ -92,7 +101,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Back up and recover", &["backup", "restore", "adopt"]),
 ];
 
-/// Includes the bundled SQLite version, which no package list shows.
+/// The text of `--version`. It includes the bundled SQLite version, which no package list shows.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     format!(
         "{} (SQLite {})",
@@ -133,9 +142,9 @@ enum Command {
     /// Show the progress of lists that were queued with `send`
     Batch(lists::BatchArgs),
     /// List messages
-    Queue(messages::QueueArgs),
+    Queue(queue::QueueArgs),
     /// Show a message's status, history and available actions
-    Show(messages::ShowArgs),
+    Show(show::ShowArgs),
     /// Print status and delivery changes
     Events(events::Args),
     /// Put queued messages on hold
@@ -147,19 +156,19 @@ enum Command {
     /// Change the send time of a waiting message
     Reschedule(reschedule::Args),
     /// Record the outcome of ERROR messages, after checking with the vendor
-    Settle(change::SettleArgs),
+    Settle(settle::SettleArgs),
     /// Send a copy of messages that provably never reached the customer
     Resend(resend::Args),
     /// Take failures and calls off the list of what needs attention
     Handled(handled::Args),
     /// Show the sending status, the backlog and what needs attention
-    Status(flow::StatusArgs),
+    Status(status::StatusArgs),
     /// Pause sending to one destination or to all
-    Pause(flow::Scoped<Pause>),
+    Pause(pause::Scoped<Pause>),
     /// Resume sending after a pause
-    Resume(flow::Scoped<Resume>),
+    Resume(pause::Scoped<Resume>),
     /// Wait until nothing is left to send, except messages that need attention
-    Drain(flow::DrainArgs),
+    Drain(drain::DrainArgs),
     /// Print a one-time login link for the web page
     Page(CreateLogin),
     /// List and revoke logins for the web page
@@ -170,12 +179,12 @@ enum Command {
     /// Restore both databases from a backup; stop the agent first
     Restore(data::RestoreArgs),
     /// Resume after a restore or copy, holding messages that may have been sent
-    Adopt(data::AdoptArgs),
+    Adopt(adopt::AdoptArgs),
     /// Upgrade or repair the outbox schema in applications' databases
-    Migrate(data::MigrateArgs),
+    Migrate(source::MigrateArgs),
     /// Manage outboxes in applications' own databases
     #[command(subcommand)]
-    Source(data::Source),
+    Source(source::Source),
     /// Manage opt-outs: recipients who must not receive messages
     #[command(subcommand)]
     Suppress(opt_outs::Suppress),
@@ -207,10 +216,10 @@ enum Command {
 
 /// Parses the arguments, runs the command, and prints any error.
 pub fn main() -> ExitCode {
-    let cli = match table()
+    let parsed = table()
         .try_get_matches()
-        .and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches))
-    {
+        .and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches));
+    let cli = match parsed {
         Ok(cli) => cli,
         Err(mut error) => {
             suggest(&mut error);
@@ -222,6 +231,7 @@ pub fn main() -> ExitCode {
             });
         }
     };
+
     let is_agent = matches!(cli.command, Command::Run);
     logging::start(if is_agent { "info" } else { "error" });
     if !is_agent {
@@ -231,6 +241,7 @@ pub fn main() -> ExitCode {
             Arc::new(AtomicBool::new(true)),
         );
     }
+
     let path = config::find(
         cli.config.as_deref(),
         std::env::var("ONCEWARD_CONFIG").ok().as_deref(),
@@ -249,6 +260,7 @@ pub fn main() -> ExitCode {
 impl Command {
     fn run(self, path: &Path) -> Result<(), Refusal> {
         let context = || Context::load(path);
+
         match self {
             Self::Init(args) => init::run(path, &args),
             Self::Check(args) => check::run(path, &args),
@@ -259,31 +271,31 @@ impl Command {
             Self::Send(args) => lists::send(path, &args),
             Self::Job(args) => job::command::run(path, &args),
             Self::Batch(args) => lists::batch(&context()?, args),
-            Self::Queue(args) => messages::queue(&context()?, args),
-            Self::Show(args) => messages::show(&context()?, &args),
+            Self::Queue(args) => queue::run(&context()?, args),
+            Self::Show(args) => show::run(&context()?, &args),
             Self::Events(args) => events::run(&context()?, &args),
             Self::Hold(args) => change::hold(&context()?, args),
             Self::Release(args) => change::release(&context()?, args),
             Self::Cancel(args) => change::cancel(&context()?, args),
             Self::Reschedule(args) => reschedule::run(&context()?, args),
-            Self::Settle(args) => change::settle(path, args),
+            Self::Settle(args) => settle::run(path, args),
             Self::Resend(args) => resend::run(&context()?, args),
             Self::Handled(args) => handled::run(&context()?, args),
-            Self::Status(args) => flow::status(&context()?, &args),
-            Self::Pause(request) => flow::pause(&context()?, request),
-            Self::Resume(request) => flow::resume(&context()?, request),
-            Self::Drain(args) => flow::drain(&context()?, &args),
+            Self::Status(args) => status::run(&context()?, &args),
+            Self::Pause(request) => pause::pause(&context()?, request),
+            Self::Resume(request) => pause::resume(&context()?, request),
+            Self::Drain(args) => drain::run(&context()?, &args),
             Self::Page(request) => logins::page(&context()?, &request),
             Self::Logins(command) => logins::run(&context()?, command),
             Self::Backup(args) => data::backup(path, &args).map_err(data::explain_to_root),
             Self::Restore(args) => data::restore(path, &args).map_err(data::explain_to_root),
-            Self::Adopt(args) => data::adopt(&context()?, &args),
-            Self::Migrate(args) => data::migrate(&context()?, args),
-            Self::Source(what) => data::source(&context()?, what),
+            Self::Adopt(args) => adopt::run(&context()?, &args),
+            Self::Migrate(args) => source::migrate(&context()?, args),
+            Self::Source(what) => source::run(&context()?, what),
             Self::Suppress(what) => opt_outs::run(path, what),
             Self::Report(args) => report::run(&context()?, &args),
             Self::Erase(args) => erase::run(&context()?, args),
-            Self::Purge => data::purge(&context()?),
+            Self::Purge => erase::purge(&context()?),
             Self::Sql(args) => sql::run(&context()?, &args),
             Self::Metrics => {
                 print::document(&context()?.ask(&Metrics {})?);
@@ -347,6 +359,7 @@ fn table() -> clap::Command {
             command.get_about().cloned().unwrap_or_default()
         )
     };
+
     let mut short = String::new();
     for (group, names) in GROUPS {
         let lines: String = names
@@ -356,6 +369,7 @@ fn table() -> clap::Command {
             .collect();
         short += &format!("{}\n{lines}\n", console::style(format!("{group}:")).bold());
     }
+
     let is_listed = |command: &&clap::Command| {
         GROUPS
             .iter()
@@ -370,6 +384,7 @@ fn table() -> clap::Command {
         "{short}{}\n{more}\n{EXIT_CODES}",
         console::style("More:").bold()
     );
+
     let short = short
         + "`onceward COMMAND --help` explains a command, and `onceward --help` lists all commands.";
     table

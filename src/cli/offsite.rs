@@ -14,11 +14,15 @@ pub fn backup(settings: &Settings) -> Result<(), Refusal> {
     store::run(settings, &|line| outln!("{line}"))
 }
 
-/// Returns the settings that are in place afterwards.
+/// Restores a branch or a snapshot, and returns the settings that are in place afterwards.
 pub fn restore(settings_file: &Path, name: Option<&str>, yes: bool) -> Result<Settings, Refusal> {
     let settings_file = std::path::absolute(settings_file)?;
     let repository = Repository::open(&settings_file)?;
-    let name = name.map_or_else(|| choose_branch(&repository), |name| Ok(name.to_owned()))?;
+    let name = match name {
+        Some(name) => name.to_owned(),
+        None => choose_branch(&repository)?,
+    };
+
     let confirm = |warning: String| input::confirm(&warning, yes);
     repository.restore(&name, &settings_file, &|line| outln!("{line}"), &confirm)
 }
@@ -28,6 +32,7 @@ fn choose_branch(repository: &Repository) -> Result<String, Refusal> {
     if let [(only, _)] = &branches[..] {
         return Ok(only.clone());
     }
+
     errln!("The repository has several branches:");
     for (name, time) in &branches {
         errln!("  {name:<24} last changed {time}");
@@ -38,6 +43,7 @@ fn choose_branch(repository: &Repository) -> Result<String, Refusal> {
             "name the branch to restore: `onceward restore --offsite BRANCH`",
         ));
     }
+
     errln!("Type the name of the one to restore:");
     let mut line = String::new();
     std::io::stdin().read_line(&mut line)?;

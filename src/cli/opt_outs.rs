@@ -39,8 +39,8 @@ pub fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
     }
 }
 
-/// The shell splits a number with spaces into arguments, which an HTTP destination would accept as
-/// ids.
+/// Adds opt-outs, except for the parts of a number that the shell has split at its spaces. An HTTP
+/// destination would accept those as ids.
 fn add(context: &Context, mut request: AddOptOuts) -> Result<(), Refusal> {
     let split = strict::take_split_numbers(&mut request.recipients, context.settings.agent.region);
     for number in &split {
@@ -48,9 +48,11 @@ fn add(context: &Context, mut request: AddOptOuts) -> Result<(), Refusal> {
             "{number}: not added, because these are parts of a phone number. Put each number in quotes"
         );
     }
+
     if !request.recipients.is_empty() {
         report(&context.ask(&request)?, |at| request.recipients[at].clone())?;
     }
+
     if split.is_empty() {
         Ok(())
     } else {
@@ -63,11 +65,12 @@ fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refus
     if json {
         return print::json(&page);
     }
-    let rows = page.opt_outs.iter().map(|one| {
+
+    let rows = page.opt_outs.iter().map(|opt_out| {
         let covers = [
-            &one.covers.destination,
-            &one.covers.channel,
-            &one.covers.class,
+            &opt_out.covers.destination,
+            &opt_out.covers.channel,
+            &opt_out.covers.class,
         ];
         let covers = covers.map(|text| {
             if text.is_empty() {
@@ -76,14 +79,15 @@ fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refus
                 text.clone()
             }
         });
-        let since = print::time(one.at_ms, &context.settings.agent.timezone);
-        let ends = [since, one.note.clone().unwrap_or_default()];
-        [one.recipient.clone()]
+        let since = print::time(opt_out.at_ms, &context.settings.agent.timezone);
+        let ends = [since, opt_out.note.clone().unwrap_or_default()];
+        [opt_out.recipient.clone()]
             .into_iter()
             .chain(covers)
             .chain(ends)
             .collect()
     });
+
     if !page.opt_outs.is_empty() {
         print::table(
             &["NUMBER", "DESTINATION", "CHANNEL", "CLASS", "SINCE", "NOTE"],
@@ -100,6 +104,7 @@ fn report(changed: &OptOutsChanged, name: impl Fn(usize) -> String) -> Result<()
     for (at, why) in &changed.bad {
         errln!("{}: {why}", print::plain(&name(*at)));
     }
+
     if changed.bad.is_empty() {
         Ok(())
     } else {

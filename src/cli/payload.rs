@@ -37,7 +37,11 @@ impl PayloadArgs {
     }
 
     pub(super) fn to_json(&self) -> Result<Box<RawValue>, Refusal> {
-        let json = self.payload.clone().map_or_else(|| self.neutral(), Ok)?;
+        let json = match &self.payload {
+            Some(json) => json.clone(),
+            None => self.neutral()?,
+        };
+
         RawValue::from_string(json).map_err(|error| {
             let text = format!(
                 r#"is not JSON ({error}). Use --text, or JSON such as {{"text":"Your order is ready."}}"#
@@ -57,6 +61,7 @@ impl PayloadArgs {
                 payload[key] = json!(value);
             }
         }
+
         if !self.variables.is_empty() {
             payload["variables"] = json!(variables(&self.variables)?);
         }
@@ -71,10 +76,8 @@ pub(super) fn variables(pairs: &[String]) -> Result<BTreeMap<String, String>, Re
         let (name, value) = pair.split_once('=').ok_or_else(|| {
             Refusal::new(Kind::Usage, "--var takes NAME=VALUE, such as --var no=1842")
         })?;
-        if variables
-            .insert(name.to_owned(), value.to_owned())
-            .is_some()
-        {
+        let earlier = variables.insert(name.to_owned(), value.to_owned());
+        if earlier.is_some() {
             return Err(Refusal::new(
                 Kind::Usage,
                 format!("--var {name} is given twice"),

@@ -39,13 +39,11 @@ pub fn error_line(text: &str) {
 
 /// Prints to standard error in colours that do not depend on the terminal's theme.
 pub fn white_on_black(text: &str) {
-    eprintln!(
-        "{}",
-        console::style(plain(text))
-            .for_stderr()
-            .color256(231)
-            .on_color256(16)
-    );
+    let styled = console::style(plain(text))
+        .for_stderr()
+        .color256(231)
+        .on_color256(16);
+    eprintln!("{}", styled);
 }
 
 /// Prints text that already ends with a line break.
@@ -75,10 +73,12 @@ pub fn command(purpose: &str, command: &str) {
 /// Prints help or a usage error. An error can quote an argument, so it has colours only if all
 /// arguments are harmless.
 pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>) {
-    if error.use_stderr()
-        && arguments
-            .any(|argument| plain(&argument.to_string_lossy()) != argument.to_string_lossy())
-    {
+    let needs_escaping = |argument: OsString| {
+        let text = argument.to_string_lossy();
+        plain(&text) != text
+    };
+
+    if error.use_stderr() && arguments.any(needs_escaping) {
         error_line(error.to_string().trim_end());
     } else {
         let _ = error.print();
@@ -97,6 +97,7 @@ pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     for row in std::iter::once::<Vec<String>>(heads).chain(rows) {
         let _ = writeln!(table, "{}", row.join("\t")); // writing to a Vec cannot fail
     }
+
     let text = String::from_utf8(table.into_inner().unwrap_or_default()).unwrap_or_default();
     let terminal = console::Term::stdout();
     for line in text.lines().map(str::trim_end) {
@@ -110,6 +111,7 @@ pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     }
 }
 
+/// Prints a line for each name that has a value.
 pub fn facts(facts: &[(&str, Option<String>)]) {
     for (name, fact) in facts {
         if let Some(fact) = fact {
@@ -163,13 +165,14 @@ pub fn json(answer: &impl Serialize) -> Result<(), Refusal> {
 
 /// Escapes terminal control and bidirectional characters as JSON does. Keeps line breaks.
 pub fn plain(text: &str) -> String {
-    let steers = |c: char| {
+    let is_control = |c: char| {
         (c.is_control() && c != '\n')
             || matches!(c, '\u{200e}' | '\u{200f}' | '\u{061c}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
     };
+
     text.chars()
         .map(|c| {
-            if steers(c) {
+            if is_control(c) {
                 format!("\\u{:04x}", u32::from(c))
             } else {
                 c.to_string()

@@ -1,8 +1,14 @@
 //! Routes a command's request to the agent.
 //!
 //! A running agent is reached over its socket, which also serves group members who cannot read the
-//! databases. Without an agent, a query reads the databases directly. An action starts a temporary
-//! agent without workers, which takes the lock and ingests the outboxes first.
+//! databases. Without an agent, a query reads the databases directly, on read-only connections. An
+//! action starts a temporary agent in this process, which locks the state directory, runs the
+//! relays and the dispatcher, and ingests the outboxes first.
+//!
+//! # Invariants
+//!
+//! - An action writes `inbox.db` through a dispatcher, even while the agent is stopped.
+//! - The temporary agent has no workers, so it sends nothing.
 
 use std::io::ErrorKind;
 use std::os::unix::net::UnixStream;
@@ -37,6 +43,7 @@ impl Context {
         if let Some(mistakes) = &mistakes {
             errln!("{mistakes}\nContinuing with the valid settings.\n");
         }
+
         Ok(Self {
             mistakes,
             ..Self::new(settings)?
@@ -63,6 +70,7 @@ impl Context {
         if let Some(answer) = ask_agent(&self.settings.listen.socket, request)? {
             return Ok(answer);
         }
+
         self.answer(request).map_err(|refusal| match refusal.kind {
             Kind::NotPermitted => {
                 let text = format!(
@@ -75,12 +83,11 @@ impl Context {
         })
     }
 
+    /// Runs a request in this process.
     fn answer<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
         if !R::ACTS {
-            return request.answer(
-                &Operator::new(self.settings.clone(), None),
-                &who::this_user(),
-            );
+            let operator = Operator::new(self.settings.clone(), None);
+            return request.answer(&operator, &who::this_user());
         }
         if let Some(mistakes) = &self.mistakes {
             return Err(Refusal::new(
@@ -88,6 +95,7 @@ impl Context {
                 format!("{mistakes}\nFix the settings first."),
             ));
         }
+
         let agent = Agent::start(&self.settings, false)?;
         let operator = Operator::new(self.settings.clone(), Some(agent.dispatcher().clone()));
         let answer =
@@ -100,20 +108,25 @@ impl Context {
 /// Waits until the outboxes are ingested, so that an action finds their messages.
 fn wait_for_relays(operator: &Operator) -> Result<(), Refusal> {
     let mut least = u32::MAX;
-    let mut since = clock::mono();
+    let mut last_progress = clock::mono();
+
     loop {
         let sources = status::files(operator, &*operator.read()?)?;
         let waiting: u32 = sources
             .iter()
-            .filter(|one| one.is_ok())
-            .filter_map(|one| one.waiting)
+            .filter(|source| source.is_ok())
+            .filter_map(|source| source.waiting)
             .sum();
+
         // Applications may keep inserting, so only a new minimum counts as progress.
         if waiting < least {
-            (least, since) = (waiting, clock::mono());
+            least = waiting;
+            last_progress = clock::mono();
         }
-        // Ingestion can stall, for example after a restore.
-        if waiting == 0 || clock::mono().saturating_duration_since(since) > INGEST_STALL_TIMEOUT {
+
+        // Ingest can stall, for example after a restore.
+        let idle = clock::mono().saturating_duration_since(last_progress);
+        if waiting == 0 || idle > INGEST_STALL_TIMEOUT {
             return Ok(());
         }
         std::thread::sleep(Duration::from_millis(10));
@@ -134,6 +147,7 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
         }
         Err(_) => return Ok(None),
     };
+
     let broken = |why: &dyn std::fmt::Display| {
         Refusal::unavailable(format!(
             "{}: the agent did not respond ({why}). The command may still have taken effect: check with `onceward show` or `onceward \
@@ -141,24 +155,21 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
             socket.display()
         ))
     };
+
     let body = serde_json::to_vec(request)
         .map_err(|error| Refusal::new(Kind::BadData, error.to_string()))?;
     let path = format!("/v1/ask/{}", R::NAME);
-    let (status, answer) = AgentStream::new(stream, socket)
-        .and_then(|stream| {
-            onceward_wire::post(
-                stream,
-                &path,
-                &[("Onceward-User", &who::this_user())],
-                &body,
-            )
-        })
+    let user = who::this_user();
+    let stream = AgentStream::new(stream, socket).map_err(|error| broken(&error))?;
+    let (status, answer) = onceward_wire::post(stream, &path, &[("Onceward-User", &user)], &body)
         .map_err(|error| broken(&error))?;
+
     if status == 200 {
         return serde_json::from_slice(&answer)
             .map(Some)
             .map_err(|error| broken(&error));
     }
-    Err(serde_json::from_slice(&answer)
-        .unwrap_or_else(|_| broken(&String::from_utf8_lossy(&answer).trim())))
+    let refusal = serde_json::from_slice(&answer)
+        .unwrap_or_else(|_| broken(&String::from_utf8_lossy(&answer).trim()));
+    Err(refusal)
 }

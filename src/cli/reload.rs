@@ -1,4 +1,4 @@
-//! `reload`.
+//! `reload`: makes the running agent read its settings again.
 
 use std::path::Path;
 
@@ -18,24 +18,23 @@ pub(super) fn run(path: &Path) -> Result<(), Refusal> {
     };
     let settings = Settings::salvage(path);
     user::become_owner_of(&settings.agent.state_dir)?;
+
     let socket = &settings.listen.socket;
-    match (
-        ask_agent(
-            socket,
-            &Reload {
-                file: settings.file.clone(),
-            },
-        )?,
-        mistakes,
-    ) {
-        (Some(reloaded), _) => reloaded.lines.iter().for_each(|line| outln!("{line}")),
-        (None, Some(mistakes)) => return Err(mistakes.into()),
-        (None, None) => {
-            return Err(Refusal::unavailable(format!(
-                "no agent is listening on {}. Start the agent, or restart it if you have changed [listen] socket",
-                socket.display()
-            )));
+    let request = Reload {
+        file: settings.file.clone(),
+    };
+    let Some(reloaded) = ask_agent(socket, &request)? else {
+        if let Some(mistakes) = mistakes {
+            return Err(mistakes.into());
         }
+        return Err(Refusal::unavailable(format!(
+            "no agent is listening on {}. Start the agent, or restart it if you have changed [listen] socket",
+            socket.display()
+        )));
+    };
+
+    for line in &reloaded.lines {
+        outln!("{line}");
     }
     Ok(())
 }

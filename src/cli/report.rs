@@ -1,10 +1,9 @@
-//! `report`.
+//! `report`: a month's counts as tables, CSV or JSON.
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::operations::Refusal;
-use crate::usage::MonthlyReport;
-use crate::usage::{Usage, UsageRow};
+use crate::usage::{MonthlyReport, Usage, UsageRow};
 use crate::web::{Language, Spreadsheet};
 
 const COUNTS: [&str; 5] = ["SENT", "DELIVERED", "UNDELIVERED", "FAILED", "UNKNOWN"];
@@ -27,6 +26,7 @@ pub struct Args {
 pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let usage = context.ask(&args.request)?;
     let sheet = Spreadsheet::new(&context.settings, args.lang.unwrap_or_default());
+
     if args.json {
         print::json(&usage)?;
     } else if args.csv {
@@ -34,10 +34,10 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     } else {
         print_tables(&usage);
     }
-    sheet
-        .caveats(&usage)
-        .iter()
-        .for_each(|caveat| errln!("{caveat}"));
+
+    for caveat in sheet.caveats(&usage) {
+        errln!("{caveat}");
+    }
     Ok(())
 }
 
@@ -51,6 +51,7 @@ fn print_tables(usage: &Usage) {
     if usage.rows.is_empty() {
         return;
     }
+
     let rows = usage.rows.iter().map(|UsageRow { group, counts }| {
         [
             &group.day,
@@ -68,6 +69,7 @@ fn print_tables(usage: &Usage) {
         &[&["DAY", "KIND", "DESTINATION", "TYPE"][..], &COUNTS].concat(),
         rows,
     );
+
     let totals = usage.totals_by(|group| format!("{} {}", group.destination, group.message_type));
     let totals = totals.into_iter().chain([("all".to_owned(), usage.total)]);
     outln!();

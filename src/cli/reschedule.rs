@@ -1,4 +1,4 @@
-//! `onceward reschedule`.
+//! `reschedule`: changes the send time of a waiting message.
 
 use super::print::outln;
 use super::reach::Context;
@@ -21,26 +21,14 @@ pub(super) struct Args {
     note: Option<String>,
 }
 
-pub(super) fn run(
-    context: &Context,
-    Args {
-        message,
-        at,
-        source,
-        note,
-    }: Args,
-) -> Result<(), Refusal> {
-    let not_before_ms = future(&at, &context.settings.agent.timezone)?;
-    outln!(
-        "{}",
-        context
-            .ask(&Reschedule {
-                message,
-                not_before_ms,
-                source,
-                note
-            })?
-            .text
-    );
+pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
+    let request = Reschedule {
+        message: args.message,
+        not_before_ms: future(&args.at, &context.settings.agent.timezone)?,
+        source: args.source,
+        note: args.note,
+    };
+
+    outln!("{}", context.ask(&request)?.text);
     Ok(())
 }

@@ -1,9 +1,9 @@
-//! `resend`.
+//! `resend`: queues copies of messages that provably have not arrived.
 
-use super::filter::Filters;
+use super::filter::{self, FilterArgs};
 use super::ids;
 use super::reach::Context;
-use crate::operations::{Filter, Kind, Refusal, Resend, Selection};
+use crate::operations::{Kind, Refusal, Resend, Selection};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -21,10 +21,7 @@ pub(super) struct Args {
     #[arg(long)]
     all: bool,
     #[command(flatten)]
-    filters: Filters,
-    /// Filter by source (the name of an outbox)
-    #[arg(long, value_name = "NAME")]
-    source: Option<String>,
+    filters: FilterArgs,
     /// Fetch waiting delivery reports and show what would be resent, without queueing anything
     #[arg(long)]
     dry_run: bool,
@@ -37,44 +34,39 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
-    let filter = args
-        .filters
-        .build(args.source.clone(), &context.settings.agent.timezone)?;
-    let has_filter = filter
-        != Filter {
-            source: args.source.clone(),
-            ..Filter::default()
-        }
-        .into();
+    let selection = args.filters.build(&context.settings.agent.timezone)?;
+    let has_filter = filter::narrows(&selection);
     let Selection {
         filter,
         meant_before_ms,
-    } = filter;
+    } = selection;
+
+    let source = filter.source.clone();
     let all = (args.all || has_filter).then_some(filter);
     let request = Resend {
         messages: Vec::new(),
         all,
         meant_before_ms,
-        source: args.source,
+        source,
         dry_run: args.dry_run,
         note: args.note,
     };
+
     if args.all && !has_filter && !args.dry_run && !args.yes {
         let plan = context.ask(&Resend {
             dry_run: true,
             ..request.clone()
         })?;
         if plan.changed > 0 {
-            return Err(Refusal::new(
-                Kind::Usage,
-                format!(
-                    "{} Add a filter such as --since, or confirm with --yes",
-                    plan.text
-                ),
-            ));
+            let text = format!(
+                "{} Add a filter such as --since, or confirm with --yes",
+                plan.text
+            );
+            return Err(Refusal::new(Kind::Usage, text));
         }
         return ids::report(plan);
     }
+
     ids::apply(args.messages, |messages| {
         context.ask(&Resend {
             messages,

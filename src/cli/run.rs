@@ -28,13 +28,11 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         alert::report_failed_start(path, &error.outline(), is_retried);
     })?;
     let agent = start(settings).inspect_err(|refusal| {
-        // The unit's RestartPreventExitStatus.
-        alert::report_failed_start(
-            path,
-            &refusal.text,
-            !matches!(refusal.kind, Kind::Settings | Kind::NotFound),
-        );
+        // These kinds have the exit codes in the systemd unit's RestartPreventExitStatus.
+        let is_retried = !matches!(refusal.kind, Kind::Settings | Kind::NotFound);
+        alert::report_failed_start(path, &refusal.text, is_retried);
     })?;
+
     log::info!(
         "onceward {} is ready. Settings: {}",
         env!("CARGO_PKG_VERSION"),
@@ -50,6 +48,7 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         // agent.
         died = !agent.is_alive();
         notify_systemd(&[NotifyState::Watchdog]);
+
         let operator = agent.operator();
         if std::env::var_os("NOTIFY_SOCKET").is_some()
             && let Ok(overview) = GetStatus::default().answer(&operator, "")
@@ -57,9 +56,11 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
             notify_systemd(&[NotifyState::Status(&overview.text)]);
         }
     }
+
     log::info!("stopping: waiting for requests in flight");
     notify_systemd(&[NotifyState::Stopping]);
     agent.stop();
+
     if died {
         return Err(Refusal::new(
             Kind::Io,
@@ -76,6 +77,7 @@ fn start(settings: Settings) -> Result<Embedded, Refusal> {
     for warning in volumes::warnings(&settings) {
         log::warn!("{warning}");
     }
+
     Embedded::start_with(&Arc::new(settings))
 }
 
@@ -86,6 +88,7 @@ struct Signal(UnixStream);
 impl Signal {
     fn listen() -> std::io::Result<Self> {
         let (receiver, sender) = UnixStream::pair()?;
+
         // A second signal exits at once. That is safe, because the next start recovers the messages
         // in flight.
         let second = Arc::new(AtomicBool::new(false));
@@ -97,6 +100,7 @@ impl Signal {
         Ok(Self(receiver))
     }
 
+    /// Returns whether a signal arrived within the timeout.
     fn wait(&self, timeout: Duration) -> std::io::Result<bool> {
         self.0.set_read_timeout(Some(timeout))?;
         match (&self.0).read(&mut [0]) {

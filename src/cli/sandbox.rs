@@ -63,10 +63,12 @@ pub fn run(args: Args) -> Result<(), Refusal> {
         webhook: args.webhook,
         ..Options::default()
     };
+
     let sandbox = Sandbox::start(options)
         .map_err(|error| Refusal::unavailable(format!("{}: {error}", args.listen)))?;
     let _mark = sandbox_mark::set(sandbox.address())?;
     sandbox.set_webhook_secret(&args.webhook_secret.unwrap_or_default());
+
     outln!(
         "Sandbox vendor on http://{}. No message is delivered.",
         sandbox.address()
@@ -75,12 +77,14 @@ pub fn run(args: Args) -> Result<(), Refusal> {
         "Received requests: http://{}/sandbox/arrivals",
         sandbox.address()
     );
+
     loop {
         std::thread::park();
     }
 }
 
-/// The kernel drops the signals for which a container's first process has no handler.
+/// Handles SIGTERM and SIGINT if this is a container's first process, because the kernel drops the
+/// signals for which that process has no handler.
 fn stop_on_signals() -> std::io::Result<()> {
     if std::process::id() == 1 {
         for signal in [SIGTERM, SIGINT] {

@@ -6,10 +6,10 @@ use super::reach::Context;
 use crate::model::unused::UnusedInput;
 use crate::operations::NoteUnused;
 
-/// Fits into one request.
+/// The number of entries that fits into one request.
 const BATCH: usize = 200;
 
-/// Reports the rest when it is dropped.
+/// Collects refused input, and reports it in batches. Dropping it reports the last batch.
 pub(super) struct Unused<'a> {
     /// `None` for a preview, and for a person at a terminal.
     context: Option<&'a Context>,
@@ -35,7 +35,7 @@ impl<'a> Unused<'a> {
         }
     }
 
-    /// For the failure of a whole command, which says less than the entries before it.
+    /// Adds the failure of a whole command, unless there already is a more specific entry.
     pub(super) fn add_if_first(&mut self, input: UnusedInput) {
         if !self.has_any {
             self.add(input);
@@ -44,7 +44,9 @@ impl<'a> Unused<'a> {
 
     fn report(&mut self) {
         let inputs = std::mem::take(&mut self.inputs);
-        if let Some(context) = self.context.filter(|_| !inputs.is_empty()) {
+        if let Some(context) = self.context
+            && !inputs.is_empty()
+        {
             let _ = context.ask(&NoteUnused(inputs));
         }
     }

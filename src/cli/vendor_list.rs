@@ -1,4 +1,4 @@
-//! `settle --from`.
+//! `settle --from`: settles messages from a history that was downloaded from the vendor.
 
 use std::path::{Path, PathBuf};
 
@@ -45,35 +45,28 @@ pub fn run(
     note: Option<String>,
 ) -> Result<(), Refusal> {
     let Input { reader, name, .. } = Input::open(file)?;
-    let file = FileBytes(
-        UPLOAD
-            .read(reader)
-            .map_err(|error| unreadable(&name, &error))?,
-    );
-    let ListArgs {
-        dry_run,
-        result_column,
-        sent_values,
-        failed_values,
-        assume_sent,
-        json,
-        ..
-    } = args;
-    let done = Context::load(settings)?.ask(&SettleFromList {
-        file,
-        dry_run,
-        result_column,
-        sent_values,
-        failed_values,
-        assume_sent,
+    let bytes = UPLOAD
+        .read(reader)
+        .map_err(|error| unreadable(&name, &error))?;
+
+    let request = SettleFromList {
+        file: FileBytes(bytes),
+        dry_run: args.dry_run,
+        result_column: args.result_column,
+        sent_values: args.sent_values,
+        failed_values: args.failed_values,
+        assume_sent: args.assume_sent,
         note,
-    })?;
-    if json {
+    };
+    let done = Context::load(settings)?.ask(&request)?;
+
+    if args.json {
         print::json(&done)?;
     } else {
         print_matches(&done);
         print_summary(&done);
     }
+
     if done.count(Finding::Unclear) > 0 {
         let text = if done.has_result_column {
             "some results were not understood. Name them with --sent-values and --failed-values, or choose --result-column"
@@ -101,19 +94,17 @@ fn print_matches(done: &Settlements) {
             one.result.clone(),
         ]
     });
+
     if !done.matches.is_empty() {
         print::table(&["MESSAGE", "TO", "FINDING", "ROW", "RESULT"], rows);
     }
 }
 
 fn print_summary(done: &Settlements) {
-    let [sent, failed, unclear, proposed] = [
-        Finding::Sent,
-        Finding::Failed,
-        Finding::Unclear,
-        Finding::Proposed,
-    ]
-    .map(|finding| done.count(finding));
+    let sent = done.count(Finding::Sent);
+    let failed = done.count(Finding::Failed);
+    let unclear = done.count(Finding::Unclear);
+    let proposed = done.count(Finding::Proposed);
     let verb = if done.dry_run {
         "Would settle"
     } else {
@@ -123,6 +114,7 @@ fn print_summary(done: &Settlements) {
         "{verb} {sent} as SENT and {failed} as FAILED. Still open: {unclear} unclear, {proposed} proposed, {} not in the list.",
         done.absent
     );
+
     if proposed > 0 {
         errln!(
             "A proposal matches by number, not by id. Check the row, then run `onceward settle ID --sent` or `--failed`. A release would send it again."

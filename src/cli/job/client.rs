@@ -29,12 +29,9 @@ pub(super) fn query(file: &JobFile) -> Result<Command, Refusal> {
     };
 
     // MySQL 9 has no `source` command, so the query is the standard input.
-    let input = in_memory(&file.sql);
-    command.stdin(
-        input.map_err(|error| {
-            Refusal::new(Kind::Io, format!("cannot pass on the query: {error}"))
-        })?,
-    );
+    let input = in_memory(&file.sql)
+        .map_err(|error| Refusal::new(Kind::Io, format!("cannot pass on the query: {error}")))?;
+    command.stdin(input);
     Ok(command)
 }
 
@@ -76,25 +73,24 @@ fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
         command.args(["--raw", "--skip-column-names"]);
     }
 
-    command.args(database.host.iter().map(|host| {
+    if let Some(host) = &database.host {
         let option = if host.starts_with('/') {
             "socket"
         } else {
             "host"
         };
-        format!("--{option}={host}")
-    }));
-    command.args(database.port.map(|port| format!("--port={port}")));
+        command.arg(format!("--{option}={host}"));
+    }
+    if let Some(port) = database.port {
+        command.arg(format!("--port={port}"));
+    }
     command.arg(format!("--user={}", database.user));
     command.arg(format!("--database={}", database.name));
 
     // Other users can read a process's arguments, but not its environment.
-    command.envs(
-        database
-            .password
-            .iter()
-            .map(|password| ("MYSQL_PWD", password.reveal())),
-    );
+    if let Some(password) = &database.password {
+        command.env("MYSQL_PWD", password.reveal());
+    }
     command
 }
 
@@ -113,6 +109,7 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     } else {
         command.arg("--csv");
     }
+
     command.envs([
         ("PGCLIENTENCODING", "UTF8"),
         ("PGDATESTYLE", "ISO, YMD"),
@@ -121,15 +118,16 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     command.env("PGTZ", zone.for_posix());
 
     command.env("PGDATABASE", &database.name);
-    command.envs(database.host.iter().map(|host| ("PGHOST", host)));
-    command.envs(database.port.map(|port| ("PGPORT", port.to_string())));
+    if let Some(host) = &database.host {
+        command.env("PGHOST", host);
+    }
+    if let Some(port) = database.port {
+        command.env("PGPORT", port.to_string());
+    }
     command.env("PGUSER", &database.user);
-    command.envs(
-        database
-            .password
-            .iter()
-            .map(|password| ("PGPASSWORD", password.reveal())),
-    );
+    if let Some(password) = &database.password {
+        command.env("PGPASSWORD", password.reveal());
+    }
     command
 }
 
@@ -149,6 +147,7 @@ fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     } else {
         command.args(["-csv", "-header"]);
     }
+
     command.env("TZ", zone.for_posix());
     command.arg(&file.database.name);
     command
@@ -176,8 +175,8 @@ fn in_memory(text: &str) -> io::Result<File> {
     Ok(file)
 }
 
-/// MySQL knows the names of zones only if somebody has loaded them, so a zone without daylight
-/// saving time is given as its offset.
+/// The time zone of a database session. MySQL knows the names of zones only if somebody has loaded
+/// them, so a zone without daylight saving time is given as its offset.
 enum Zone {
     Fixed(Offset),
     Named(String),
@@ -206,7 +205,7 @@ impl Zone {
         }
     }
 
-    /// POSIX counts the hours to the west.
+    /// The zone as a value of `TZ`, in which POSIX inverts the sign of the offset.
     fn for_posix(&self) -> String {
         match self {
             Self::Fixed(offset) => {

@@ -5,20 +5,22 @@ use crate::base::text::pattern::is_match;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum ClientError {
-    /// It could not start, log in or read its query.
+    /// The client could not start, log in or read its query.
     Connection,
     Sql,
 }
 
 impl ClientError {
-    /// Only words that a client uses count, because a script may log an error that it has dealt
-    /// with.
+    /// Classifies a line of error output. Only the wording of known clients counts, because a
+    /// script may log an error that it has handled.
     pub(super) fn in_line(line: &str) -> Option<Self> {
         let line = console::strip_ansi_codes(line);
         if is_connection_error(&line) {
             Some(Self::Connection)
+        } else if is_sql_error(&line) {
+            Some(Self::Sql)
         } else {
-            is_sql_error(&line).then_some(Self::Sql)
+            None
         }
     }
 }

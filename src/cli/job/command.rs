@@ -48,10 +48,8 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
     } = args;
     if *dry_run && !in_unit && unit::can_run(settings) {
         let flags: &[&str] = if *json { &["--json"] } else { &[] };
-        return unit::run_like(
-            name,
-            &[&["job", name, "--dry-run", "--in-unit"], flags].concat(),
-        );
+        let arguments = [&["job", name, "--dry-run", "--in-unit"], flags].concat();
+        return unit::run_like(name, &arguments);
     }
 
     let job = Job {
@@ -59,6 +57,7 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
         dry_run: *dry_run,
         json: *json,
     };
+
     // A person sees the error, and may only have mistyped the name.
     let is_attended = *dry_run || std::io::stderr().is_terminal();
     let file = match JobFile::read(settings, name) {
@@ -73,7 +72,9 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
     };
 
     let mut run = run_command(name, file.overdue, query);
-    if let (Err(_), Some(hint)) = (&run.output, client::hint(&file)) {
+    if run.output.is_err()
+        && let Some(hint) = client::hint(&file)
+    {
         errln!("{hint}");
     }
 
@@ -81,13 +82,11 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
         run.session.time_zone = Some(client::zone_of(&file));
         return job.enqueue(run);
     };
-    job.send(
-        run,
-        &ListOptions {
-            format: Some(client::format(file.database.kind)),
-            ..options.clone()
-        },
-    )
+    let options = ListOptions {
+        format: Some(client::format(file.database.kind)),
+        ..options.clone()
+    };
+    job.send(run, &options)
 }
 
 /// Records a failed run, because a timer's output alerts nobody.

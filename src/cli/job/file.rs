@@ -17,23 +17,23 @@ use crate::lists::ListOptions;
 use crate::operations::{Kind, Refusal};
 use crate::settings::secret::{Reading, Secrets};
 
-/// Three runs of the packaged timer.
+/// The default of `overdue`: three runs of the packaged timer.
 pub(super) const DEFAULT_OVERDUE: Duration = Duration::from_secs(15 * 60);
 
 pub(super) struct JobFile {
     pub(super) database: Database,
-    /// Of the database session.
+    /// The time zone of the database session.
     pub(super) time_zone: TimeZone,
     pub(super) overdue: Duration,
-    /// With these, the query selects a list instead of messages.
+    /// The options in `[reminders]`. With them, the query selects a list instead of messages.
     pub(super) reminders: Option<ListOptions>,
-    /// Its lines have the numbers that they have in the file.
+    /// The query, padded so that its lines have the same numbers as in the file.
     pub(super) sql: String,
 }
 
 pub(super) struct Database {
     pub(super) kind: DatabaseKind,
-    /// For SQLite, a path.
+    /// The database's name, or its path for SQLite.
     pub(super) name: String,
     /// A name, an address, or the path of a Unix socket. `None` is the client's usual socket.
     pub(super) host: Option<String>,
@@ -61,7 +61,7 @@ struct Header {
     host: Option<String>,
     port: Option<u16>,
     user: Option<String>,
-    /// Of any type, because an error about its type would quote it.
+    /// A reference to a secret. Any type is accepted here, because a type error would quote it.
     password: Option<Value>,
     time_zone: Option<String>,
     overdue: Option<String>,
@@ -116,6 +116,7 @@ impl JobFile {
     }
 }
 
+/// Splits a job's file into its header and its query.
 fn split(text: &str) -> Result<(Header, String), String> {
     let Some(comment) = captures!(r"(?s)^\s*/\*(.*?)\*/", text).and_then(|found| found.get(1))
     else {
@@ -135,10 +136,8 @@ fn split(text: &str) -> Result<(Header, String), String> {
     if query.trim().is_empty() {
         return Err("has no query after its comment".into());
     }
-    Ok((
-        header,
-        "\n".repeat(line_breaks_before(comment.end())) + query,
-    ))
+    let padding = "\n".repeat(line_breaks_before(comment.end()));
+    Ok((header, padding + query))
 }
 
 impl Header {
@@ -168,6 +167,7 @@ impl Header {
         // the container's.
         let host = host.filter(|host| host != "localhost" || port.is_none());
         let host = host.or_else(|| port.map(|_| "127.0.0.1".to_owned()));
+
         let password = password
             .map(|place| read_password(&place, folder))
             .transpose()?;
@@ -198,12 +198,8 @@ fn read_password(place: &Value, folder: &Path) -> Result<Secret, String> {
 fn time_zone(text: &str) -> Result<TimeZone, String> {
     let offset = captures!(r"^([-+])(\d\d):([0-5]\d)$", text).and_then(|found| {
         let minutes = found[2].parse::<i32>().ok()? * 60 + found[3].parse::<i32>().ok()?;
-        Offset::from_seconds(if &found[1] == "-" {
-            -60 * minutes
-        } else {
-            60 * minutes
-        })
-        .ok()
+        let sign = if &found[1] == "-" { -1 } else { 1 };
+        Offset::from_seconds(sign * 60 * minutes).ok()
     });
 
     let zone = offset
@@ -221,7 +217,7 @@ struct Reminders {
     options: ListOptions,
 }
 
-/// The keys of `[reminders]` are the options of `send`, so its parser checks them.
+/// Parses `[reminders]`. Its keys are the options of `send`, so that command's parser checks them.
 fn list_options(table: &Table, name: &str) -> Result<ListOptions, String> {
     let defaults = [
         ("batch", Value::from(name)),
@@ -229,21 +225,21 @@ fn list_options(table: &Table, name: &str) -> Result<ListOptions, String> {
         ("cancel_most", true.into()),
     ];
     let mut options = Table::from_iter(defaults.map(|(key, value)| (key.to_owned(), value)));
-    options.extend(
-        table
-            .iter()
-            .map(|(key, value)| (key.replace('-', "_"), value.clone())),
-    );
+    for (key, value) in table {
+        options.insert(key.replace('-', "_"), value.clone());
+    }
 
     let mut words = Vec::new();
     for (key, value) in &options {
         let option = format!("--{}", key.replace('_', "-"));
-        for value in value
-            .as_array()
-            .map_or(std::slice::from_ref(value), Vec::as_slice)
-        {
+        let values = match value {
+            Value::Array(values) => values.as_slice(),
+            value => std::slice::from_ref(value),
+        };
+        for value in values {
             match value {
-                Value::Boolean(is_set) => words.extend(is_set.then(|| option.clone())),
+                Value::Boolean(true) => words.push(option.clone()),
+                Value::Boolean(false) => {}
                 Value::String(text) => words.push(format!("{option}={text}")),
                 Value::Integer(number) => words.push(format!("{option}={number}")),
                 _ => return Err(format!("[reminders] {key} must be in double quotes")),

@@ -1,7 +1,15 @@
 //! Watched jobs. `enqueue --job` and `send --job` take a program, and `job` makes one from a SQL
 //! file.
 //!
-//! A journal keeps what a run prints, so only a dry run and `--json` show texts or names.
+//! A run executes the program (`program.rs`), and submits its output or its failure to the agent,
+//! which queues the messages and raises an alert if the job is overdue.
+//!
+//! # Invariants
+//!
+//! - **A job needs no driver.** `job` runs the database's own client, as the job's user, and
+//!   `client.rs` has all of the client's options.
+//! - The program runs before `Context::load`, where root switches to the agent's user.
+//! - Only a dry run and `--json` show texts or names, because a journal keeps what a run prints.
 
 mod client;
 mod client_error;
@@ -49,9 +57,10 @@ fn name(text: &str) -> Result<String, &'static str> {
     let is_valid = text.starts_with(char::is_alphanumeric)
         && text.chars().count() <= 40
         && text.chars().all(is_allowed);
-    is_valid
-        .then(|| text.to_owned())
-        .ok_or("use up to 40 letters, digits, -, _ and ., and start with a letter or digit")
+    if !is_valid {
+        return Err("use up to 40 letters, digits, -, _ and ., and start with a letter or digit");
+    }
+    Ok(text.to_owned())
 }
 
 fn overdue(text: &str) -> Result<Duration, &'static str> {
@@ -95,11 +104,8 @@ impl JobArgs {
 
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
-        Ok(run_command(
-            self.job.as_deref().unwrap_or_default(),
-            overdue,
-            command,
-        ))
+        let name = self.job.as_deref().unwrap_or_default();
+        Ok(run_command(name, overdue, command))
     }
 }
 
@@ -156,6 +162,7 @@ impl Job<'_> {
         } else {
             submit(&context, &EnqueueJob(run))?
         };
+
         if self.json {
             print::json(&report)?;
         } else {
@@ -193,6 +200,7 @@ impl Job<'_> {
         } else {
             submit(&context, &SendJob { run, options })?
         };
+
         match &report {
             _ if self.json => print::json(&report)?,
             Some(report) if self.dry_run => {
@@ -202,7 +210,7 @@ impl Job<'_> {
             None => outln!("A later run has finished first, so this one has changed nothing."),
         }
 
-        // The list's own are printed already.
+        // The list's own warnings are already printed.
         for printed in report.iter().flat_map(|report| &report.warnings) {
             warnings.remove(&printed.code);
         }
@@ -213,14 +221,12 @@ impl Job<'_> {
     fn explain_holds(&self, name: &str, report: &LinesReport) {
         if self.dry_run {
             let holds = report.new > 0 && (report.is_new_job || report.is_in_doubt);
-            return errln!(
-                "Dry run: nothing was queued.{}",
-                if holds {
-                    " A run would put the new messages on hold."
-                } else {
-                    ""
-                }
-            );
+            let remark = if holds {
+                " A run would put the new messages on hold."
+            } else {
+                ""
+            };
+            return errln!("Dry run: nothing was queued.{}", remark);
         }
 
         let say = if self.json {
@@ -229,6 +235,7 @@ impl Job<'_> {
             print::line
         };
         let held = words::count(report.new, "message is", "messages are");
+
         if report.is_new_job && report.new == 0 {
             say(&format!(
                 "The job {name} is new, so its first messages will be held for a review."
@@ -244,6 +251,7 @@ impl Job<'_> {
                 "  Never to send them: onceward cancel --job {name}"
             ));
         }
+
         if report.is_in_doubt && report.new > 0 {
             say(&format!(
                 "{held} HELD in doubt, because a restore has lost a period. See `onceward status`."
@@ -261,6 +269,7 @@ fn submit<T>(
     request: &impl Request<Answer = Succeeded<T>>,
 ) -> Result<Succeeded<T>, Refusal> {
     let succeeded = context.ask(request)?;
+
     if let Some(gap_ms) = succeeded.gap_ms {
         errln!(
             "This run ends a gap of {}. If the query covers a shorter period, it has missed events.",
@@ -273,7 +282,7 @@ fn submit<T>(
     Ok(succeeded)
 }
 
-/// Without those that the output shows by itself.
+/// Prints the warnings, except those that the run's output already shows.
 fn print_warnings(codes: &BTreeSet<String>) {
     for code in codes {
         if ![job_warning::ERROR_OUTPUT, job_warning::INVALID_INPUT].contains(&code.as_str()) {
@@ -285,25 +294,31 @@ fn print_warnings(codes: &BTreeSet<String>) {
 fn print_lines(report: &LinesReport) {
     for line in &report.previews {
         enqueue::print_preview(&line.key, &line.preview);
-        line.payload.iter().for_each(|payload| outln!("{payload}"));
+        if let Some(payload) = &line.payload {
+            outln!("{payload}");
+        }
     }
-    report.errors.iter().for_each(|error| errln!("{error}"));
-    report
-        .damaged_lines
-        .iter()
-        .for_each(|number| errln!("line {number}: the text looks damaged"));
 
-    let [new, known, conflicts, invalid] =
-        [report.new, report.known, report.conflicts, report.invalid].map(|count| count as usize);
-    outln!("{}", enqueue::summary(new, known, conflicts, invalid));
+    for error in &report.errors {
+        errln!("{error}");
+    }
+    for number in &report.damaged_lines {
+        errln!("line {number}: the text looks damaged");
+    }
+
+    let summary = enqueue::summary(
+        report.new as usize,
+        report.known as usize,
+        report.conflicts as usize,
+        report.invalid as usize,
+    );
+    outln!("{}", summary);
 }
 
 fn print_list(report: &ListReport) {
     outln!("{}", lists::summary(report));
-    if let Some(update) = report
-        .update
-        .as_ref()
-        .filter(|update| update.removed + update.to_call > 0)
+    if let Some(update) = &report.update
+        && update.removed + update.to_call > 0
     {
         outln!(
             "Cancelled: {}. Customers to call: {}.",

@@ -23,7 +23,7 @@ const POLL: Timespec = Timespec {
 /// Only the end of the error output is passed on.
 const ERROR_BYTES_MAX: usize = 64 << 10;
 
-/// Its text is stored, so it has nothing from the program.
+/// Why a run failed. The text is stored, so it quotes nothing that the program printed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
     #[error("the program was not found")]
@@ -79,8 +79,9 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
 
     errors.search();
     let text = String::from_utf8_lossy(&errors.pipe.bytes);
-    text.lines()
-        .for_each(|line| errln!("{}", line.replace('\t', "  ")));
+    for line in text.lines() {
+        errln!("{}", line.replace('\t', "  "));
+    }
 
     match (status?.code(), errors.found) {
         (Some(0), None) => Ok(Output {
@@ -94,9 +95,10 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
     }
 }
 
+/// The end of the program's error output.
 struct Errors {
     pipe: Pipe,
-    /// The first, which may no longer be among the pipe's bytes.
+    /// The first client error, whose line may no longer be among the pipe's bytes.
     found: Option<ClientError>,
 }
 
@@ -112,14 +114,14 @@ impl Errors {
     fn shorten(&mut self) {
         if self.pipe.bytes.len() > 2 * ERROR_BYTES_MAX {
             self.search();
-            self.pipe
-                .bytes
-                .drain(..self.pipe.bytes.len() - ERROR_BYTES_MAX);
+            let excess = self.pipe.bytes.len() - ERROR_BYTES_MAX;
+            self.pipe.bytes.drain(..excess);
         }
     }
 }
 
-/// Waits for the end of the output too, which another process may still be writing.
+/// Reads both pipes until the program has exited and its standard output has ended, which another
+/// process may still be writing.
 fn wait(
     child: &mut Child,
     output: &mut Pipe,
@@ -133,27 +135,29 @@ fn wait(
         } else {
             None
         };
+        // `|` does not short-circuit, so both pipes are read.
         let is_active = output.read_some()? | errors.pipe.read_some()?;
 
         if output.bytes.len() as u64 > limits::UPLOAD.0 {
             return Err(Failure::TooMuchOutput);
         }
         errors.shorten();
-        if let Some(status) = status.filter(|_| !is_active) {
+        if let Some(status) = status
+            && !is_active
+        {
             return Ok(status);
         }
 
         let open = [&output.file, &errors.pipe.file].into_iter().flatten();
-        let _ = poll(
-            &mut Vec::from_iter(open.map(|file| PollFd::new(file, PollFlags::IN))),
-            Some(&POLL),
-        );
+        let mut fds = Vec::from_iter(open.map(|file| PollFd::new(file, PollFlags::IN)));
+        let _ = poll(&mut fds, Some(&POLL));
     }
+
     Err(Failure::Timeout(timeout))
 }
 
 struct Pipe {
-    /// `None` after its end.
+    /// The open pipe, or `None` after its end.
     file: Option<File>,
     bytes: Vec<u8>,
 }
@@ -166,16 +170,13 @@ impl Pipe {
         }
     }
 
-    /// Never blocks. Returns whether it has read anything.
+    /// Reads what is available, without blocking. Returns whether there was anything.
     fn read_some(&mut self) -> io::Result<bool> {
         let Some(file) = &mut self.file else {
             return Ok(false);
         };
-        if poll(
-            &mut [PollFd::new(file, PollFlags::IN)],
-            Some(&Timespec::default()),
-        )? == 0
-        {
+        let mut fds = [PollFd::new(file, PollFlags::IN)];
+        if poll(&mut fds, Some(&Timespec::default()))? == 0 {
             return Ok(false);
         }
 

@@ -21,7 +21,8 @@ pub(super) fn can_run(settings: &Path) -> bool {
         && TEMPLATE_FOLDERS.iter().any(has_template)
 }
 
-/// Runs this program with these arguments.
+/// Runs `onceward` with these arguments, in a transient unit with the settings of the job's
+/// service.
 pub(super) fn run_like(job: &str, arguments: &[&str]) -> Result<(), Refusal> {
     let failed = |error| {
         Refusal::new(
@@ -43,10 +44,9 @@ pub(super) fn run_like(job: &str, arguments: &[&str]) -> Result<(), Refusal> {
     let mut run = Command::new("systemd-run");
     run.args(["--quiet", "--pipe", "--wait", "--collect"])
         .stdin(Stdio::null());
-    run.args(
-        properties(&String::from_utf8_lossy(&unit.stdout), job)
-            .map(|line| format!("--property={line}")),
-    );
+    for line in properties(&String::from_utf8_lossy(&unit.stdout), job) {
+        run.arg(format!("--property={line}"));
+    }
     run.arg(std::env::current_exe().map_err(failed)?)
         .args(arguments);
 
@@ -75,12 +75,9 @@ fn properties(unit: &str, job: &str) -> impl Iterator<Item = String> {
         let is_wanted = is_in_service
             && !line.starts_with(['#', ';'])
             && !REPLACED_KEYS.iter().any(|key| line.starts_with(key));
-        if let Some((key, value)) = line.split_once('=').filter(|_| is_wanted) {
-            found.push(format!(
-                "{}={}",
-                key.trim(),
-                value.trim().replace("%i", job)
-            ));
+        if is_wanted && let Some((key, value)) = line.split_once('=') {
+            let value = value.trim().replace("%i", job);
+            found.push(format!("{}={}", key.trim(), value));
         }
     }
     found.into_iter()

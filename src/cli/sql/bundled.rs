@@ -13,10 +13,11 @@ use crate::cli::print;
 use crate::operations::{Kind, Refusal};
 
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The columns get the widths of the first rows, so that a long result need not fit into memory.
+/// The number of rows that set the column widths, so that a long result need not fit into memory.
 const MEASURED_ROWS: usize = 10_000;
 
-/// `attach` is the statement that adds `outbox.db`. Without a query, it reads the standard input.
+/// Runs `query`, or else the SQL on standard input. `attach` is the statement that adds
+/// `outbox.db`.
 pub(super) fn run(
     inbox_uri: &str,
     attach: &str,
@@ -56,7 +57,7 @@ pub(super) fn run(
     Ok(())
 }
 
-/// The shell exits with 1 too.
+/// Gives an SQL error the exit code 1, as the shell does.
 fn failed(error: rusqlite::Error) -> Refusal {
     Refusal::new(Kind::No, error.to_string())
 }

@@ -37,9 +37,8 @@ pub struct Args {
 /// Runs the shell. Output to a file or pipe is unchanged, and output to a terminal is escaped.
 pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let state_dir = &context.settings.agent.state_dir;
-    if rustix::fs::access(inbox::path(state_dir), rustix::fs::Access::READ_OK)
-        == Err(rustix::io::Errno::ACCESS)
-    {
+    let access = rustix::fs::access(inbox::path(state_dir), rustix::fs::Access::READ_OK);
+    if access == Err(rustix::io::Errno::ACCESS) {
         let folder = state_dir.join("inbox");
         let uid = user::owner_of(state_dir).map_or(0, |(uid, _)| uid);
         let owner = user::name(uid).unwrap_or_else(|| format!("'#{uid}'"));
@@ -50,25 +49,12 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         );
         return Err(Refusal::new(Kind::NotPermitted, text));
     }
-    let uri = |path: &Path| {
-        let path = percent_encoding::utf8_percent_encode(
-            &path.to_string_lossy(),
-            percent_encoding::CONTROLS,
-        )
-        .to_string()
-        .replace('?', "%3f")
-        .replace('#', "%23");
-        format!("file:{path}?mode=ro")
-    };
-    let attach = whole_file::attach_as_producers(&uri(&sqlite::own_path(state_dir)));
+
+    let inbox_uri = read_only_uri(&inbox::path(state_dir));
+    let attach = whole_file::attach_as_producers(&read_only_uri(&sqlite::own_path(state_dir)));
     let zone = zone_for_libc(&context.settings.agent.timezone);
     if !has_usable_shell() {
-        return bundled::run(
-            &uri(&inbox::path(state_dir)),
-            &attach,
-            &zone,
-            args.query.as_deref(),
-        );
+        return bundled::run(&inbox_uri, &attach, &zone, args.query.as_deref());
     }
 
     let mut shell = Command::new("sqlite3");
@@ -82,17 +68,27 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         "-cmd",
         &attach,
     ]);
-    shell.arg(uri(&inbox::path(state_dir))).args(&args.query);
-    let error = match io::stdout()
-        .is_terminal()
-        .then(|| run_escaped(&mut shell, args))
-    {
-        None => shell.exec(),
-        Some(Ok(status)) if status.success() => return Ok(()),
-        Some(Ok(_)) => return Err(Refusal::new(Kind::No, "")),
-        Some(Err(error)) => error,
+    shell.arg(inbox_uri).args(&args.query);
+
+    let error = if io::stdout().is_terminal() {
+        match run_escaped(&mut shell, args) {
+            Ok(status) if status.success() => return Ok(()),
+            Ok(_) => return Err(Refusal::new(Kind::No, "")),
+            Err(error) => error,
+        }
+    } else {
+        shell.exec()
     };
     Err(Refusal::new(Kind::Io, format!("sqlite3: {error}")))
+}
+
+fn read_only_uri(path: &Path) -> String {
+    let path = path.to_string_lossy();
+    let path = percent_encoding::utf8_percent_encode(&path, percent_encoding::CONTROLS)
+        .to_string()
+        .replace('?', "%3f")
+        .replace('#', "%23");
+    format!("file:{path}?mode=ro")
 }
 
 /// Whether sqlite3 is installed, and knows STRICT tables.
@@ -107,25 +103,22 @@ fn has_usable_shell() -> bool {
         return false;
     };
     let version = String::from_utf8_lossy(&output.stdout);
-    let numbers = Vec::from_iter(
-        version
-            .split('.')
-            .take(2)
-            .map_while(|number| number.parse::<u32>().ok()),
-    );
+    let parts = version.split('.').take(2);
+    let numbers = Vec::from_iter(parts.map_while(|number| number.parse::<u32>().ok()));
 
     // A version that cannot be read is no reason to pass over a shell that may work.
     numbers.len() < OLDEST.len() || numbers[..] >= OLDEST[..]
 }
 
-/// Results pass through this process, while the shell keeps the terminal for line editing. A prompt
-/// would overtake them.
+/// Runs the shell, and escapes its results. They pass through this process, while the shell keeps
+/// the terminal for line editing. Its prompt is turned off, because it would overtake the results.
 fn run_escaped(shell: &mut Command, args: &Args) -> io::Result<ExitStatus> {
     // Ctrl-C is meant for the shell's query.
     signal_hook::flag::register(
         signal_hook::consts::SIGINT,
         Arc::new(AtomicBool::new(false)),
     )?;
+
     let mut child = shell
         .args(["-cmd", ".output stderr", "-cmd", ".prompt '' ''"])
         .stderr(Stdio::piped())
@@ -133,32 +126,28 @@ fn run_escaped(shell: &mut Command, args: &Args) -> io::Result<ExitStatus> {
     if args.query.is_none() && io::stdin().is_terminal() {
         errln!("Type SQL ending in a semicolon, or .quit to leave.");
     }
+
     for line in BufReader::new(child.stderr.take().expect("it is piped")).split(b'\n') {
-        print::line(
-            &String::from_utf8_lossy(&line?)
-                .trim_end_matches('\r')
-                .replace('\t', "  "),
-        );
+        let line = line?;
+        let text = String::from_utf8_lossy(&line);
+        print::line(&text.trim_end_matches('\r').replace('\t', "  "));
     }
     child.wait()
 }
 
-/// Without the zone's file, the C library would silently use UTC, so it gets the current offset
-/// instead.
+/// The value of `TZ` for a zone. Without the zone's file, the C library would silently use UTC, so
+/// it gets the current offset instead.
 fn zone_for_libc(zone: &TimeZone) -> String {
-    if let Some(name) = zone
-        .iana_name()
-        .filter(|name| Path::new("/usr/share/zoneinfo").join(name).exists())
+    if let Some(name) = zone.iana_name()
+        && Path::new("/usr/share/zoneinfo").join(name).exists()
     {
         return name.to_owned();
     }
+
     let offset = clock::local(clock::wall_ms(), zone)
         .strftime("%:z")
         .to_string();
     // POSIX inverts the sign of the offset.
-    format!(
-        "LOCAL{}{}",
-        if offset.starts_with('-') { '+' } else { '-' },
-        &offset[1..]
-    )
+    let sign = if offset.starts_with('-') { '+' } else { '-' };
+    format!("LOCAL{}{}", sign, &offset[1..])
 }

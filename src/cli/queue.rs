@@ -1,0 +1,197 @@
+//! `queue`: lists messages. `export.rs` implements `--csv`.
+
+use std::io::IsTerminal;
+
+use jiff::tz::TimeZone;
+
+use super::export::{self, CsvArgs};
+use super::filter::FilterArgs;
+use super::print::{self, ago, errln};
+use super::reach::Context;
+use crate::base::clock;
+use crate::model::fingerprint::original_key;
+use crate::model::lifecycle::Status;
+use crate::model::problem::ProblemKind;
+use crate::model::reason::{Holds, ReasonCode};
+use crate::model::wait::WaitReason;
+use crate::operations::messages::queue::{Page, Summary};
+use crate::operations::text::words;
+use crate::operations::{GetStatus, Queue, QueueSelection, Refusal};
+
+/// On a terminal, a longer key is cut to its end, which usually has the order number.
+const KEY_WIDTH: usize = 24;
+
+#[derive(clap::Args)]
+#[command(after_help = "\
+Examples:
+  onceward queue --trouble
+  onceward queue --to 010-1234-5678 --since 2d
+  onceward queue --state PARKED --json | jq -r '.messages[].message_id' | onceward cancel -")]
+pub struct QueueArgs {
+    #[command(flatten)]
+    filters: FilterArgs,
+    /// Maximum number of messages to list, newest first [default: 50, or all with --csv]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    limit: Option<u32>,
+    #[command(flatten)]
+    export: CsvArgs,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+}
+
+pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
+    let zone = &context.settings.agent.timezone;
+    let filter = args.filters.build(zone)?;
+    if args.export.csv {
+        return export::run(context, filter, args.limit, &args.export);
+    }
+
+    let limit = args.limit.unwrap_or(50);
+    // A running agent of an earlier release knows only the plain request.
+    let page = |after, limit| match filter.meant_before_ms {
+        None => context.ask(&Queue {
+            filter: filter.filter.clone(),
+            after,
+            limit,
+        }),
+        Some(_) => context.ask(&QueueSelection {
+            filter: filter.clone(),
+            after,
+            limit,
+        }),
+    };
+
+    let mut all = page(None, limit)?;
+    // The agent paginates long lists.
+    while let Some(after) = all.next {
+        let left = limit.saturating_sub(all.messages.len() as u32);
+        if left == 0 {
+            break;
+        }
+        let Page { messages, next, .. } = page(Some(after), left)?;
+        all.messages.extend(messages);
+        all.next = next;
+    }
+
+    if args.json {
+        return print::json(&all);
+    }
+    if !all.messages.is_empty() {
+        // No column for the kind, because most keys contain it.
+        let mut heads = vec!["MESSAGE", "KEY", "STATUS", "TO", "SINCE", "REASON"];
+        // With a single destination, that column would only take room from the reason.
+        let has_choice = context.settings.destinations.len() > 1;
+        if has_choice {
+            heads.insert(4, "DESTINATION");
+        }
+        let rows = all
+            .messages
+            .iter()
+            .map(|message| row(message, has_choice, zone));
+        print::table(&heads, rows);
+    }
+
+    for remark in &all.remarks {
+        errln!("{remark}");
+    }
+    // The rows have this advice too, but a terminal truncates them.
+    if std::io::stdout().is_terminal() && all.messages.iter().any(is_held_conflict) {
+        errln!(
+            "A message reuses a key. If it is a correction, `onceward release --replace ID` sends it instead of the other versions."
+        );
+    }
+    if all.next.is_some() {
+        errln!("More messages match. Raise --limit to list them.");
+    }
+    if filter.trouble {
+        print_other_trouble(context);
+    }
+    Ok(())
+}
+
+/// Prints what `status` counts as needing attention, but the rows of `--trouble` lack or do not
+/// explain. Filters do not narrow it.
+fn print_other_trouble(context: &Context) {
+    let problems = match context.ask(&GetStatus::default()) {
+        Ok(overview) => overview.problems,
+        Err(refusal) => return errln!("Cannot tell what else needs attention: {}", refusal.text),
+    };
+
+    for problem in problems.iter().filter(|problem| problem.count.is_some()) {
+        match problem.kind {
+            ProblemKind::UnknownOutcome
+            | ProblemKind::Held
+            | ProblemKind::Parked
+            | ProblemKind::Undelivered => {}
+            ProblemKind::ToCall => errln!("Needs a call: {}.", problem.what()),
+            _ => errln!("Needs attention: {}", problem.text()),
+        }
+    }
+}
+
+/// The words for why a message waits, or `None` if the status, the due time or the stored reason in
+/// the same row already says it.
+fn waiting_for(reason: WaitReason) -> Option<&'static str> {
+    use WaitReason::*;
+    Some(match reason {
+        Suspended => "sending is suspended",
+        Paused => "paused",
+        EarlierMessage => "behind an earlier message",
+        Source => "waits for its outbox",
+        Destination => "its destination is closed",
+        Throttled => "its destination is throttled",
+        Turn => "waits for its turn",
+        Ingest => "not ingested yet",
+        Scheduled | SendingHours | Clock | Retry | Response | Operator | OtherAgent => return None,
+    })
+}
+
+fn is_held_conflict(message: &Summary) -> bool {
+    Holds::parse(message.reason.as_deref()).has(ReasonCode::OtherContent)
+}
+
+fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String> {
+    let now_ms = clock::wall_ms();
+    let due = message.due_ms.filter(|due_ms| *due_ms > now_ms);
+    let due = due.map(|due_ms| format!("due {}", words::time(due_ms, now_ms, zone)));
+    let reason = message
+        .reason
+        .as_deref()
+        .map(words::reason)
+        .or(message.delivery.as_deref());
+    let agent = message
+        .agent
+        .as_deref()
+        .map(|agent| format!("at {}", words::host(agent)));
+    let waits = match message.status {
+        // ERROR alone reads as "not sent".
+        Status::Error => Some("unknown outcome"),
+        _ => message.waits_for.and_then(waiting_for),
+    };
+    let reason: Vec<&str> = [agent.as_deref(), waits, due.as_deref(), reason]
+        .into_iter()
+        .flatten()
+        .collect();
+
+    let mut reason = reason.join(": ");
+    let mut key = message.dedup_key.as_str();
+    if is_held_conflict(message) {
+        reason += ". For a correction, see `release --replace`";
+        // Hide the long fingerprint that is appended to the key of a conflict.
+        key = original_key(key).unwrap_or(key);
+    }
+
+    let mut row = vec![
+        message.message_id.clone(),
+        print::end_of(key, KEY_WIDTH),
+        message.status.as_str().to_owned(),
+        message.recipient.clone(),
+        ago(message.updated_at_ms),
+        reason,
+    ];
+    if with_destination {
+        row.insert(4, message.destination.clone());
+    }
+    row
+}

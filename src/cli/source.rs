@@ -1,0 +1,204 @@
+//! `source` and `migrate`, which manage the outboxes in applications' databases.
+
+use std::io::IsTerminal;
+use std::path::PathBuf;
+
+use clap::ValueEnum;
+
+use super::print::{self, errln, outln};
+use super::reach::Context;
+use super::status::source_row;
+use crate::base::clock;
+use crate::jobs::RemoveJob;
+use crate::operations::sources::follow::Followed;
+use crate::operations::{
+    AddSourceTable, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript,
+    Reassign, Refusal, RemoveSource,
+};
+use crate::store::outbox::follow::Existing;
+use crate::store::outbox::shared::SharingAgent;
+
+/// What to do with outboxes.
+#[derive(clap::Subcommand)]
+pub enum Source {
+    /// Start sending from an application's SQLite database
+    #[command(after_help = "Example:\n  onceward source add shop /srv/shop/shop.db --follow")]
+    Add {
+        /// Name of the source; it cannot be changed later
+        name: String,
+        /// The application's database
+        file: PathBuf,
+        /// Only read the application's table onceward_log. Without this, the agent creates outbox
+        /// tables in the file, and writes to them
+        #[arg(long, conflicts_with = "table")]
+        follow: bool,
+        /// What to do with the rows that onceward_log already has [default: ask]
+        #[arg(long, value_name = "CHOICE", requires = "follow")]
+        existing: Option<Existing>,
+        /// Name of the outbox table, and prefix of Onceward's other tables [default: outbox]
+        #[arg(long, value_name = "NAME")]
+        table: Option<String>,
+    },
+    /// List the outboxes
+    List {
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Take over the messages of a permanently lost agent in a shared PostgreSQL outbox
+    Reassign(Reassign),
+    /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves
+    /// there
+    ImportKeys(ImportKeys),
+    /// Stop reading an outbox, whose database file is not changed; or stop watching a job
+    Remove {
+        #[command(flatten)]
+        source: RemoveSource,
+        /// NAME is a retired job of `enqueue --job` or `send --job`
+        #[arg(long)]
+        job: bool,
+    },
+}
+
+pub fn run(context: &Context, what: Source) -> Result<(), Refusal> {
+    match what {
+        Source::Add {
+            name,
+            file,
+            follow: is_followed,
+            existing,
+            table,
+        } => {
+            // The agent runs in a different working directory.
+            let path = std::path::absolute(&file).map_err(|error| {
+                Refusal::new(Kind::Usage, format!("{}: {error}", file.display()))
+            })?;
+
+            if is_followed {
+                let request = FollowSource {
+                    name,
+                    path,
+                    existing,
+                    last_id: None,
+                };
+                follow(context, request)?;
+            } else {
+                outln!("{}", context.ask(&AddSourceTable { name, path, table })?);
+            }
+        }
+        Source::Remove { source, job: false } => outln!("{}", context.ask(&source)?),
+        Source::Remove { source, job: true } => {
+            outln!("{}", context.ask(&RemoveJob { name: source.name })?)
+        }
+        Source::Reassign(request) => outln!("{}", context.ask(&request)?),
+        Source::ImportKeys(request) => outln!("{}", context.ask(&request)?),
+        Source::List { json } => list(context, json)?,
+    }
+    Ok(())
+}
+
+/// Adds a followed source. If its table already has rows, asks what to do with them, and repeats
+/// the request with the answer.
+fn follow(context: &Context, mut request: FollowSource) -> Result<(), Refusal> {
+    const CHOICES: &str =
+        "skip (never send them), hold (review them) or send (nothing has sent them yet)";
+
+    loop {
+        let (question, last_id) = match context.ask(&request)? {
+            Followed::Added(text) => {
+                outln!("{text}");
+                return Ok(());
+            }
+            Followed::NeedsChoice { question, last_id } => (question, last_id),
+        };
+        if !std::io::stdin().is_terminal() {
+            return Err(Refusal::new(
+                Kind::Usage,
+                format!("{question}. Add --existing with {CHOICES}"),
+            ));
+        }
+
+        errln!("{question}.\nType {CHOICES}:");
+        let mut line = String::new();
+        std::io::stdin().read_line(&mut line)?;
+        let choice = Existing::from_str(line.trim(), true)
+            .map_err(|_| Refusal::new(Kind::No, "the source was not added"))?;
+
+        request.existing = Some(choice);
+        request.last_id = Some(last_id);
+    }
+}
+
+fn list(context: &Context, json: bool) -> Result<(), Refusal> {
+    let sources = context.ask(&ListSources {})?;
+    if json {
+        return print::json(&sources);
+    }
+
+    print::table(
+        &["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"],
+        sources.iter().map(source_row),
+    );
+
+    for source in sources.iter().filter(|source| !source.agents.is_empty()) {
+        outln!("\nAgents that share {}:", source.name);
+        print::table(
+            &["AGENT", "SEEN", "HAS", "OLDEST", "VERSION"],
+            source.agents.iter().map(agent_row),
+        );
+    }
+    Ok(())
+}
+
+/// The age at which a heartbeat's lease expires. A clean stop backdates the heartbeat by this much.
+const INACTIVE_AFTER_MS: i64 = 25_000;
+
+fn agent_row(agent: &SharingAgent) -> Vec<String> {
+    let id = if agent.is_this {
+        format!("{} (this one)", agent.id)
+    } else {
+        agent.id.clone()
+    };
+    let seen = match agent.seen_at_ms {
+        None => "unregistered".to_owned(),
+        Some(at_ms) if clock::wall_ms() - at_ms < INACTIVE_AFTER_MS => print::ago(at_ms),
+        Some(at_ms) => format!("{} (stopped or disconnected)", print::ago(at_ms)),
+    };
+
+    vec![
+        id,
+        seen,
+        agent.holds.to_string(),
+        agent.since_ms.map(print::ago).unwrap_or_default(),
+        agent.version.clone(),
+    ]
+}
+
+#[derive(clap::Args)]
+pub struct MigrateArgs {
+    #[command(flatten)]
+    request: Migrate,
+    /// Print the SQL statements instead of running them
+    #[arg(long)]
+    sql: bool,
+}
+
+/// Runs `migrate`. The exit code is that of the first source that failed.
+pub fn migrate(context: &Context, args: MigrateArgs) -> Result<(), Refusal> {
+    if args.sql {
+        print::document(&context.ask(&MigrationScript(args.request))?);
+        return Ok(());
+    }
+
+    let mut outcome = Ok(());
+    for result in context.ask(&args.request)? {
+        match result {
+            Ok(line) => outln!("{line}"),
+            Err(refusal) => {
+                errln!("onceward: {}", refusal.text);
+                outcome = outcome.and(Err(Refusal::new(refusal.kind, "")));
+            }
+        }
+    }
+    outcome
+}
