@@ -61,10 +61,10 @@ impl Operator {
 }
 
 pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
-    operator.answer(name, body, who).map_or_else(
-        |refusal| refused(&refusal),
-        |answer| Answer::json(200, answer),
-    )
+    match operator.answer(name, body, who) {
+        Ok(answer) => Answer::json(200, answer),
+        Err(refusal) => refused(&refusal),
+    }
 }
 
 /// A refusal, with the HTTP status of its kind.

@@ -6,7 +6,7 @@ use super::{Language, ListResults, Spreadsheet};
 use crate::operations::messages::export::Exported;
 use crate::operations::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
 
-/// A response is built in memory. This holds about 150,000 messages.
+/// Maximum size of a file, which is built in memory. It holds about 150,000 messages.
 const BYTES_MAX: usize = 32 << 20;
 
 pub(super) struct MessageFile {
@@ -25,29 +25,30 @@ impl MessageFile {
         let mut text = sheet.message_headings();
         let mut exported = Exported::default();
         let mut results = ListResults::default();
+
         while text.len() + results.bytes <= BYTES_MAX {
-            let mut page = match self.reveal {
-                true => ExportNumbers(request.clone()).answer(operator, who)?,
-                false => request.answer(operator, who)?,
+            let mut page = if self.reveal {
+                ExportNumbers(request.clone()).answer(operator, who)?
+            } else {
+                request.answer(operator, who)?
             };
+
             exported.drop_repeats(&mut page);
             if request.is_of_batch() {
                 results.add(&sheet, &page.rows);
             } else {
                 text += &sheet.messages(&page.rows);
             }
+
             request.after = page.next;
             if request.after.is_none() {
-                return Ok(attachment(
-                    "messages",
-                    if request.is_of_batch() {
-                        results.into_file(&sheet, usize::MAX)
-                    } else {
-                        text
-                    },
-                ));
+                if request.is_of_batch() {
+                    text = results.into_file(&sheet, usize::MAX);
+                }
+                return Ok(attachment("messages", text));
             }
         }
+
         let text = match self.language {
             Language::En => {
                 "too many messages match. Narrow the list, or run `onceward queue --csv` on the server"

@@ -11,7 +11,7 @@ use crate::operations::access::page::digest_of;
 #[derive(Clone)]
 pub struct Token {
     address: SocketAddr,
-    /// Without a token, only the routes that need none are served, such as reports.
+    /// The API token. Without one, only the routes that need none are served, such as reports.
     token: Option<Secret>,
 }
 
@@ -28,32 +28,35 @@ impl Token {
         if head.path().starts_with("/v1/reports/") {
             return Ok(());
         }
+
         // A foreign web page in a local browser can send requests here. Its name is then in Origin,
         // or in Host (DNS rebinding).
         let origin = head
             .header("Origin")
             .map(|origin| origin.trim_start_matches("http://"));
-        if !head.header("Host").is_some_and(|host| self.is_us(host))
-            || !origin.is_none_or(|host| self.is_us(host))
-        {
+        let has_our_host = head.header("Host").is_some_and(|host| self.is_us(host));
+        if !has_our_host || !origin.is_none_or(|host| self.is_us(host)) {
             let text = "The Host header does not match this listener's address. \
                         Behind a proxy, set [listen] public_url and forward the Host header unchanged.\n";
             return Err(Answer::text(421, text));
         }
+
         // The page has logins of its own.
         if page::is_at(head.path()) || matches!(head.path(), "/healthz" | "/readyz") {
             return Ok(());
         }
+
         let given = head
             .header("Authorization")
             .and_then(|text| text.strip_prefix("Bearer "));
         let token = reloaded.map_or(&self.token, |settings| &settings.listen.token);
-        let is_valid = |(given, token): (&str, &Secret)| {
-            token.is(given) || head.path() == "/metrics" && metrics_token(token).is(given)
-        };
-        if given.zip(token.as_ref()).is_some_and(is_valid) {
+        if let Some(given) = given
+            && let Some(token) = token
+            && (token.is(given) || head.path() == "/metrics" && metrics_token(token).is(given))
+        {
             return Ok(());
         }
+
         let text = "Authentication required. Send the header `Authorization: Bearer TOKEN`, with the token from [listen] in the settings.\n";
         Err(Answer::text(401, text).header("WWW-Authenticate", "Bearer"))
     }
@@ -65,6 +68,7 @@ impl Token {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
             _ => host,
         };
+
         let own = self.address.ip().to_string();
         ["localhost", "127.0.0.1", "[::1]", &own]
             .iter()

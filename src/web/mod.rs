@@ -1,8 +1,16 @@
 //! The HTTP server, on a Unix socket for members of its group, and optionally on a loopback address
 //! with a token. `api/` has the routes, and `guard.rs` the access control.
 //!
-//! One thread accepts connections, and each connection has its own thread. Their number and every
-//! wait are bounded, so that a slow or hostile client blocks only its own connection.
+//! One thread accepts connections, and each connection has its own thread. A request then goes to
+//! `ask.rs` (the command line's requests), `page/` or `api/`.
+//!
+//! # Invariants
+//!
+//! - The number of connections and every wait are bounded, so that a slow or hostile client blocks
+//!   only its own connection.
+//! - A body is read only after its request is admitted, by `guard.rs` or `proxy.rs`.
+//! - `/v1/ask/` is served only on the Unix socket.
+//! - A request keeps the settings that it began with, even if they are reloaded meanwhile.
 
 mod api;
 pub(crate) mod ask;
@@ -37,7 +45,7 @@ use crate::operations::Operator;
 use crate::operations::access::who;
 use crate::store::outbox::waker::Waker;
 
-/// Per listener, so that a flood on one never blocks the other.
+/// Maximum connections per listener, so that a flood on one never blocks the other.
 const CONNECTIONS_MAX: usize = 32;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bounds both reading a whole request and writing its response.
@@ -55,15 +63,16 @@ struct Shared {
     operator: Current<Operator>,
     waker: Waker,
     stopping: AtomicBool,
-    /// Each request in flight holds a clone.
+    /// Counts the requests in flight, each of which holds a clone.
     in_flight: Arc<()>,
     uploads: uploads::Slots,
 }
 
 struct Listener {
     fd: OwnedFd,
+    /// The access control of the loopback listener. `None` for the Unix socket.
     token: Option<Token>,
-    /// Each connection holds a clone.
+    /// Counts the open connections, each of which holds a clone.
     open: Arc<()>,
 }
 
@@ -76,6 +85,7 @@ impl Server {
                 io::Error::new(error.kind(), format!("[listen] {place}: {error}"))
             }
         };
+
         let socket = settings.socket.clone();
         let listener = bind_socket(&socket).map_err(named(&socket.display()))?;
         let mut listeners = vec![Listener {
@@ -83,6 +93,7 @@ impl Server {
             token: None,
             open: Arc::default(),
         }];
+
         if let Some(address) = settings.http {
             let listener = TcpListener::bind(address).map_err(named(&address))?;
             listener.set_nonblocking(true)?;
@@ -93,6 +104,7 @@ impl Server {
                 open: Arc::default(),
             });
         }
+
         let shared = Arc::new(Shared {
             operator: Current::new(operator),
             waker: Waker::new()?,
@@ -104,6 +116,7 @@ impl Server {
         let thread = std::thread::Builder::new()
             .name("listen".into())
             .spawn(move || accept(&accepting, &listeners))?;
+
         Ok(Self {
             shared,
             thread,
@@ -117,6 +130,7 @@ impl Server {
         self.shared.waker.wake();
         let _ = self.thread.join();
         let _ = std::fs::remove_file(&self.socket);
+
         let end = Instant::now() + SHUTDOWN_TIMEOUT;
         while Arc::strong_count(&self.shared.in_flight) > 1 && Instant::now() < end {
             std::thread::sleep(Duration::from_millis(10));
@@ -124,7 +138,8 @@ impl Server {
     }
 }
 
-/// A socket file that refuses connections was left by a crashed agent, and is replaced.
+/// Binds the Unix socket. A socket file that refuses connections was left by a crashed agent, and
+/// is replaced.
 fn bind_socket(path: &Path) -> io::Result<UnixListener> {
     match UnixStream::connect(path) {
         Ok(_) => {
@@ -138,6 +153,7 @@ fn bind_socket(path: &Path) -> io::Result<UnixListener> {
         }
         Err(_) => {}
     }
+
     let listener = UnixListener::bind(path).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => io::Error::new(
             error.kind(),
@@ -145,6 +161,7 @@ fn bind_socket(path: &Path) -> io::Result<UnixListener> {
         ),
         _ => error,
     })?;
+
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660))?;
     listener.set_nonblocking(true)?;
     Ok(listener)
@@ -153,26 +170,21 @@ fn bind_socket(path: &Path) -> io::Result<UnixListener> {
 fn accept(shared: &Arc<Shared>, listeners: &[Listener]) {
     while !shared.stopping.load(Ordering::SeqCst) {
         let mut fds = vec![PollFd::new(shared.waker.fd(), PollFlags::IN)];
-        fds.extend(
-            listeners
-                .iter()
-                .map(|listener| PollFd::new(&listener.fd, PollFlags::IN)),
-        );
+        for listener in listeners {
+            fds.push(PollFd::new(&listener.fd, PollFlags::IN));
+        }
         let _ = poll(&mut fds, None);
+
         for listener in listeners {
             let begun = match accept_with(&listener.fd, SocketFlags::CLOEXEC) {
                 Err(Errno::WOULDBLOCK) => continue,
+                Err(error) => Err(error.into()),
                 // `UnixStream` also works for a TCP socket.
-                accepted => accepted
-                    .map_err(Into::into)
-                    .and_then(|socket| serve(shared, socket.into(), listener)),
+                Ok(socket) => start_connection(shared, socket.into(), listener),
             };
             if let Err(error) = begun {
-                shared
-                    .operator
-                    .get()
-                    .health()
-                    .report(Thread::Api, format!("cannot serve a connection: {error}"));
+                let text = format!("cannot serve a connection: {error}");
+                shared.operator.get().health().report(Thread::Api, text);
                 // Most likely there are no file descriptors left.
                 std::thread::sleep(Duration::from_millis(100));
             }
@@ -180,95 +192,117 @@ fn accept(shared: &Arc<Shared>, listeners: &[Listener]) {
     }
 }
 
-fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::Result<()> {
+/// Starts the thread of a connection, or closes it if its listener has too many.
+fn start_connection(
+    shared: &Arc<Shared>,
+    stream: UnixStream,
+    listener: &Listener,
+) -> io::Result<()> {
     if Arc::strong_count(&listener.open) > CONNECTIONS_MAX {
-        return Ok(()); // closes it
+        return Ok(());
     }
+
     stream.set_write_timeout(Some(IO_TIMEOUT))?;
     if listener.token.is_some() {
         sockopt::set_tcp_nodelay(&stream, true)?;
     }
+
     let shared = shared.clone();
     let open = listener.open.clone();
     let token = listener.token.clone();
     let work = move || {
         let _open = open;
-        let mut connection =
-            Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT).with_body_limit(uploads::BYTES_MAX);
-        while !shared.stopping.load(Ordering::SeqCst) {
-            let head = match connection.head() {
-                Ok(head) => head,
-                Err(NoRequest::Gone) => return,
-                Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
-            };
-            let _in_flight = shared.in_flight.clone();
-            let operator = shared.operator();
-            let is_upload = uploads::is_upload(&operator, &head);
-            let slot = match shared.uploads.admit(&head, is_upload) {
-                Ok(slot) => slot,
-                Err(answer) => {
-                    if admit(&operator, &head, token.as_ref()).is_ok() {
-                        api::note_unread_body(&operator, &head);
-                    }
-                    return connection.refuse(&answer);
-                }
-            };
-            if let Err(answer) = admit(&operator, &head, token.as_ref()) {
-                drop(slot);
-                return connection.refuse(&answer);
-            }
-            let who = match token {
-                Some(_) => "API token".to_owned(),
-                None => who::peer(&connection.socket, head.header("Onceward-User")),
-            };
-            if is_upload {
-                connection.extend_deadline(uploads::TIMEOUT);
-            }
-            let Ok(body) = connection.body(&head) else {
-                return api::note_unread_body(&operator, &head);
-            };
-            let answer = operator.health().guard(Thread::Api, || {
-                answer(&operator, &head, body, &who, token.is_none())
-            });
-            let answer = answer
-                .unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
-            // Closing the connection frees the buffer of a large body.
-            let keep_alive = head.keep_alive && slot.is_none();
-            if connection.answer(&answer, keep_alive).is_err() || !keep_alive {
-                return;
-            }
-        }
+        serve(&shared, stream, token.as_ref());
     };
     std::thread::Builder::new()
         .name("request".into())
-        .spawn(work)
-        .map(drop)
+        .spawn(work)?;
+    Ok(())
+}
+
+/// Answers the requests of one connection, until it closes or the server stops.
+fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>) {
+    let on_socket = token.is_none();
+    let mut connection =
+        Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT).with_body_limit(uploads::BYTES_MAX);
+
+    while !shared.stopping.load(Ordering::SeqCst) {
+        let head = match connection.head() {
+            Ok(head) => head,
+            Err(NoRequest::Gone) => return,
+            Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
+        };
+        let _in_flight = shared.in_flight.clone();
+        let operator = shared.operator();
+
+        let is_upload = uploads::is_upload(&operator, &head);
+        let slot = match shared.uploads.admit(&head, is_upload) {
+            Ok(slot) => slot,
+            Err(answer) => {
+                if admit(&operator, &head, token).is_ok() {
+                    api::note_unread_body(&operator, &head);
+                }
+                return connection.refuse(&answer);
+            }
+        };
+        if let Err(answer) = admit(&operator, &head, token) {
+            drop(slot);
+            return connection.refuse(&answer);
+        }
+        let who = if on_socket {
+            who::peer(&connection.socket, head.header("Onceward-User"))
+        } else {
+            "API token".to_owned()
+        };
+
+        if is_upload {
+            connection.extend_deadline(uploads::TIMEOUT);
+        }
+        let Ok(body) = connection.body(&head) else {
+            return api::note_unread_body(&operator, &head);
+        };
+
+        let answer = operator.health().guard(Thread::Api, || {
+            answer(&operator, &head, body, &who, on_socket)
+        });
+        let answer =
+            answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
+
+        // Closing the connection frees the buffer of a large body.
+        let keep_alive = head.keep_alive && slot.is_none();
+        if connection.answer(&answer, keep_alive).is_err() || !keep_alive {
+            return;
+        }
+    }
 }
 
 impl Shared {
-    /// A request keeps its operator, and so its settings, even if they are reloaded meanwhile.
+    /// The operator for a new request, with the settings of the last reload.
     fn operator(&self) -> Arc<Operator> {
         let operator = self.operator.get();
         let Some(successor) = operator.successor().map(Arc::new) else {
             return operator;
         };
+
         self.operator.set(successor.clone());
         successor
     }
 }
 
-/// `token` is `None` on the Unix socket.
+/// Admits a request, or returns the error response. `token` is `None` on the Unix socket.
 fn admit(operator: &Operator, head: &Head, token: Option<&Token>) -> Result<(), Answer> {
-    match proxy::public_url(operator, head) {
-        Some(url) => proxy::admit(url, head),
-        None => token.map_or(Ok(()), |token| {
-            token.admits(head, operator.reloaded_settings().as_deref())
-        }),
+    if let Some(url) = proxy::public_url(operator, head) {
+        proxy::admit(url, head)
+    } else if let Some(token) = token {
+        token.admits(head, operator.reloaded_settings().as_deref())
+    } else {
+        Ok(())
     }
 }
 
 fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str, on_socket: bool) -> Answer {
     let _ = crate::base::kill::point("api-before-answer");
+
     match head.path().strip_prefix("/v1/ask/") {
         Some(name) if on_socket => ask::by_name(operator, name, body, who),
         _ if page::is_at(head.path()) => page::answer(operator, head, body),

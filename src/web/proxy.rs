@@ -22,6 +22,7 @@ const FORWARDING_HEADERS: [&str; 6] = [
 /// The public address, if the request came through a proxy.
 pub(super) fn public_url<'a>(operator: &'a Operator, head: &Head) -> Option<&'a PublicUrl> {
     let url = operator.settings.listen.public_url.as_ref()?;
+
     // Commands send `Host: localhost`, and must work even if that is also the public name.
     let has_public_host = head
         .header("Host")
@@ -29,6 +30,7 @@ pub(super) fn public_url<'a>(operator: &'a Operator, head: &Head) -> Option<&'a 
     let is_forwarded = FORWARDING_HEADERS
         .iter()
         .any(|name| head.header(name).is_some());
+
     (has_public_host || is_forwarded).then_some(url)
 }
 
@@ -40,35 +42,31 @@ pub(super) fn origin(operator: &Operator, head: &Head) -> String {
     }
 }
 
+/// Admits a request that came through the proxy, or returns the error response.
 pub(super) fn admit(url: &PublicUrl, head: &Head) -> Result<(), Answer> {
     if head.path().starts_with("/v1/reports/") {
         return Ok(());
     }
-    let (status, text) = if !head.header("Host").is_some_and(|host| url.has_host(host)) {
-        (
-            421,
-            "The Host header does not match [listen] public_url. The proxy must forward it unchanged.\n",
-        )
-    } else if head
-        .header("X-Forwarded-Proto")
-        .is_some_and(|scheme| !scheme.eq_ignore_ascii_case("https"))
+
+    if !head.header("Host").is_some_and(|host| url.has_host(host)) {
+        let text = "The Host header does not match [listen] public_url. The proxy must forward it unchanged.\n";
+        return Err(Answer::text(421, text));
+    }
+    if let Some(scheme) = head.header("X-Forwarded-Proto")
+        && !scheme.eq_ignore_ascii_case("https")
     {
-        (421, "This page requires HTTPS.\n")
-    } else if head
-        .header("Origin")
-        .is_some_and(|origin| origin != url.to_string())
+        return Err(Answer::text(421, "This page requires HTTPS.\n"));
+    }
+    if let Some(origin) = head.header("Origin")
+        && origin != url.to_string()
     {
-        (
-            421,
-            "The Origin header does not match [listen] public_url.\n",
-        )
-    } else if !page::is_at(head.path()) {
-        (
-            404,
-            "The public address serves only the web page and vendors' webhooks.\n",
-        )
-    } else {
-        return Ok(());
-    };
-    Err(Answer::text(status, text))
+        let text = "The Origin header does not match [listen] public_url.\n";
+        return Err(Answer::text(421, text));
+    }
+
+    if !page::is_at(head.path()) {
+        let text = "The public address serves only the web page and vendors' webhooks.\n";
+        return Err(Answer::text(404, text));
+    }
+    Ok(())
 }

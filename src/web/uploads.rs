@@ -9,7 +9,7 @@ use onceward_wire::{Answer, BODY_BYTES_MAX, Head};
 use super::page;
 use crate::operations::Operator;
 
-/// Holds the largest file in base64.
+/// Maximum size of an upload's body. It holds the largest file in base64.
 pub(super) const BYTES_MAX: usize = 16 << 20;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 const CONCURRENT_MAX: usize = 2;
@@ -25,7 +25,7 @@ const UPLOAD_PATHS: &[&str] = &[
     "/v1/ask/settle_from_list",
 ];
 
-/// Each large request in progress holds a clone.
+/// Counts the large requests in progress, each of which holds a clone.
 #[derive(Clone, Default)]
 pub(super) struct Slots(Arc<()>);
 
@@ -36,7 +36,7 @@ pub(super) fn is_upload(operator: &Operator, head: &Head) -> bool {
 }
 
 impl Slots {
-    /// Decides before the body is read. A body of ordinary size needs no slot.
+    /// Reserves a slot before the body is read. A body of ordinary size needs none.
     pub(super) fn admit(&self, head: &Head, is_upload: bool) -> Result<Option<Self>, Answer> {
         if head.body_bytes <= BODY_BYTES_MAX {
             return Ok(None);
@@ -47,12 +47,11 @@ impl Slots {
                 format!("The request body exceeds the limit of {BODY_BYTES_MAX} bytes.\n"),
             ));
         }
+
         let slot = self.clone();
         if Arc::strong_count(&slot.0) > 1 + CONCURRENT_MAX {
-            return Err(
-                Answer::text(503, "Other uploads are in progress. Try again.\n")
-                    .header("Retry-After", "10"),
-            );
+            let answer = Answer::text(503, "Other uploads are in progress. Try again.\n");
+            return Err(answer.header("Retry-After", "10"));
         }
         Ok(Some(slot))
     }

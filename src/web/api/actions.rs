@@ -103,9 +103,8 @@ fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
 
 fn replace(call: &Call<'_>) -> Result<Answer, Refusal> {
     let fields: Fields = call.fields()?;
-    changed(call.ask(&Replace::new(
-        fields.into_change(Action::Release, call.subject()),
-    ))?)
+    let change = fields.into_change(Action::Release, call.subject());
+    changed(call.ask(&Replace::new(change))?)
 }
 
 fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {
@@ -125,6 +124,7 @@ fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
     let fate = fate.ok_or_else(|| {
         Refusal::in_field(Kind::BadData, "fate", "must be sent, failed or not_sent")
     })?;
+
     changed(call.ask(&Settle {
         messages: vec![call.subject()],
         source,
@@ -133,6 +133,7 @@ fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
     })?)
 }
 
+/// The response to a change of one message. If the message was not changed, it is an error.
 pub(super) fn changed(changed: Changed) -> Result<Answer, Refusal> {
     match changed.refused.first() {
         None => Ok(json(200, &changed)),

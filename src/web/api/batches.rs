@@ -1,4 +1,4 @@
-//! Sending to a list, and following or stopping its batch.
+//! Sending to a list, and following or stopping it. Public names call a list a batch.
 
 use onceward_wire::Answer;
 use schemars::{JsonSchema, json_schema};
@@ -22,11 +22,12 @@ struct Body {
 }
 
 pub(super) fn routes() -> Vec<Route> {
-    let action = |route: Route| {
-        route
+    let action = |endpoint, operation_id, handler| {
+        named(endpoint, operation_id, handler)
             .body::<Body>()
             .returns::<Changed>(200, "The number of changed messages.")
     };
+
     vec![
         upload_route(),
         Route::new("GET /v1/batches", "listBatches", |call| {
@@ -41,23 +42,17 @@ pub(super) fn routes() -> Vec<Route> {
         })
         .summary("Get the progress of a list")
         .returns::<Progress>(200, "The list's messages, counted by status."),
-        action(named(
-            "POST /v1/batches/{batch}/hold",
-            "holdBatch",
-            |call| change(call, Action::Hold),
-        ))
+        action("POST /v1/batches/{batch}/hold", "holdBatch", |call| {
+            change(call, Action::Hold)
+        })
         .summary("Put the queued messages of a list on hold"),
-        action(named(
-            "POST /v1/batches/{batch}/release",
-            "releaseBatch",
-            |call| change(call, Action::Release),
-        ))
+        action("POST /v1/batches/{batch}/release", "releaseBatch", |call| {
+            change(call, Action::Release)
+        })
         .summary("Release the held messages of a list"),
-        action(named(
-            "POST /v1/batches/{batch}/cancel",
-            "cancelBatch",
-            |call| change(call, Action::Cancel),
-        ))
+        action("POST /v1/batches/{batch}/cancel", "cancelBatch", |call| {
+            change(call, Action::Cancel)
+        })
         .summary("Cancel the unsent messages of a list"),
     ]
 }
@@ -146,33 +141,36 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
             _ => return Err(unknown_parameter(&name)),
         }
     }
+
     let report = options
         .upload(call.operator, call.body, confirmation.as_deref(), call.who)
         .map_err(Refusal::from);
-    if let (Err(refusal), Some(_)) = (&report, confirmation) {
+    if let Err(refusal) = &report
+        && confirmation.is_some()
+    {
         call.note_unused(vec![refusal.as_unused(ORIGIN, Some(&options.key()))]);
     }
     let report = report?;
-    Ok(json(
-        if report.is_stopped_by_rows() {
-            422
-        } else {
-            200
-        },
-        &report,
-    ))
+
+    let status = if report.is_stopped_by_rows() {
+        422
+    } else {
+        200
+    };
+    Ok(json(status, &report))
 }
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
     let Body { dry_run, note } = call.fields()?;
-    let batch = ShowBatch {
+    let show = ShowBatch {
         name: call.subject(),
-    }
-    .find(call.operator)?;
+    };
+    let batch = show.find(call.operator)?;
     let filter = Filter {
         key: Some(BatchName::pattern(&batch.name)?),
         ..Filter::default()
     };
+
     call.reply(&Change {
         action,
         all: Some(filter),

@@ -14,7 +14,7 @@ use crate::web::ask::json;
 pub(super) struct Call<'a> {
     pub operator: &'a Operator,
     pub head: &'a Head,
-    /// GET for a HEAD request.
+    /// The method, which is GET for a HEAD request.
     pub method: &'a str,
     /// The decoded values of the path's parameters.
     pub arguments: Vec<&'a str>,
@@ -34,12 +34,8 @@ impl Call<'_> {
 
     /// A boolean query parameter. Its name alone means true.
     pub fn flag(&self, name: &str) -> Result<bool, Refusal> {
-        match self
-            .head
-            .parameter(name)
-            .map(|value| value.to_ascii_lowercase())
-            .as_deref()
-        {
+        let value = self.head.parameter(name);
+        match value.map(|value| value.to_ascii_lowercase()).as_deref() {
             Some("" | "true" | "t" | "1" | "yes" | "y" | "on") => Ok(true),
             Some("false" | "f" | "0" | "no" | "n" | "off") | None => Ok(false),
             Some(_) => Err(bad_parameter(name, "must be true or false")),

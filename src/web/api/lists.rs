@@ -59,38 +59,35 @@ fn filtered(endpoint: &'static str, operation_id: &'static str, handler: Handler
 }
 
 fn export(call: &Call<'_>) -> Result<Answer, Refusal> {
-    if let Some(name) = ["after", "limit"]
-        .into_iter()
-        .find(|name| call.text(name).is_some())
-    {
-        return Err(bad_parameter(
-            name,
-            "does not apply to a file, which has all matching messages",
-        ));
+    for name in ["after", "limit"] {
+        if call.text(name).is_some() {
+            let problem = "does not apply to a file, which has all matching messages";
+            return Err(bad_parameter(name, problem));
+        }
     }
-    let filter = parse(call, &["reveal", "lang"])?.filter;
-    MessageFile {
-        filter,
+
+    let file = MessageFile {
+        filter: parse(call, &["reveal", "lang"])?.filter,
         reveal: call.flag("reveal")?,
         language: call.language()?,
-    }
-    .answer(call.operator, call.who)
+    };
+    file.answer(call.operator, call.who)
 }
 
-/// `others` are the parameters that the caller reads itself.
+/// Parses the query's filters. `others` are the parameters that the caller reads itself.
 fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
     let mut queue = Queue::default();
     let filter = &mut queue.filter;
     let zone = &call.operator.settings.agent.timezone;
+
     for (name, value) in call.head.parameters() {
         let text = Some(value.to_string());
         match &*name {
             "state" => {
                 for state in value.split(',') {
-                    filter.states.push(
-                        Status::parse(state)
-                            .ok_or_else(|| bad_parameter(&name, "is not a state"))?,
-                    );
+                    let status = Status::parse(state)
+                        .ok_or_else(|| bad_parameter(&name, "is not a state"))?;
+                    filter.states.push(status);
                 }
             }
             "source" => filter.source = text,

@@ -16,7 +16,7 @@ use crate::operations::messages::show::Story;
 use crate::operations::{Enqueue, Kind, Refusal, Show};
 use crate::web::ask::json;
 
-/// More than fit into a body, unless it consists of junk.
+/// Maximum entries of unused input per request. Only a body that consists of junk has more lines.
 const BATCH_NOTED_MAX: usize = 20_000;
 
 /// The response to a batch.
@@ -65,13 +65,14 @@ fn show(call: &Call<'_>) -> Result<Answer, Refusal> {
     })
 }
 
-/// For a single message, its result determines the HTTP status. A batch gets 200 and a list of
-/// results.
+/// Queues the messages of a body. A single message's result determines the HTTP status. A batch
+/// gets 200 and a list of results.
 fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     let parsed = ingest::json::body(call.body)
         .map_err(|error| Refusal::new(Kind::BadData, error))
         .inspect_err(|refusal| call.note_unused(vec![refusal.as_unused(ORIGIN, None)]))?;
 
+    // A valid message has `None` here until the agent has answered.
     let mut results: Vec<Option<Put>> = Vec::new();
     let mut messages = Vec::new();
     let mut keys = Vec::new();
@@ -90,12 +91,9 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     }
 
     let done = call.ask(&Enqueue { messages }).inspect_err(|refusal| {
-        call.note_unused(
-            keys.iter()
-                .take(BATCH_NOTED_MAX)
-                .map(|key| refusal.as_unused(ORIGIN, key.as_deref()))
-                .collect(),
-        );
+        let keys = keys.iter().take(BATCH_NOTED_MAX);
+        let unused = keys.map(|key| refusal.as_unused(ORIGIN, key.as_deref()));
+        call.note_unused(unused.collect());
     })?;
     let mut put = done.messages.iter().cloned();
     let results: Vec<Put> = results

@@ -30,7 +30,7 @@ use super::ask::{json, refused};
 use crate::model::unused::UnusedInput;
 use crate::operations::{NoteUnused, Operator, Refusal, Request};
 
-/// Of unused input.
+/// The origin under which unused input is recorded.
 const ORIGIN: &str = "API";
 
 static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
@@ -56,16 +56,17 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
 });
 
 pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answer {
-    let segments = head
+    let segments: Vec<_> = head
         .path()
         .split('/')
-        .map(|segment| percent_decode_str(segment).decode_utf8_lossy());
-    let segments: Vec<_> = segments.collect();
+        .map(|segment| percent_decode_str(segment).decode_utf8_lossy())
+        .collect();
     let method = if head.method == "HEAD" {
         "GET"
     } else {
         &head.method
     };
+
     let mut allowed = Vec::new();
     for route in ROUTES.iter() {
         let Some(arguments) = route.arguments(&segments) else {
@@ -84,6 +85,7 @@ pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -
         }
         allowed.push(route.method);
     }
+
     let refusal = Refusal::not_found(format!("no such route: {} {}", head.method, head.path()));
     if allowed.is_empty() {
         refused(&refusal)
@@ -92,15 +94,12 @@ pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -
     }
 }
 
-/// For an authenticated request whose body was too large, malformed or cut short.
+/// Records unused input for an authenticated request whose body was too large, malformed or cut
+/// short.
 pub(super) fn note_unread_body(operator: &Operator, head: &Head) {
     if head.method == "POST" && head.path() == "/v1/messages" {
-        let input = UnusedInput::new(
-            ORIGIN,
-            None,
-            "",
-            "the request's body is too large or incomplete",
-        );
+        let cause = "the request's body is too large or incomplete";
+        let input = UnusedInput::new(ORIGIN, None, "", cause);
         let _ = NoteUnused(vec![input]).answer(operator, "");
     }
 }

@@ -4,12 +4,10 @@ use onceward_wire::Answer;
 
 use super::call::unknown_parameter;
 use super::{Call, Route};
-use crate::erase::Erase;
-use crate::erase::Erased;
+use crate::erase::{Erase, Erased};
 use crate::operations::messages::vendor_list::Settlements;
 use crate::operations::{Refusal, SettleFromList};
-use crate::usage::MonthlyReport;
-use crate::usage::Usage;
+use crate::usage::{MonthlyReport, Usage};
 use crate::web::Spreadsheet;
 use crate::web::ask::json;
 use crate::web::downloads::attachment;
@@ -56,10 +54,8 @@ fn usage(call: &Call<'_>, parameters: &[&str]) -> Result<Usage, Refusal> {
 
 fn usage_file(call: &Call<'_>) -> Result<Answer, Refusal> {
     let usage = usage(call, &["month", "batch", "lang"])?;
-    Ok(attachment(
-        &usage.month,
-        Spreadsheet::new(&call.operator.settings, call.language()?).usage(&usage),
-    ))
+    let sheet = Spreadsheet::new(&call.operator.settings, call.language()?);
+    Ok(attachment(&usage.month, sheet.usage(&usage)))
 }
 
 fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
@@ -70,20 +66,16 @@ fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
 fn erase(call: &Call<'_>) -> Result<Answer, Refusal> {
     allow_only(call, &[])?;
     let done = call.ask(&call.fields::<Erase>()?)?;
-    Ok(json(
-        if done.erased && !done.complete {
-            409
-        } else {
-            200
-        },
-        &done,
-    ))
+
+    let is_incomplete = done.erased && !done.complete;
+    Ok(json(if is_incomplete { 409 } else { 200 }, &done))
 }
 
 fn allow_only(call: &Call<'_>, names: &[&str]) -> Result<(), Refusal> {
-    let unknown = call
-        .head
-        .parameters()
-        .find(|(name, _)| !names.contains(&&**name));
-    unknown.map_or(Ok(()), |(name, _)| Err(unknown_parameter(&name)))
+    for (name, _) in call.head.parameters() {
+        if !names.contains(&&*name) {
+            return Err(unknown_parameter(&name));
+        }
+    }
+    Ok(())
 }

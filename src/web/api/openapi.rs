@@ -31,6 +31,7 @@ fn document() -> Value {
     for route in ROUTES.iter() {
         paths[route.path][route.method.to_lowercase()] = writer.operation(route);
     }
+
     json!({
         "openapi": "3.1.0",
         "info": {"title": "Onceward", "version": env!("CARGO_PKG_VERSION"), "description": DESCRIPTION},
@@ -44,8 +45,8 @@ fn document() -> Value {
     })
 }
 
-/// A field with a default is optional in a request and present in a response, so each direction has
-/// its own generator.
+/// Writes the parts of the document. A field with a default is optional in a request and present in
+/// a response, so each direction has its own generator.
 struct Writer {
     inputs: SchemaGenerator,
     outputs: SchemaGenerator,
@@ -54,10 +55,13 @@ struct Writer {
 impl Writer {
     fn new() -> Self {
         let settings = SchemaSettings::draft2020_12().with_transform(RecursiveTransform(simplify));
+
         let mut inputs = settings.clone().for_deserialize();
         inputs.inline_subschemas = true;
+
         let mut outputs = settings.for_serialize();
         outputs.definitions_path = "/components/schemas".into();
+
         Self {
             inputs: inputs.into_generator(),
             outputs: outputs.into_generator(),
@@ -68,7 +72,7 @@ impl Writer {
         let parameters: Vec<Value> = route
             .parameters
             .iter()
-            .map(|one| self.parameter(route, one))
+            .map(|parameter| self.parameter(route, parameter))
             .collect();
         let mut operation = json!({
             "operationId": route.operation_id,
@@ -77,6 +81,7 @@ impl Writer {
             "parameters": parameters,
             "responses": self.responses(route),
         });
+
         if !route.bodies.is_empty() {
             operation["requestBody"] = self.request_body(&route.bodies);
         }
@@ -98,19 +103,17 @@ impl Writer {
                 *schema = json!({"anyOf": [schema, empty]});
             }
         }
+
         body["required"] = is_required.into();
         body
     }
 
-    fn parameter(
-        &mut self,
-        route: &Route,
-        Parameter {
+    fn parameter(&mut self, route: &Route, parameter: &Parameter) -> Value {
+        let Parameter {
             name,
             description,
             schema,
-        }: &Parameter,
-    ) -> Value {
+        } = parameter;
         let is_in_path = route.path.contains(&format!("{{{name}}}"));
         let mut parameter = json!({
             "name": name,
@@ -119,6 +122,7 @@ impl Writer {
             "description": description,
             "schema": generate(*schema, &mut self.inputs),
         });
+
         // The name alone means true.
         if parameter["schema"]["type"] == "boolean" {
             parameter["allowEmptyValue"] = true.into();
@@ -131,6 +135,7 @@ impl Writer {
         for (status, alternatives) in &route.responses {
             responses[status.to_string()] = describe(alternatives, &mut self.outputs);
         }
+
         responses["503"]["headers"]["Retry-After"] =
             json!({"description": "Seconds to wait.", "schema": {"type": "integer"}});
         if route.needs_token {
@@ -166,6 +171,7 @@ fn describe(alternatives: &[Content], generator: &mut SchemaGenerator) -> Value 
             json!({"anyOf": [place, schema]})
         };
     }
+
     let descriptions: Vec<&str> = alternatives
         .iter()
         .map(|alternative| alternative.description)
@@ -176,9 +182,9 @@ fn describe(alternatives: &[Content], generator: &mut SchemaGenerator) -> Value 
 fn generate(schema: LazySchema, generator: &mut SchemaGenerator) -> Schema {
     let mut schema = schema(generator);
     schema.ensure_object(); // some generators of clients refuse the schema `true`
-    generator
-        .transforms_mut()
-        .for_each(|transform| transform.transform(&mut schema));
+    for transform in generator.transforms_mut() {
+        transform.transform(&mut schema);
+    }
     schema
 }
 
@@ -202,6 +208,7 @@ fn simplify(schema: &mut Schema) {
         schema.insert("enum".into(), column("const"));
         schema.insert("x-enum-descriptions".into(), column("description"));
     }
+
     if let Some(items) = schema.remove("prefixItems") {
         schema.insert("items".into(), json!({"anyOf": items}));
     }

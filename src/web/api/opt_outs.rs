@@ -69,7 +69,8 @@ fn remove(call: &Call<'_>) -> Result<Answer, Refusal> {
     call.ask(&call.fields::<RemoveOptOuts>()?).map(changed)
 }
 
-/// A caller that only checks the status must not miss a recipient who is still unprotected.
+/// The response to a change. It is 422 if any recipient was rejected, so that a caller that only
+/// checks the status does not miss one who is still unprotected.
 fn changed(result: OptOutsChanged) -> Answer {
     json(if result.bad.is_empty() { 200 } else { 422 }, &result)
 }

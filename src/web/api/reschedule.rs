@@ -55,6 +55,7 @@ fn reschedule(call: &Call<'_>) -> Result<Answer, Refusal> {
             ));
         }
     };
+
     call.reply(&Reschedule {
         message: call.subject(),
         not_before_ms,

@@ -12,12 +12,12 @@ use crate::operations::Refusal;
 pub(super) const JSON: &str = "application/json";
 
 pub(super) type Handler = fn(&Call<'_>) -> Result<Answer, Refusal>;
-/// Schemas are generated only when the document is requested.
+/// Generates a schema, which happens only when the document is requested.
 pub(super) type LazySchema = fn(&mut SchemaGenerator) -> Schema;
 
 pub(super) struct Route {
     pub method: &'static str,
-    /// With parameters in braces: `/v1/messages/{id}`.
+    /// The path, with parameters in braces: `/v1/messages/{id}`.
     pub path: &'static str,
     pub handler: Handler,
     /// The name of the function in generated clients.
@@ -27,7 +27,8 @@ pub(super) struct Route {
     pub parameters: Vec<Parameter>,
     pub bodies: Vec<Content>,
     pub responses: BTreeMap<u16, Vec<Content>>,
-    /// For the document. Access is decided in `guard.rs`, and a test compares the two.
+    /// Whether the document says that the route needs the token. Access is decided in `guard.rs`,
+    /// and a test compares the two.
     pub needs_token: bool,
 }
 
@@ -56,10 +57,11 @@ impl Content {
 }
 
 impl Route {
-    /// `endpoint` is the method and the path: `"GET /v1/status"`.
+    /// A route with the responses that all routes share. `endpoint` is the method and the path:
+    /// `"GET /v1/status"`.
     pub fn new(endpoint: &'static str, operation_id: &'static str, handler: Handler) -> Self {
         let (method, path) = endpoint.split_once(' ').expect("a method and a path");
-        let (parameters, bodies, responses) = Default::default();
+
         Self {
             method,
             path,
@@ -67,9 +69,9 @@ impl Route {
             operation_id,
             summary: "",
             tag: "",
-            parameters,
-            bodies,
-            responses,
+            parameters: Vec::new(),
+            bodies: Vec::new(),
+            responses: BTreeMap::new(),
             needs_token: true,
         }
         .refuses(400, "A parameter or the HTTP request is invalid.")
@@ -130,7 +132,7 @@ impl Route {
         self.response(status, Content::of::<String>("text/plain", description))
     }
 
-    /// Also adds the parameter that [`Call::language`] reads.
+    /// Adds a CSV response, and the parameter that [`Call::language`] reads.
     pub fn returns_csv(self, description: &'static str) -> Self {
         self.parameter_with(
             "lang",
@@ -153,6 +155,7 @@ impl Route {
     pub fn arguments<'a>(&self, segments: &'a [Cow<'_, str>]) -> Option<Vec<&'a str>> {
         let mut patterns = self.path.split('/');
         let mut arguments = Vec::new();
+
         for segment in segments {
             let pattern = patterns.next()?;
             if pattern.starts_with('{') {

@@ -5,22 +5,26 @@ use minijinja::context;
 use minijinja::value::Serde;
 use onceward_wire::Answer;
 
+use super::all_servers::Switch;
 use super::words::full_stop;
-use super::{Visit, redirect};
+use super::{Privacy, Visit, redirect};
 use crate::model::condition::Scope;
 use crate::model::reason::legacy;
 use crate::operations::destinations::obstacle::Obstacles;
+use crate::operations::messages::denial::Denial;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
+use crate::operations::messages::show::Story;
 use crate::operations::{
-    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Request, Resend, Resume,
-    Settle, Show,
+    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
+    Show,
 };
 use crate::store::inbox::Load;
 
 const OTHERS_SHOWN: u32 = 10;
 
 impl Visit<'_> {
+    /// The confirmation form of the action that the path names.
     pub(super) fn ask(&self) -> Result<Answer, Refusal> {
         let Some(id) = self.field("id") else {
             return self.ask_about_all();
@@ -30,52 +34,26 @@ impl Visit<'_> {
             source: None,
             reveal: false,
         };
-        let story = show.answer(self.operator, &self.login.who)?;
+        let story = self.run(&show)?;
+        if let Err(denial) = self.check_action(id, &story) {
+            return self.denied(denial);
+        }
+
         let words = self.words;
         let path = self.head.path();
         let one = &story.message;
-        // A stale page can still have the button. A dry run finds the reason.
-        let messages = vec![one.message_id.clone()];
-        let who = &self.login.who;
-        let is_offered = |action| story.you_can.iter().any(|choice| choice.action == action);
-        let plan = match path {
-            "/release" | "/now" if !is_offered("release") => {
-                let action = if path == "/now" {
-                    Action::ReleaseNow
-                } else {
-                    Action::Release
-                };
-                Change {
-                    action,
-                    messages,
-                    dry_run: true,
-                    ..Change::default()
-                }
-                .apply_to_one(self.operator, who)
-            }
-            "/replace" => self.replacement(id, true)?.apply_to_one(self.operator, who),
-            "/resend" if !is_offered("resend") => Resend {
-                messages,
-                dry_run: true,
-                ..Resend::default()
-            }
-            .apply_to_one(self.operator, who),
-            _ => Ok(()),
-        };
-        if let Err(denial) = plan {
-            return self.denied(denial);
-        }
         let is_overdue = path == "/replace" && self.way_to_send(id)? == Some(Action::ReleaseNow);
         let not_before_ms = if path == "/now" || is_overdue {
             0
         } else {
             story.details.not_before_ms
         };
-        let free = one.if_released(
+        let released = one.if_released(
             not_before_ms,
             &*self.operator.read()?,
             &Obstacles::now(self.operator)?,
         )?;
+
         let reason = one
             .reason
             .as_ref()
@@ -85,20 +63,69 @@ impl Visit<'_> {
             words.label(one),
             words.day_at(self.send_time(one)?)
         );
-        let then = full_stop(&words.waits(&free, &self.overview));
+        let then = full_stop(&words.waits(&released, &self.overview));
         let back = self.message_url(&one.message_id);
         let to = one.recipient.as_str();
         let fate = self.field("fate");
         let sends = matches!(path, "/release" | "/now" | "/replace");
         let conflict = if sends {
-            self.conflict(&story, false)?
+            self.conflict(&story, Privacy::Masked)?
         } else {
             None
         };
-        Ok(self.render("one.html", context! { may_repeat => one.in_doubt && sends, others => self.other_reminders(one)?, conflict, id, path, fate, to, what, reason, then, back }))
+
+        let values = context! {
+            may_repeat => one.in_doubt && sends,
+            others => self.other_reminders(one)?,
+            conflict, id, path, fate, to, what, reason, then, back
+        };
+        Ok(self.render("one.html", values))
     }
 
-    /// A customer who cancels by phone may have a second reminder in another list.
+    /// Finds out with a dry run whether the action would be denied, because a stale page can still
+    /// have its button.
+    fn check_action(&self, id: &str, story: &Story) -> Result<(), Denial> {
+        let path = self.head.path();
+        let who = &self.login.who;
+        let messages = vec![story.message.message_id.clone()];
+        let is_offered = |action| story.you_can.iter().any(|choice| choice.action == action);
+
+        match path {
+            "/release" | "/now" if !is_offered("release") => {
+                let action = if path == "/now" {
+                    Action::ReleaseNow
+                } else {
+                    Action::Release
+                };
+                let change = Change {
+                    action,
+                    messages,
+                    dry_run: true,
+                    ..Change::default()
+                };
+                change.apply_to_one(self.operator, who)
+            }
+            "/replace" => {
+                let change = Change {
+                    dry_run: true,
+                    ..self.replacement(id).map_err(Denial::Other)?
+                };
+                Replace::new(change).apply_to_one(self.operator, who)
+            }
+            "/resend" if !is_offered("resend") => {
+                let resend = Resend {
+                    messages,
+                    dry_run: true,
+                    ..Resend::default()
+                };
+                resend.apply_to_one(self.operator, who)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The URL and label of the customer's other waiting reminders. A customer who cancels by phone
+    /// may have a second one in another list.
     fn other_reminders(&self, one: &Summary) -> Result<Vec<(String, String)>, Refusal> {
         if self.head.path() != "/cancel" || one.batch().is_none() {
             return Ok(Vec::new());
@@ -112,25 +139,24 @@ impl Visit<'_> {
         if record.wiped {
             return Ok(Vec::new());
         }
-        let states = Action::Cancel.states().to_vec();
+
         let filter = Filter {
             to: Some(record.message.recipient),
-            states,
+            states: Action::Cancel.states().to_vec(),
             ..Filter::default()
         };
-        let waiting = Queue {
+        let waiting = self.run(&Queue {
             filter,
             after: None,
             limit: OTHERS_SHOWN,
-        }
-        .answer(self.operator, &self.login.who)?
-        .messages;
+        })?;
+
         let others = waiting
+            .messages
             .iter()
-            .filter(|other| other.message_id != one.message_id && other.batch().is_some());
-        Ok(others
-            .map(|other| (self.message_url(&other.message_id), self.words.label(other)))
-            .collect())
+            .filter(|other| other.message_id != one.message_id && other.batch().is_some())
+            .map(|other| (self.message_url(&other.message_id), self.words.label(other)));
+        Ok(others.collect())
     }
 
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {
@@ -142,15 +168,15 @@ impl Visit<'_> {
             .max()
             .unwrap_or(0);
         let load = self.load(one);
-        Ok(self.render(
-            "stop.html",
-            context! { one, longest, sending => load.sending, waits => count(load) },
-        ))
+
+        let values = context! { one, longest, sending => load.sending, waits => count(load) };
+        Ok(self.render("stop.html", values))
     }
 
     pub(super) fn ask_to_start(&self) -> Result<Answer, Refusal> {
         let one = self.field("to");
         let all = &self.overview;
+
         // Resuming everything does not resume a destination that has its own pause.
         let stay = all
             .destinations
@@ -164,71 +190,69 @@ impl Visit<'_> {
         let everywhere = self
             .operator
             .is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
-        Ok(self.render(
-            "start.html",
-            context! { one, everywhere, waits, then, stay => Serde(stay) },
-        ))
+
+        let values = context! { one, everywhere, waits, then, stay => Serde(stay) };
+        Ok(self.render("start.html", values))
     }
 
-    fn load(&self, one: Option<&str>) -> &Load {
+    /// The load of one destination, or else the total.
+    fn load(&self, name: Option<&str>) -> &Load {
         let all = &self.overview;
-        let one = one.and_then(|name| all.destinations.iter().find(|one| one.name == name));
-        one.map_or(&all.total, |one| &one.load)
+        let destination =
+            name.and_then(|name| all.destinations.iter().find(|one| one.name == name));
+        destination.map_or(&all.total, |one| &one.load)
     }
 
     pub(super) fn stop(&self) -> Result<Answer, Refusal> {
         if self.means_all_servers() {
-            return self.switch_all_servers(true);
+            return self.switch_all_servers(Switch::Stop);
         }
+
         let destination = self.field("to").map(Into::into);
         let note = self.field("note").map(Into::into);
-        Pause { destination, note }
-            .answer(self.operator, &self.login.who)
-            .map(|_| redirect("/"))
+        self.run(&Pause { destination, note })?;
+        Ok(redirect("/"))
     }
 
     pub(super) fn start(&self) -> Result<Answer, Refusal> {
         if self.means_all_servers() {
-            return self.switch_all_servers(false);
+            return self.switch_all_servers(Switch::Start);
         }
+
         let destination = self.field("to").map(Into::into);
-        Resume { destination }
-            .answer(self.operator, &self.login.who)
-            .map(|_| redirect("/"))
+        self.run(&Resume { destination })?;
+        Ok(redirect("/"))
     }
 
     pub(super) fn change(&self, action: Action) -> Result<Answer, Refusal> {
         let Some(id) = self.field("id") else {
             return self.change_all(action);
         };
+
         let change = Change {
             action,
             messages: vec![id.to_owned()],
             ..Change::default()
         };
-        self.go_to(
-            change.apply_to_one(self.operator, &self.login.who),
-            &self.message_url(id),
-        )
+        let outcome = change.apply_to_one(self.operator, &self.login.who);
+        self.go_to(outcome, &self.message_url(id))
     }
 
     pub(super) fn replace(&self) -> Result<Answer, Refusal> {
         let id = self.field("id").unwrap_or_default();
-        let outcome = self
-            .replacement(id, false)?
-            .apply_to_one(self.operator, &self.login.who);
+        let replace = Replace::new(self.replacement(id)?);
+        let outcome = replace.apply_to_one(self.operator, &self.login.who);
         self.go_to(outcome, &self.message_url(id))
     }
 
-    /// An overdue correction goes at once, as its question has said.
-    fn replacement(&self, id: &str, dry_run: bool) -> Result<Replace, Refusal> {
+    /// The release of a correction. An overdue one goes at once, as its confirmation form has said.
+    fn replacement(&self, id: &str) -> Result<Change, Refusal> {
         let action = self.way_to_send(id)?.unwrap_or(Action::Release);
-        Ok(Replace::new(Change {
+        Ok(Change {
             action,
             messages: vec![id.to_owned()],
-            dry_run,
             ..Change::default()
-        }))
+        })
     }
 
     pub(super) fn settle(&self) -> Result<Answer, Refusal> {
@@ -244,6 +268,7 @@ impl Visit<'_> {
                 return Err(Refusal::new(Kind::Usage, text));
             }
         };
+
         let id = self.field("id").unwrap_or_default();
         let messages = vec![id.to_owned()];
         let note = Some(legacy::ASKED.to_owned());
@@ -253,10 +278,8 @@ impl Visit<'_> {
             fate,
             note,
         };
-        self.go_to(
-            settle.apply_to_one(self.operator, &self.login.who),
-            &self.message_url(id),
-        )
+        let outcome = settle.apply_to_one(self.operator, &self.login.who);
+        self.go_to(outcome, &self.message_url(id))
     }
 }
 

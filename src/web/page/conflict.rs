@@ -3,73 +3,84 @@
 
 use minijinja::{Value, context};
 
-use super::Visit;
 use super::story::text_in;
+use super::{Privacy, Visit};
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::queue::Summary;
 use crate::operations::messages::show::Story;
 use crate::operations::messages::story::Choice;
-use crate::operations::{Kind, Refusal, Request, Show};
+use crate::operations::{Kind, Refusal, Show};
 
-/// The key has no fingerprint if the original never reached this agent.
+/// Whether a message reuses a key. The key has no fingerprint if the original never reached this
+/// agent, so the reason counts too.
 pub(super) fn is_conflict(message: &Summary) -> bool {
     original_key(&message.dedup_key).is_some()
         || message.reason_code == Some(ReasonCode::OtherContent)
 }
 
 impl Visit<'_> {
-    /// The original and a warning, if this is a conflict that can still be sent. `reveal` is
-    /// audited.
-    pub(super) fn conflict(&self, story: &Story, reveal: bool) -> Result<Option<Value>, Refusal> {
+    /// The original and a warning, if this is a conflict that can still be sent.
+    pub(super) fn conflict(
+        &self,
+        story: &Story,
+        privacy: Privacy,
+    ) -> Result<Option<Value>, Refusal> {
         let message = &story.message;
-        if !is_conflict(message)
-            || !matches!(
-                message.status,
-                Status::Held | Status::Parked | Status::Pending
-            )
-        {
+        let can_be_sent = matches!(
+            message.status,
+            Status::Held | Status::Parked | Status::Pending
+        );
+        if !is_conflict(message) || !can_be_sent {
             return Ok(None);
         }
-        let original = self.original(message, reveal)?;
+
+        let original = self.original(message, privacy)?;
         let warning = self.conflict_warning(original.as_ref().map(|story| &story.message));
         let can_replace = story.you_can.iter().any(Choice::replaces);
-        Ok(Some(
-            context! { warning, can_replace, original => original.map(|story| self.describe_original(&story)).transpose()? },
-        ))
+        let original = original
+            .map(|story| self.describe_original(&story))
+            .transpose()?;
+        Ok(Some(context! { warning, can_replace, original }))
     }
 
-    fn original(&self, message: &Summary, reveal: bool) -> Result<Option<Story>, Refusal> {
+    fn original(&self, message: &Summary, privacy: Privacy) -> Result<Option<Story>, Refusal> {
         let Some(key) = original_key(&message.dedup_key) else {
             return Ok(None);
         };
+
         let show = Show {
             message: key.to_owned(),
             source: Some(message.source.clone()),
-            reveal,
+            reveal: privacy == Privacy::Revealed,
         };
-        match show.answer(self.operator, &self.login.who) {
+        match self.run(&show) {
             Err(refusal) if refusal.kind == Kind::NotFound => Ok(None),
             story => story.map(Some),
         }
     }
 
-    fn describe_original(
-        &self,
-        Story {
-            message, details, ..
-        }: &Story,
-    ) -> Result<Value, Refusal> {
+    fn describe_original(&self, story: &Story) -> Result<Value, Refusal> {
+        let message = &story.message;
+        let details = &story.details;
         let (icon, state) = self
             .words
             .state(message.status, message.delivery.as_deref());
-        let payload = details.payload.as_deref().filter(|_| !details.wiped);
+        let payload = if details.wiped {
+            None
+        } else {
+            details.payload.as_deref()
+        };
         let json = payload.and_then(|payload| serde_json::from_str(payload).ok());
         let final_text = details.texts.first().map(|first| first.text.as_str());
+
         Ok(context! {
-            icon, state, url => self.message_url(&message.message_id), to => message.recipient.as_str(),
-            kind => self.words.kind(message), time => self.words.day_at(self.send_time(message)?),
+            icon, state,
+            url => self.message_url(&message.message_id),
+            to => message.recipient.as_str(),
+            kind => self.words.kind(message),
+            time => self.words.day_at(self.send_time(message)?),
             text => final_text.or_else(|| json.as_ref().and_then(text_in)).or(payload),
         })
     }
@@ -78,6 +89,7 @@ impl Visit<'_> {
         let certain = original.filter(|original| !original.in_doubt);
         let is_undelivered =
             certain.is_some_and(|original| original.delivery.as_deref() == Some("UNDELIVERED"));
+
         match certain.map(|original| original.status) {
             Some(Status::Sent) if is_undelivered => self.words.say(
                 "The original was not delivered.",

@@ -2,18 +2,18 @@
 
 use onceward_wire::Answer;
 
-use super::{Language, Visit};
+use super::{Language, Privacy, Visit};
 use crate::operations::Refusal;
 use crate::web::downloads::MessageFile;
 
 impl Visit<'_> {
-    pub(super) fn download(&self, reveal: bool) -> Result<Answer, Refusal> {
-        MessageFile {
+    pub(super) fn download(&self, privacy: Privacy) -> Result<Answer, Refusal> {
+        let file = MessageFile {
             filter: self.filter(),
-            reveal,
+            reveal: privacy == Privacy::Revealed,
             language: self.language(),
-        }
-        .answer(self.operator, &self.login.who)
+        };
+        file.answer(self.operator, &self.login.who)
     }
 
     pub(super) fn language(&self) -> Language {

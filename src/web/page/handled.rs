@@ -3,11 +3,11 @@
 use minijinja::{Value, context};
 use onceward_wire::Answer;
 
-use super::{Visit, redirect};
+use super::{Visit, redirect, url_encode};
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::messages::queue::Page;
-use crate::operations::{Filter, MarkHandled, Refusal, Request, Selection, Show};
+use crate::operations::{Filter, MarkHandled, Refusal, Selection, Show};
 use crate::store::inbox;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::COUNT_MAX;
@@ -22,12 +22,14 @@ impl Visit<'_> {
             .filter(|kind| ProblemKind::TO_HANDLE.contains(kind))
     }
 
-    /// Unused input has no messages to list.
+    /// The problem to which a bulk action applies. It can also be unused input, which has no
+    /// messages to list.
     fn problem_to_handle(&self) -> Option<ProblemKind> {
-        let is_input = self.field("problem") == Some(ProblemKind::InputUnused.as_str());
-        is_input
-            .then_some(ProblemKind::InputUnused)
-            .or_else(|| self.listed_problem())
+        if self.field("problem") == Some(ProblemKind::InputUnused.as_str()) {
+            Some(ProblemKind::InputUnused)
+        } else {
+            self.listed_problem()
+        }
     }
 
     /// The values of `inbox.id` of the matching messages that have this problem, newest first.
@@ -47,69 +49,84 @@ impl Visit<'_> {
         if !ProblemKind::TO_HANDLE.contains(&problem.kind) {
             return Ok(context! {});
         }
+
         let filter = Filter {
             destination: problem.destination().map(Into::into),
             ..Filter::default()
         };
-        let page = Page::of_ids(
-            self.operator,
-            &self.with_problem(problem.kind, filter)?,
-            None,
-            ROWS_PER_CARD,
-        )?;
+        let ids = self.with_problem(problem.kind, filter)?;
+        let page = Page::of_ids(self.operator, &ids, None, ROWS_PER_CARD)?;
+
         let mut rows = Vec::new();
         for one in &page.messages {
             rows.push(context! {
-                id => one.message_id.as_str(), to => one.recipient.as_str(), time => self.words.at(self.send_time(one)?),
-                name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()), kind => self.words.kind(one),
+                id => one.message_id.as_str(),
+                to => one.recipient.as_str(),
+                time => self.words.at(self.send_time(one)?),
+                name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()),
+                kind => self.words.kind(one),
             });
         }
+
         let to = problem
             .destination()
-            .map(|name| format!("&to={}", super::url_encode(name)))
+            .map(|name| format!("&to={}", url_encode(name)))
             .unwrap_or_default();
-        Ok(
-            context! { rows, count => problem.count, query => format!("problem={}{to}", problem.kind.as_str()) },
-        )
+        let query = format!("problem={}{to}", problem.kind.as_str());
+        Ok(context! { rows, count => problem.count, query })
     }
 
     pub(super) fn problems_of(&self, message_id: &str) -> Result<Vec<ProblemKind>, Refusal> {
+        let reader = self.operator.read()?;
         Ok(attention::of_message(
-            &*self.operator.read()?,
+            &reader,
             message_id,
             self.words.now_ms,
         )?)
     }
 
+    /// The confirmation form. Its fields limit the action to what was wrong when the form was
+    /// shown.
     pub(super) fn ask_if_handled(&self) -> Result<Answer, Refusal> {
+        match self.field("id") {
+            Some(id) => self.ask_if_one_is_handled(id),
+            None => self.ask_if_all_are_handled(),
+        }
+    }
+
+    fn ask_if_all_are_handled(&self) -> Result<Answer, Refusal> {
+        let words = self.words;
+        let Some(kind) = self.problem_to_handle() else {
+            return self.nothing();
+        };
+
+        let as_of = inbox::last_change(&*self.operator.read()?)?;
+        let plan = self.run(&MarkHandled {
+            dry_run: true,
+            ..self.all_handled(kind, as_of, words.now_ms)
+        })?;
+
+        let values = context! {
+            count => plan.changed,
+            heading => words.problem_heading(kind),
+            is_call => kind == ProblemKind::ToCall,
+            fields => vec![("as_of", as_of), ("until_ms", words.now_ms)],
+        };
+        Ok(self.render("handled.html", values))
+    }
+
+    fn ask_if_one_is_handled(&self, id: &str) -> Result<Answer, Refusal> {
         let words = self.words;
         let who = &self.login.who;
-        // The action covers only what was wrong when the question was asked.
-        let Some(id) = self.field("id") else {
-            let Some(kind) = self.problem_to_handle() else {
-                return self.nothing();
-            };
-            let as_of = inbox::last_change(&*self.operator.read()?)?;
-            let plan = MarkHandled {
-                dry_run: true,
-                ..self.all_handled(kind, as_of, words.now_ms)
-            };
-            let values = context! {
-                count => plan.answer(self.operator, who)?.changed, heading => words.problem_heading(kind),
-                is_call => kind == ProblemKind::ToCall, fields => vec![("as_of", as_of), ("until_ms", words.now_ms)],
-            };
-            return Ok(self.render("handled.html", values));
-        };
-        let one = Show {
+        let show = Show {
             message: id.to_owned(),
             ..Show::default()
-        }
-        .answer(self.operator, who)?
-        .message;
+        };
+        let one = self.run(&show)?.message;
+
         let mut problems = self.problems_of(&one.message_id)?;
-        if let Some(listed) = self
-            .listed_problem()
-            .filter(|listed| problems.contains(listed))
+        if let Some(listed) = self.listed_problem()
+            && problems.contains(&listed)
         {
             problems = vec![listed];
         }
@@ -121,9 +138,14 @@ impl Visit<'_> {
             };
             return self.go_to(plan.apply_to_one(self.operator, who), &self.message_url(id));
         };
+
         let values = context! {
-            count => 1, heading => words.problem_heading(*first), is_call => *first == ProblemKind::ToCall,
-            is_unknown => one.status == Status::Error, to => one.recipient.as_str(), back => self.after_handling(id),
+            count => 1,
+            heading => words.problem_heading(*first),
+            is_call => *first == ProblemKind::ToCall,
+            is_unknown => one.status == Status::Error,
+            to => one.recipient.as_str(),
+            back => self.after_handling(id),
             what => format!("{} · {}", words.label(&one), words.day_at(self.send_time(&one)?)),
             fields => Vec::from_iter(problems.iter().map(|kind| ("only", kind.as_str()))),
         };
@@ -133,6 +155,7 @@ impl Visit<'_> {
     pub(super) fn mark_handled(&self) -> Result<Answer, Refusal> {
         let who = &self.login.who;
         let note = self.field("note").map(Into::into);
+
         if let Some(id) = self.field("id") {
             let problems = self
                 .lines("only")
@@ -145,11 +168,10 @@ impl Visit<'_> {
                 note,
                 ..MarkHandled::default()
             };
-            return self.go_to(
-                request.apply_to_one(self.operator, who),
-                &self.after_handling(id),
-            );
+            let outcome = request.apply_to_one(self.operator, who);
+            return self.go_to(outcome, &self.after_handling(id));
         }
+
         let number = |name| self.field(name).and_then(|value| value.parse().ok());
         let (Some(kind), Some(as_of), Some(until_ms)) = (
             self.problem_to_handle(),
@@ -158,24 +180,21 @@ impl Visit<'_> {
         ) else {
             return Err(self.unconfirmed());
         };
-        MarkHandled {
+
+        self.run(&MarkHandled {
             note,
             ..self.all_handled(kind, as_of, until_ms)
-        }
-        .answer(self.operator, who)?;
+        })?;
         Ok(redirect("/"))
     }
 
     fn all_handled(&self, kind: ProblemKind, as_of: i64, until_ms: i64) -> MarkHandled {
-        let all = Some(
-            Filter {
-                as_of: Some(as_of),
-                ..self.filter()
-            }
-            .into(),
-        );
+        let filter = Filter {
+            as_of: Some(as_of),
+            ..self.filter()
+        };
         MarkHandled {
-            all,
+            all: Some(filter.into()),
             problems: vec![kind],
             until_ms: Some(until_ms),
             ..MarkHandled::default()

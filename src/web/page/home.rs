@@ -12,15 +12,17 @@ use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, Severity};
-use crate::operations::{Action, Filter, Queue, Refusal, Request};
+use crate::operations::destinations::status::DestinationStatus;
+use crate::operations::{Action, Filter, Queue, Refusal};
 use crate::store::inbox::Load;
 
-/// Messages read per state, and rows shown per cause.
+/// Maximum messages read per state.
 const SCAN_LIMIT: u32 = 200;
 const ROWS_PER_CAUSE: usize = 3;
-/// Further causes of a state are merged, because operators' notes can all differ.
+/// Maximum causes per state. Further ones are merged, because operators' notes can all differ.
 const CAUSES_MAX: usize = 5;
 
+/// The messages that need attention and share a status and a reason.
 #[derive(Serialize)]
 struct Cause {
     status: Status,
@@ -42,7 +44,7 @@ struct Row {
     to: String,
     kind: String,
     is_conflict: bool,
-    /// It would expire at once, unless it is sent with "Send now".
+    /// Whether it would expire at once, unless it is sent with "Send now".
     is_overdue: bool,
     can_go: bool,
 }
@@ -51,51 +53,74 @@ impl Visit<'_> {
     pub(super) fn home(&self) -> Result<Answer, Refusal> {
         let words = self.words;
         let all = &self.overview;
-        let destinations = all.destinations.iter().map(|one| {
-            let (icon, state) = words.destination(one);
-            let oldest = one.load.oldest_ms.map(|ms| words.span(words.now_ms.saturating_sub(ms)));
-            context! { name => one.name.as_str(), icon, state, oldest, sends => one.sends(), waiting => one.load.waiting,
-                       is_stopped => one.is_stopped_alone(), balance => one.balance.as_ref().map(ToString::to_string) }
-        });
         let today = self
             .operator
             .count_today(&*self.operator.read()?, words.now_ms)?;
+
         let shut = all.destinations.iter().filter(|one| {
             matches!(
                 one.condition(),
                 Some(DestinationCondition::Closed | DestinationCondition::Paused)
             )
         });
-        let is_busy = |load: &Load| load.waiting + load.sending > 0;
         let broken = all.sources.iter().filter(|source| !source.is_ok());
-        let names = shut
+        let names: Vec<&str> = shut
             .clone()
-            .map(|one| &one.name)
-            .chain(broken.clone().map(|source| &source.name));
-        let names: Vec<&str> = names.map(String::as_str).collect();
+            .map(|one| one.name.as_str())
+            .chain(broken.clone().map(|source| source.name.as_str()))
+            .collect();
+        let paused = shut.filter(|one| one.condition() == Some(DestinationCondition::Paused));
+
         let mut cards = Vec::new();
         for problem in &all.problems {
             let card = Value::from(Serde(words.problem(problem)));
             let rows = self.card_rows(problem)?;
             cards.push(context! { messages => rows, ..card });
         }
+
+        let destinations = all.destinations.iter().map(|one| self.destination_row(one));
+        let oldest = all
+            .total
+            .oldest_ms
+            .map(|ms| words.long_span(words.now_ms - ms));
+        let is_busy = |load: &Load| load.waiting + load.sending > 0;
         let is_other_warning =
-            |problem: &&Problem| problem.count.is_none() && problem.severity != Severity::Notice;
-        Ok(self.render(
-            "home.html",
-            context! {
-                destinations => destinations.collect::<Vec<_>>(),
-                is_idle => all.destinations.iter().all(|one| one.sends() && one.load.waiting == 0),
-                today => Serde(today),
-                shut => names.join(", "), by_hand => shut.filter(|one| one.condition() == Some(DestinationCondition::Paused)).count() == names.len(),
-                busy => all.destinations.iter().any(|one| one.sends() && is_busy(&one.load)),
-                oldest => all.total.oldest_ms.map(|ms| words.long_span(words.now_ms - ms)).unwrap_or_default(),
-                why => self.why_nothing_goes(), chart => self.chart()?,
-                problems => cards, causes => Serde(self.causes()?), broken => broken.count() > 0,
-                to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
-                has_warnings => all.problems.iter().filter(is_other_warning).count() > 0,
-            },
-        ))
+            |problem: &Problem| problem.count.is_none() && problem.severity != Severity::Notice;
+        let values = context! {
+            destinations => destinations.collect::<Vec<_>>(),
+            is_idle => all.destinations.iter().all(|one| one.sends() && one.load.waiting == 0),
+            today => Serde(today),
+            shut => names.join(", "),
+            by_hand => paused.count() == names.len(),
+            busy => all.destinations.iter().any(|one| one.sends() && is_busy(&one.load)),
+            oldest => oldest.unwrap_or_default(),
+            why => self.why_nothing_goes(),
+            chart => self.chart()?,
+            problems => cards,
+            causes => Serde(self.causes()?),
+            broken => broken.count() > 0,
+            to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
+            has_warnings => all.problems.iter().any(is_other_warning),
+        };
+        Ok(self.render("home.html", values))
+    }
+
+    fn destination_row(&self, one: &DestinationStatus) -> Value {
+        let words = self.words;
+        let (icon, state) = words.destination(one);
+        let oldest = one
+            .load
+            .oldest_ms
+            .map(|ms| words.span(words.now_ms.saturating_sub(ms)));
+
+        context! {
+            name => one.name.as_str(),
+            icon, state, oldest,
+            sends => one.sends(),
+            waiting => one.load.waiting,
+            is_stopped => one.is_stopped_alone(),
+            balance => one.balance.as_ref().map(ToString::to_string),
+        }
     }
 
     /// The agent's fault, or the time and note of a global pause.
@@ -105,91 +130,89 @@ impl Visit<'_> {
         if let Some(fault) = all.problems.iter().find(|problem| problem.kind.suspends()) {
             return Some(full_stop(&words.problem(fault).title));
         }
+
         let at = words.at(all.paused_at_ms?);
         let note = all
             .paused_note
             .as_ref()
             .map(|note| format!(": {note}"))
             .unwrap_or_default();
-        Some(full_stop(&say!(
-            words,
-            "Since {at}{note}",
-            "{at}부터 중지{note}"
-        )))
+        let text = say!(words, "Since {at}{note}", "{at}부터 중지{note}");
+        Some(full_stop(&text))
     }
 
     fn causes(&self) -> Result<Vec<Cause>, Refusal> {
-        let words = self.words;
         let mut causes = Vec::new();
         // Query each state separately: after a restore, thousands of HELD messages would hide the
         // others.
         for status in states_of("needs") {
-            let filter = Filter {
-                states: vec![status],
-                ..Filter::default()
-            };
-            let page = Queue {
-                filter,
-                after: None,
-                limit: SCAN_LIMIT,
-            }
-            .answer(self.operator, &self.login.who)?;
-            let mut same: Vec<Cause> = Vec::new();
-            for message in page.messages {
-                let mut reason = full_stop(&words.reason(message.reason.as_deref()));
-                let is_known = same.iter().any(|cause| cause.reason == reason);
-                if !is_known && same.len() >= CAUSES_MAX {
-                    reason = words
-                        .say("There are other reasons.", "기타 사유입니다.")
-                        .into();
-                }
-                let at = same
-                    .iter()
-                    .position(|cause| cause.reason == reason)
-                    .unwrap_or_else(|| {
-                        let (icon, state) = words.state(status, None);
-                        let state = state.to_lowercase();
-                        let rows = Vec::new();
-                        same.push(Cause {
-                            status,
-                            icon,
-                            state,
-                            reason,
-                            count: 0,
-                            shown: String::new(),
-                            can_go: false,
-                            rows,
-                        });
-                        same.len() - 1
-                    });
-                let cause = &mut same[at];
-                cause.count += 1;
-                cause.shown = format!(
-                    "{}{}",
-                    cause.count,
-                    if page.next.is_some() { "+" } else { "" }
-                );
-                if cause.rows.len() < ROWS_PER_CAUSE {
-                    let way = self.way_to_send(&message.message_id)?;
-                    let can_go = way.is_some();
-                    let is_overdue = way == Some(Action::ReleaseNow);
-                    cause.can_go |= can_go;
-                    cause.rows.push(Row {
-                        time: words.at(self.send_time(&message)?),
-                        is_conflict: is_conflict(&message),
-                        kind: words.kind(&message).to_owned(),
-                        name: message.sheet_row.and_then(|row| row.name),
-                        is_overdue,
-                        id: message.message_id,
-                        to: message.recipient,
-                        can_go,
-                    });
-                }
-            }
-            // A stable order keeps buttons from moving on refresh.
-            same.sort_by(|one, other| one.reason.cmp(&other.reason));
-            causes.extend(same);
+            causes.extend(self.causes_of(status)?);
         }
+        Ok(causes)
+    }
+
+    /// Groups the newest messages with this status by their reason.
+    fn causes_of(&self, status: Status) -> Result<Vec<Cause>, Refusal> {
+        let words = self.words;
+        let filter = Filter {
+            states: vec![status],
+            ..Filter::default()
+        };
+        let page = self.run(&Queue {
+            filter,
+            after: None,
+            limit: SCAN_LIMIT,
+        })?;
+        let more = if page.next.is_some() { "+" } else { "" };
+
+        let mut causes: Vec<Cause> = Vec::new();
+        for message in page.messages {
+            let mut reason = full_stop(&words.reason(message.reason.as_deref()));
+            let is_known = causes.iter().any(|cause| cause.reason == reason);
+            if !is_known && causes.len() >= CAUSES_MAX {
+                reason = words
+                    .say("There are other reasons.", "기타 사유입니다.")
+                    .into();
+            }
+
+            let known = causes.iter().position(|cause| cause.reason == reason);
+            let index = known.unwrap_or(causes.len());
+            if known.is_none() {
+                let (icon, state) = words.state(status, None);
+                causes.push(Cause {
+                    status,
+                    icon,
+                    state: state.to_lowercase(),
+                    reason,
+                    count: 0,
+                    shown: String::new(),
+                    can_go: false,
+                    rows: Vec::new(),
+                });
+            }
+
+            let cause = &mut causes[index];
+            cause.count += 1;
+            cause.shown = format!("{}{}", cause.count, more);
+            if cause.rows.len() < ROWS_PER_CAUSE {
+                let way = self.way_to_send(&message.message_id)?;
+                let can_go = way.is_some();
+                cause.can_go |= can_go;
+                cause.rows.push(Row {
+                    time: words.at(self.send_time(&message)?),
+                    is_conflict: is_conflict(&message),
+                    kind: words.kind(&message).to_owned(),
+                    name: message.sheet_row.and_then(|row| row.name),
+                    is_overdue: way == Some(Action::ReleaseNow),
+                    id: message.message_id,
+                    to: message.recipient,
+                    can_go,
+                });
+            }
+        }
+
+        // A stable order keeps buttons from moving on refresh.
+        causes.sort_by(|one, other| one.reason.cmp(&other.reason));
         Ok(causes)
     }
 }

@@ -3,6 +3,7 @@
 pub fn svg(name: &str) -> String {
     const RING: &str = r#"<circle cx="10" cy="10" r="7.75"/>"#;
     const DISC: &str = r#"<circle class="full" cx="10" cy="10" r="8.75"/>"#;
+
     let (class, around, lines) = match name {
         "clock" => ("", RING, "M10 5.75V10l2.75 1.75"),
         "arrow" => ("", RING, "M6.5 10h7M10.75 7.25 13.5 10l-2.75 2.75"),
@@ -51,6 +52,7 @@ pub fn svg(name: &str) -> String {
         "next" => ("", "", "M8 5.5 12.5 10 8 14.5"),
         _ => ("", RING, ""),
     };
+
     format!(
         r#"<svg class="icon {class}" viewBox="0 0 20 20" aria-hidden="true">{around}<path d="{lines}"/></svg>"#
     )

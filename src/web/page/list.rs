@@ -1,10 +1,9 @@
 //! The message list: a search by number, name or key, headed by whether the customer was notified,
-//! or all messages in some state.
+//! or all messages in some state. `headline.rs` has the headings.
 
 use minijinja::{Value, context};
 use onceward_wire::Answer;
 
-use super::search::last_two;
 use super::words::{full_stop, say};
 use super::{Visit, redirect, url_encode};
 use crate::lists::BatchName;
@@ -15,8 +14,7 @@ use crate::model::problem::ProblemKind;
 use crate::model::reason::Reason;
 use crate::model::recipient;
 use crate::operations::messages::queue::{Page, Summary};
-use crate::operations::{Filter, Queue, Refusal, Request};
-use crate::policy::number;
+use crate::operations::{Filter, Queue, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
 use crate::store::inbox::actions::handled::is_result_handled;
@@ -27,77 +25,66 @@ const PAGE_SIZE: u32 = 100;
 impl Visit<'_> {
     pub(super) fn list(&self) -> Result<Answer, Refusal> {
         let words = self.words;
-        let who = &self.login.who;
         let q = self.field("q").unwrap_or_default();
+        let is_search = !q.is_empty();
         let show = self.shown();
         let after = self.field("after").and_then(|after| after.parse().ok());
+
         let mut filter = self.filter();
         let is_number = filter.to.is_some();
         // A customer has few messages, so fetch all states and count them for the tabs.
-        let states = if q.is_empty() {
-            Vec::new()
-        } else {
+        let states = if is_search {
             std::mem::take(&mut filter.states)
+        } else {
+            Vec::new()
         };
-        let problem = self.listed_problem().filter(|_| q.is_empty());
-        let customers = if q.is_empty() || is_number {
+        let problem = if is_search {
             None
         } else {
-            self.customers(q)?
+            self.listed_problem()
         };
-        let page = match (problem, &customers) {
-            (Some(kind), _) => Page::of_ids(
-                self.operator,
-                &self.with_problem(kind, filter)?,
-                after,
-                PAGE_SIZE,
-            )?,
-            (_, Some(found)) => Page::of_ids(self.operator, &found.ids, after, PAGE_SIZE)?,
-            _ => Queue {
+        let customers = if is_search && !is_number {
+            self.customers(q)?
+        } else {
+            None
+        };
+
+        let page = if let Some(kind) = problem {
+            let ids = self.with_problem(kind, filter)?;
+            Page::of_ids(self.operator, &ids, after, PAGE_SIZE)?
+        } else if let Some(found) = &customers {
+            Page::of_ids(self.operator, &found.ids, after, PAGE_SIZE)?
+        } else {
+            self.run(&Queue {
                 filter,
                 after,
                 limit: PAGE_SIZE,
-            }
-            .answer(self.operator, who)?,
+            })?
         };
         let is_partial = customers.as_ref().is_some_and(|found| found.is_partial);
-        // A key can look like a number.
-        if !q.is_empty() && (!is_number || page.messages.is_empty()) {
+        let is_shared = is_number && page.recipients > 1;
+
+        // An id or a key leads straight to its message. A key can look like a number.
+        if is_search && (!is_number || page.messages.is_empty()) {
             let found = self.operator.find(&*self.operator.read()?, q, None);
             if found.is_ok() {
                 return Ok(redirect(&format!("/message?id={}", url_encode(q))));
             }
         }
-        let count = |show: &str| {
-            let states = states_of(show);
-            let fits = |one: &&Summary| states.is_empty() || states.contains(&one.status);
-            page.messages.iter().filter(fits).count()
+
+        let tabs = if problem.is_none() {
+            self.tabs(is_search.then_some(&page))
+        } else {
+            Vec::new()
         };
-        let open = match states_of(show).as_slice() {
-            [status] if status.needs_a_person() => "needs",
-            [Status::Sent] => "sent",
-            _ => show,
-        };
-        let names = [
-            ("", words.say("All", "전체")),
-            ("needs", words.say("Needs attention", "확인 필요")),
-            ("waiting", words.say("Waiting", "대기")),
-            ("sent", words.say("Sent", "발송")),
-        ];
-        let tabs = names.into_iter().map(|(tab, name)| {
-            context! { name, is_open => tab == open, count => (!q.is_empty()).then(|| count(tab)),
-            url => format!("/list?{}", self.meant("", tab)) }
-        });
-        let tabs: Vec<_> = tabs.filter(|_| problem.is_none()).collect();
-        let rows = page
+        let rows: Vec<_> = page
             .messages
             .iter()
-            .filter(|one| states.is_empty() || states.contains(&one.status));
-        let rows =
-            rows.filter(|one| show != "delivered" || one.delivery.as_deref() == Some("DELIVERED"));
-        let rows: Vec<_> = rows
+            .filter(|one| states.is_empty() || states.contains(&one.status))
+            .filter(|one| show != "delivered" || one.delivery.as_deref() == Some("DELIVERED"))
             .map(|one| self.list_row(one))
             .collect::<Result<_, _>>()?;
+
         // No filter selects by name, so neither bulk actions nor the download can follow such a
         // search.
         let has_bulk = rows.len() > 1 && customers.is_none();
@@ -107,86 +94,63 @@ impl Visit<'_> {
             && self.can_resend_some(&failures)?;
         let many_go = has_bulk && matches!(show.to_ascii_uppercase().as_str(), "HELD" | "PARKED");
         let may_release = many_go && self.can_release_some(self.filter())?;
-        let is_one = page.recipients == 1 && !q.is_empty() && customers.is_none();
-        let number = page
-            .messages
-            .first()
-            .filter(|_| is_one)
-            .map(|one| one.recipient.as_str());
+
+        let is_one_customer = page.recipients == 1 && is_search && customers.is_none();
+        let number = match page.messages.first() {
+            Some(first) if is_one_customer => Some(first.recipient.as_str()),
+            _ => None,
+        };
         let destination = self
             .overview
             .destinations
             .iter()
             .find(|one| problem.is_none() && Some(one.name.as_str()) == self.field("to"));
         let days = self.operator.settings.retention.bodies.as_secs() / 86_400;
+
         let unread = (!page.unread.is_empty()).then(|| words.unread(&page.unread));
-        let missing = (!q.is_empty() && page.messages.is_empty()).then(|| match &unread {
-            Some(why) => (
-                words.say("No message found here.", "여기에는 메시지가 없습니다."),
-                why.clone(),
-            ),
-            None => self.missing(q, is_number, days),
-        });
-        let (first, second) = match q {
-            _ if let Some((first, _)) = &missing => ((*first).to_owned(), None),
-            _ if let Some(kind) = problem => (words.problem_heading(kind).to_owned(), None),
-            "" if destination.is_some() => (self.field("to").unwrap_or_default().to_owned(), None),
-            "" if show == "delivered" => (
-                words.state(Status::Sent, Some("DELIVERED")).1.to_owned(),
-                None,
-            ),
-            "" if show == "undelivered" => (
-                words
-                    .say(
-                        "These messages were not delivered.",
-                        "도착하지 않은 메시지입니다.",
-                    )
-                    .to_owned(),
-                None,
-            ),
-            "" => {
-                let state = Status::parse(&show.to_ascii_uppercase())
-                    .map(|status| words.state(status, None).1);
-                let tab = names
-                    .iter()
-                    .find(|(tab, _)| !tab.is_empty() && *tab == show)
-                    .map(|(_, name)| *name);
-                let name = state
-                    .or(tab)
-                    .unwrap_or_else(|| words.say("Messages", "메시지"));
-                (name.to_owned(), None)
-            }
-            // Two digits or a part of a name may be another customer's, so the heading answers
-            // nothing.
-            _ if let Some(found) = &customers => {
-                let many = format!("{}{}", found.ids.len(), if is_partial { "+" } else { "" });
-                (
-                    say!(
-                        words,
-                        "{many} found for “{q}”.",
-                        "‘{q}’ 검색 결과 {many}건."
-                    ),
-                    None,
-                )
-            }
-            _ if is_number && page.recipients > 1 => {
-                let many = page.recipients;
-                (
-                    say!(
-                        words,
-                        "{many} customers match these digits.",
-                        "고객 {many}명의 번호가 일치합니다."
-                    ),
-                    None,
-                )
-            }
-            _ => self.headline(&page.messages, page.next.is_some(), unread.is_none()),
+        let missing = if !is_search || !page.messages.is_empty() {
+            None
+        } else if let Some(why) = &unread {
+            let title = words.say("No message found here.", "여기에는 메시지가 없습니다.");
+            Some((title, why.clone()))
+        } else {
+            Some(self.missing(q, is_number, days))
         };
+
+        let mut subtitle = Vec::new();
+        let title = if let Some((title, _)) = &missing {
+            (*title).to_owned()
+        } else if let Some(kind) = problem {
+            words.problem_heading(kind).to_owned()
+        } else if !is_search && destination.is_some() {
+            self.field("to").unwrap_or_default().to_owned()
+        } else if !is_search {
+            self.state_heading(show).to_owned()
+        } else if let Some(found) = &customers {
+            // Two digits or a part of a name may be another customer's, so this heading does not
+            // say whether anybody was notified.
+            let many = format!("{}{}", found.ids.len(), if is_partial { "+" } else { "" });
+            say!(
+                words,
+                "{many} found for “{q}”.",
+                "‘{q}’ 검색 결과 {many}건."
+            )
+        } else if is_shared {
+            let many = page.recipients;
+            say!(
+                words,
+                "{many} customers match these digits.",
+                "고객 {many}명의 번호가 일치합니다."
+            )
+        } else {
+            subtitle.extend(self.need_attention(&page));
+            self.headline(&page)
+        };
+
         let has_remarks = !rows.is_empty() && unread.is_none();
-        let second = second
-            .into_iter()
-            .chain(unread.filter(|_| missing.is_none()));
-        let second = second.collect::<Vec<_>>().join(" ");
+        if missing.is_none() {
+            subtitle.extend(unread);
+        }
         let mut remarks: Vec<_> = page
             .remarks
             .iter()
@@ -196,26 +160,73 @@ impl Visit<'_> {
         if words.ko && !remarks.is_empty() {
             remarks = vec!["아직 접수되지 않은 메시지 중 일부는 여기에 없습니다.".into()];
         }
+
         let next = page
             .next
-            .map(|next| format!("/list?{}&after={next}", self.meant("", show)));
-        Ok(self.render(
-            "list.html",
-            context! { title => first, batch => self.field("batch"), second, tabs, rows, number, next, days, hint => missing.map(|(_, hint)| hint), remarks,
-            may_resend, may_release, is_partial, may_handle => problem.is_some() && !page.messages.is_empty(),
+            .map(|next| format!("/list?{}&after={next}", self.query("", show)));
+        let destination = destination.map(|one| {
+            context! {
+                name => one.name.as_str(),
+                state => full_stop(&words.destination(one).1),
+                is_stopped => one.is_stopped_alone(),
+                exists => one.condition() != Some(DestinationCondition::Removed),
+            }
+        });
+        let values = context! {
+            title, tabs, rows, number, next, days, remarks, destination,
+            may_resend, may_release, is_partial, is_shared,
+            batch => self.field("batch"),
+            second => subtitle.join(" "),
+            hint => missing.map(|(_, hint)| hint),
+            may_handle => problem.is_some() && !page.messages.is_empty(),
             has_download => show != "delivered" && problem.is_none() && customers.is_none(),
-            query => self.meant("", show), many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
-            destination => destination.map(|one| {
-                context! { name => one.name.as_str(), state => full_stop(&words.destination(one).1),
-                           is_stopped => one.is_stopped_alone(), exists => one.condition() != Some(DestinationCondition::Removed) }
-            }) },
-        ))
+            query => self.query("", show),
+            many => many_go.then(|| self.query("", show)),
+        };
+        Ok(self.render("list.html", values))
+    }
+
+    /// Each tab's value of `show`, and its name.
+    pub(super) fn tab_names(&self) -> [(&'static str, &'static str); 4] {
+        let words = self.words;
+        [
+            ("", words.say("All", "전체")),
+            ("needs", words.say("Needs attention", "확인 필요")),
+            ("waiting", words.say("Waiting", "대기")),
+            ("sent", words.say("Sent", "발송")),
+        ]
+    }
+
+    /// The tabs. For the results of a search, each also has its number of messages.
+    fn tabs(&self, results: Option<&Page>) -> Vec<Value> {
+        let show = self.shown();
+        let open = match states_of(show).as_slice() {
+            [status] if status.needs_a_person() => "needs",
+            [Status::Sent] => "sent",
+            _ => show,
+        };
+        let count = |page: &Page, tab: &str| {
+            let states = states_of(tab);
+            let fits = |one: &&Summary| states.is_empty() || states.contains(&one.status);
+            page.messages.iter().filter(fits).count()
+        };
+
+        let tabs = self.tab_names().into_iter().map(|(tab, name)| {
+            context! {
+                name,
+                is_open => tab == open,
+                count => results.map(|page| count(page, tab)),
+                url => format!("/list?{}", self.query("", tab)),
+            }
+        });
+        tabs.collect()
     }
 
     fn list_row(&self, one: &Summary) -> Result<Value, Refusal> {
         let words = self.words;
         let reader = self.operator.read()?;
         let (icon, state) = words.state(one.status, one.delivery.as_deref());
+
         let mut happened = words.happened(one, &self.overview);
         let is_undelivered = one.delivery.as_deref() == Some("UNDELIVERED");
         if is_undelivered {
@@ -225,15 +236,14 @@ impl Visit<'_> {
             if let Some((code, detail)) =
                 report.and_then(|report| report.reason_code.zip(report.text))
             {
-                happened = format!(
-                    "{happened}. {}",
-                    words.explain(Reason {
-                        code,
-                        detail: &detail
-                    })
-                );
+                let why = words.explain(Reason {
+                    code,
+                    detail: &detail,
+                });
+                happened = format!("{happened}. {}", why);
             }
         }
+
         if (is_undelivered || one.status == Status::Failed) && is_resent(&reader, &one.message_id)?
         {
             happened = say!(
@@ -242,39 +252,48 @@ impl Visit<'_> {
                 "재발송함. {happened}"
             );
         }
-        if is_result_handled(
-            &reader,
-            &one.message_id,
-            one.status,
-            one.delivery.as_deref(),
-        )? {
+        let delivery = one.delivery.as_deref();
+        if is_result_handled(&reader, &one.message_id, one.status, delivery)? {
             happened = say!(words, "Handled. {happened}", "처리 완료. {happened}");
         }
         drop(reader);
+
+        let sheet_row = one.sheet_row.as_ref();
         Ok(context! {
-            url => self.message_url(&one.message_id), time => words.day_at(self.send_time(one)?), icon, state, kind => words.kind(one),
-            to => one.recipient.as_str(), name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()),
-            appointment_at => one.sheet_row.as_ref().and_then(|row| row.appointment.as_deref()),
-            calls => one.status.needs_a_person(), happened
+            icon, state, happened,
+            url => self.message_url(&one.message_id),
+            time => words.day_at(self.send_time(one)?),
+            kind => words.kind(one),
+            to => one.recipient.as_str(),
+            name => sheet_row.and_then(|row| row.name.as_deref()),
+            appointment_at => sheet_row.and_then(|row| row.appointment.as_deref()),
+            calls => one.status.needs_a_person(),
         })
     }
 
     /// When a message was sent, or else when it is or was meant to go.
     pub(super) fn send_time(&self, one: &Summary) -> Result<i64, Refusal> {
-        Ok(match (one.due_ms, one.asked_at_ms) {
-            (Some(due_ms), _) => due_ms.max(one.created_at_ms),
-            _ if one.status == Status::Sending => one.updated_at_ms,
-            (_, Some(asked_at_ms)) => asked_at_ms,
-            _ => meant_ms(&*self.operator.read()?, &one.message_id)?.unwrap_or(one.updated_at_ms),
-        })
+        if let Some(due_ms) = one.due_ms {
+            return Ok(due_ms.max(one.created_at_ms));
+        }
+        if one.status == Status::Sending {
+            return Ok(one.updated_at_ms);
+        }
+        if let Some(asked_at_ms) = one.asked_at_ms {
+            return Ok(asked_at_ms);
+        }
+
+        let meant = meant_ms(&*self.operator.read()?, &one.message_id)?;
+        Ok(meant.unwrap_or(one.updated_at_ms))
     }
 
-    /// An invalid name matches no key.
+    /// The pattern of the keys of the selected list. An invalid name matches no key.
     pub(super) fn batch_pattern(&self) -> Option<String> {
         self.field("batch")
             .map(|name| BatchName::pattern(name).unwrap_or_default())
     }
 
+    /// The filter that the request's fields describe.
     pub(super) fn filter(&self) -> Filter {
         let problem = self.listed_problem();
         let states = if problem == Some(ProblemKind::Rejected) {
@@ -284,6 +303,7 @@ impl Visit<'_> {
         };
         let undelivered =
             self.shown() == "undelivered" || problem == Some(ProblemKind::Undelivered);
+
         let destination = self.field("to").map(str::to_owned);
         let batch = self.batch_pattern();
         let Some(q) = self.field("q") else {
@@ -295,12 +315,13 @@ impl Visit<'_> {
                 ..Filter::default()
             };
         };
+
         let digits = q.chars().filter(char::is_ascii_digit).count();
-        let is_number = digits >= 4
+        let looks_like_number = digits >= 4
             && q.chars()
                 .all(|c| c.is_ascii_digit() || "+-(). ".contains(c));
-        let is_number =
-            is_number || recipient::for_sending(q, self.operator.settings.agent.region).is_some();
+        let region = self.operator.settings.agent.region;
+        let is_number = looks_like_number || recipient::for_sending(q, region).is_some();
         let (to, key) = if is_number {
             (Some(q.to_owned()), batch)
         } else {
@@ -313,120 +334,6 @@ impl Visit<'_> {
             destination,
             ..Filter::default()
         }
-    }
-
-    /// The heading and hint for an empty search. A typo must not read as "this customer was not
-    /// notified".
-    fn missing(&self, q: &str, is_number: bool, days: u64) -> (&str, String) {
-        let words = &self.words;
-        let is_valid =
-            last_two(q).is_some() || is_number && (q.len() == 4 || number::check(q).is_ok());
-        if !is_valid {
-            let hint = words.say(
-                "Only messages from a list with names can be found by name. Enter the full number, or its last two or four digits.",
-                "이름은 이름이 있는 명단에서만 찾을 수 있습니다. 전체 번호나 뒤 2자리 또는 4자리를 입력해 주세요.",
-            );
-            let first = words.say(
-                "This is not a known name, number, key or reference.",
-                "일치하는 이름이나 번호가 없습니다.",
-            );
-            return (first, hint.to_owned());
-        }
-        if let Some(batch) = self.field("batch") {
-            let hint = say!(
-                words,
-                "Only the list {batch} was searched.",
-                "{batch} 명단에서만 찾았습니다."
-            );
-            return (words.say("No message found.", "메시지가 없습니다."), hint);
-        }
-        if !is_number {
-            let hint = words.say(
-                "Enter the full number to be sure.",
-                "정확히 확인하려면 전체 번호를 입력해 주세요.",
-            );
-            return (
-                words.say("No message found.", "메시지가 없습니다."),
-                hint.to_owned(),
-            );
-        }
-        let hint = say!(
-            words,
-            "Nothing was sent to this number in the last {days} days. Erased messages are not searched.",
-            "최근 {days}일 동안 이 번호로 보낸 메시지가 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
-        );
-        (words.say("No message found.", "메시지가 없습니다."), hint)
-    }
-
-    /// A heading that says whether the messages were sent, and a sentence on those that need
-    /// attention.
-    fn headline(
-        &self,
-        messages: &[Summary],
-        more: bool,
-        is_whole: bool,
-    ) -> (String, Option<String>) {
-        let words = &self.words;
-        let count = |fits: fn(&Summary) -> bool| messages.iter().filter(|one| fits(one)).count();
-        let went = count(|one| {
-            one.status == Status::Sent && one.delivery.as_deref() != Some("UNDELIVERED")
-        });
-        let waits = count(|one| matches!(one.status, Status::Pending | Status::Sending));
-        let undelivered = count(|one| one.delivery.as_deref() == Some("UNDELIVERED"));
-        let unknown = count(|one| one.status == Status::Error);
-        let kept = count(|one| matches!(one.status, Status::Held | Status::Parked));
-        let all = format!("{}{}", messages.len(), if more { "+" } else { "" });
-        let waiting = match waits {
-            0 => String::new(),
-            1 => say!(words, ", 1 waiting", ", 1건 대기 중"),
-            _ => say!(words, ", {waits} waiting", ", {waits}건 대기 중"),
-        };
-        let first = match messages.len() {
-            1 if went == 1 => words.say("Yes, it was sent.", "네, 발송했습니다.").into(),
-            many if many == went => {
-                say!(
-                    words,
-                    "Yes, all {all} were sent.",
-                    "네, {all}건 모두 발송했습니다."
-                )
-            }
-            _ if went > 0 => {
-                say!(
-                    words,
-                    "{went} of {all} sent{waiting}.",
-                    "{all}건 중 {went}건 발송{waiting}."
-                )
-            }
-            _ if unknown > 0 => words.say("Not known yet.", "아직 알 수 없습니다.").into(),
-            _ if undelivered > 0 => say!(
-                words,
-                "{undelivered} of {all} not delivered{waiting}.",
-                "{all}건 중 {undelivered}건 미도착{waiting}."
-            ),
-            _ if waits + kept > 0 => words.say("Not yet.", "아직 보내지 않았습니다.").into(),
-            _ if is_whole => words
-                .say("No, nothing was sent.", "아니요, 발송되지 않았습니다.")
-                .into(),
-            _ => words
-                .say("Not as far as we know.", "확인된 발송이 없습니다.")
-                .into(),
-        };
-        let second = match (unknown, kept) {
-            (0, 0) => None,
-            (0, 1) => Some(say!(words, "1 needs attention.", "1건을 확인해 주세요.")),
-            (0, _) => Some(say!(
-                words,
-                "{kept} need attention.",
-                "{kept}건을 확인해 주세요."
-            )),
-            (1, _) => Some(say!(words, "1 outcome is unknown.", "결과 미확인 1건.")),
-            _ => Some(say!(
-                words,
-                "{unknown} outcomes are unknown.",
-                "결과 미확인 {unknown}건."
-            )),
-        };
-        (first, second)
     }
 }
 

@@ -1,12 +1,16 @@
 //! Signing in and out, the session cookie, and the list of logins.
+//!
+//! A link works once, and opening it sets the session cookie. Browsers and other programs may fetch
+//! a link that nobody has clicked, so a GET only shows a form, whose POST uses up the link. The
+//! exception is a plain GET of a loopback link, on which scripts rely.
 
 use minijinja::{Value, context};
 use onceward_wire::{Answer, Head};
 
 use super::words::{Words, say};
-use super::{Visit, alone, cookie, html, is_same_origin, redirect, render};
+use super::{Visit, cookie, html, is_same_origin, notice, redirect, render};
 use crate::operations::access::page::{LOCAL_LINK, PUBLIC_LINK, lifetime_ms};
-use crate::operations::{ListLogins, Operator, Refusal, Request, RevokeLogins};
+use crate::operations::{ListLogins, Operator, Refusal, RevokeLogins};
 use crate::store::inbox::StoredLogin;
 use crate::web::proxy;
 
@@ -22,8 +26,9 @@ pub(super) fn session_cookie<'a>(operator: &Operator, head: &'a Head) -> Option<
     cookie(head, &cookie_name(operator, head))
 }
 
-/// Browsers share cookies between ports, and an administrator of several branches has a tunnel to
-/// each. The prefix `__Host-` keeps sibling domains and plain HTTP from setting the cookie.
+/// The name of the session cookie. It includes the port, because browsers share cookies between
+/// ports, and an administrator of several branches has a tunnel to each. The prefix `__Host-` keeps
+/// sibling domains and plain HTTP from setting the cookie.
 fn cookie_name(operator: &Operator, head: &Head) -> String {
     let port = head
         .header("Host")
@@ -67,16 +72,16 @@ pub(super) fn open_link(
         let values = context! { step => "in", login => describe(&link, words) };
         return Ok(html(200, render("login.html", words, values)));
     }
+
     let Some(cookie) = operator.open_link(code)? else {
         return Ok(invalid_link(words));
     };
+
     // Not a redirect: if the navigation began on another site, the browser would withhold the
     // cookie.
     let page = html(200, render("welcome.html", words, context! {}));
-    Ok(page.header(
-        "Set-Cookie",
-        &set_session(operator, head, &cookie, lifetime_ms(code)),
-    ))
+    let session = set_session(operator, head, &cookie, lifetime_ms(code));
+    Ok(page.header("Set-Cookie", &session))
 }
 
 /// Whether this request may use up the link. Scripts rely on a plain GET of a loopback link.
@@ -86,6 +91,7 @@ fn is_deliberate(operator: &Operator, head: &Head) -> bool {
     let is_prefetch = ["Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"]
         .iter()
         .any(|name| head.header(name).is_some());
+
     match head.method.as_str() {
         "POST" => is_same_origin(operator, head),
         "GET" => is_local && !is_prefetch,
@@ -102,14 +108,7 @@ fn invalid_link(words: &Words) -> Answer {
         "A link works once, within 10 minutes. If you have not used it, tell your administrator and ask for a new one.",
         "링크는 10분 안에 한 번만 쓸 수 있습니다. 사용한 적이 없다면 서버 담당자에게 알리고 새 링크를 받아 주세요.",
     );
-    html(
-        401,
-        render(
-            "said.html",
-            words,
-            context! { title, text, offers_home => true },
-        ),
-    )
+    unauthorized(words, title, text)
 }
 
 pub(super) fn required(words: &Words) -> Answer {
@@ -120,25 +119,27 @@ pub(super) fn required(words: &Words) -> Answer {
     );
     // A browser that followed a link from another site has withheld its cookie, and sends it on the
     // next click.
-    html(
-        401,
-        render(
-            "said.html",
-            words,
-            context! { title, text, offers_home => true },
-        ),
-    )
+    unauthorized(words, title, text)
+}
+
+/// A notice with the status 401, and a link to the home page.
+fn unauthorized(words: &Words, title: &str, text: &str) -> Answer {
+    let values = context! { title, text, offers_home => true };
+    html(401, render("said.html", words, values))
 }
 
 fn describe(login: &StoredLogin, words: &Words) -> Value {
-    let rights = match (login.may_act, login.may_send_lists) {
-        (false, _) => words.say("Can only view", "조회만 가능"),
-        (true, false) => words.say("Can view and make changes", "조회, 변경 가능"),
-        (true, true) => words.say(
+    let rights = if !login.may_act {
+        words.say("Can only view", "조회만 가능")
+    } else if login.may_send_lists {
+        words.say(
             "Can view, make changes and send to a list",
             "조회, 변경, 명단 발송 가능",
-        ),
+        )
+    } else {
+        words.say("Can view and make changes", "조회, 변경 가능")
     };
+
     let state = if login.is_link {
         let at = words.at(login.expires_at_ms);
         say!(
@@ -147,12 +148,11 @@ fn describe(login: &StoredLogin, words: &Words) -> Value {
             "사용 전 링크, {at}까지 유효"
         )
     } else {
-        let at = words.time(
-            login.expires_at_ms,
-            words.say("%-d %b %Y %H:%M", "%Y년 %-m월 %-d일 %H:%M"),
-        );
+        let form = words.say("%-d %b %Y %H:%M", "%Y년 %-m월 %-d일 %H:%M");
+        let at = words.time(login.expires_at_ms, form);
         say!(words, "Signed in until {at}", "{at}까지 로그인 유지")
     };
+
     context! { id => login.id.as_str(), who => words.person(&login.who), rights, state }
 }
 
@@ -160,32 +160,33 @@ impl Visit<'_> {
     /// The warning that this login is about to end.
     pub(super) fn login_ends(&self) -> Option<String> {
         let words = self.words;
-        let at = self.words.day_at(self.login.expires_at_ms);
-        (self.login.expires_at_ms - words.now_ms <= WARNING_MS).then(|| {
-            say!(
-                words,
-                "Your sign-in ends soon ({at}). Ask your administrator for a new link. Sending is not affected.",
-                "{at}에 로그인이 만료됩니다. 서버 담당자에게 새 접속 링크를 요청해 주세요. 발송에는 영향이 없습니다."
-            )
-        })
+        if self.login.expires_at_ms - words.now_ms > WARNING_MS {
+            return None;
+        }
+
+        let at = words.day_at(self.login.expires_at_ms);
+        Some(say!(
+            words,
+            "Your sign-in ends soon ({at}). Ask your administrator for a new link. Sending is not affected.",
+            "{at}에 로그인이 만료됩니다. 서버 담당자에게 새 접속 링크를 요청해 주세요. 발송에는 영향이 없습니다."
+        ))
     }
 
     pub(super) fn ask_to_log_out(&self) -> Result<Answer, Refusal> {
-        Ok(self.render(
-            "login.html",
-            context! { step => "out", login => describe(&self.login, self.words) },
-        ))
+        let values = context! { step => "out", login => describe(&self.login, self.words) };
+        Ok(self.render("login.html", values))
     }
 
     pub(super) fn log_out(&self) -> Result<Answer, Refusal> {
         self.operator.log_out(&self.login)?;
+
         let title = self.words.say("You are signed out.", "로그아웃했습니다.");
         let text = self.words.say(
             "To sign in again, ask your administrator for a link.",
             "다시 접속하려면 서버 담당자에게 링크를 요청해 주세요.",
         );
         let cookie = set_session(self.operator, self.head, "", 0);
-        Ok(alone(self.words, 200, title, text, None).header("Set-Cookie", &cookie))
+        Ok(notice(self.words, 200, title, text, None).header("Set-Cookie", &cookie))
     }
 
     pub(super) fn logins(&self) -> Result<Answer, Refusal> {
@@ -194,34 +195,29 @@ impl Visit<'_> {
             .iter()
             .map(|login| describe(login, self.words))
             .collect();
-        Ok(self.render(
-            "logins.html",
-            context! { logins, own => self.login.id.as_str() },
-        ))
+        let values = context! { logins, own => self.login.id.as_str() };
+        Ok(self.render("logins.html", values))
     }
 
     pub(super) fn ask_to_revoke(&self) -> Result<Answer, Refusal> {
-        match self
-            .all_logins()?
-            .iter()
-            .find(|login| Some(login.id.as_str()) == self.field("login"))
-        {
-            Some(login) => Ok(self.render(
-                "login.html",
-                context! { step => "revoke", login => describe(login, self.words) },
-            )),
-            None => Ok(redirect("/logins")),
-        }
+        let logins = self.all_logins()?;
+        let id = self.field("login");
+        let Some(login) = logins.iter().find(|login| Some(login.id.as_str()) == id) else {
+            return Ok(redirect("/logins"));
+        };
+
+        let values = context! { step => "revoke", login => describe(login, self.words) };
+        Ok(self.render("login.html", values))
     }
 
     pub(super) fn revoke(&self) -> Result<Answer, Refusal> {
         let ids = vec![self.field("login").unwrap_or_default().to_owned()];
-        RevokeLogins { ids, all: false }.answer(self.operator, &self.login.who)?;
+        self.run(&RevokeLogins { ids, all: false })?;
         Ok(redirect("/logins"))
     }
 
     fn all_logins(&self) -> Result<Vec<StoredLogin>, Refusal> {
         self.require_changes()?;
-        Ok(ListLogins {}.answer(self.operator, &self.login.who)?.logins)
+        Ok(self.run(&ListLogins {})?.logins)
     }
 }

@@ -11,7 +11,7 @@ use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::change::Lift;
-use crate::operations::{Action, Change, Filter, Queue, Refusal, Request};
+use crate::operations::{Action, Change, Filter, Queue, Refusal};
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
@@ -23,32 +23,18 @@ impl Visit<'_> {
             "/cancel" => Action::Cancel,
             _ => Action::Hold,
         };
-        let all = Some(self.held_filter(action)?);
-        let who = &self.login.who;
-        let counted = Change {
+        let plan = self.run(&Change {
             action,
-            all,
+            all: Some(self.held_filter(action)?),
             dry_run: true,
             ..Change::default()
-        }
-        .answer(self.operator, who)?;
-        let Changed {
-            changed: count,
-            left,
-            may_repeat,
-            conflicts,
-            as_of,
-            still_held,
-            oldest_days,
-            passed_over,
-            ..
-        } = counted;
-        let first = Queue {
+        })?;
+
+        let first = self.run(&Queue {
             filter: self.held_filter(action)?,
             after: None,
             limit: STEP,
-        }
-        .answer(self.operator, who)?;
+        })?;
         let kinds: BTreeSet<&str> = first
             .messages
             .iter()
@@ -56,15 +42,25 @@ impl Visit<'_> {
             .collect();
         let more = if kinds.len() > 3 { ", ..." } else { "" };
         let kinds = kinds.into_iter().take(3).collect::<Vec<_>>().join(", ") + more;
-        let then = self.words.all_stopped(&self.overview).map(full_stop);
+
         let cancels = action == Action::Cancel;
-        let fields = [("as_of", as_of.unwrap_or(0)), ("of", count.into())];
-        let back = self.list_url();
-        let values = context! { count, cancels, left => left - passed_over, passed_over, still_held, oldest_days, kinds, then, back, fields => fields.to_vec() };
-        Ok(self.render(
-            "many.html",
-            context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values },
-        ))
+        let fields = vec![
+            ("as_of", plan.as_of.unwrap_or(0)),
+            ("of", plan.changed.into()),
+        ];
+        let values = context! {
+            cancels, kinds, fields,
+            count => plan.changed,
+            left => plan.left - plan.passed_over,
+            passed_over => plan.passed_over,
+            still_held => plan.still_held,
+            oldest_days => plan.oldest_days,
+            conflicts => plan.conflicts,
+            may_repeat => !cancels && plan.may_repeat > 0,
+            then => self.words.all_stopped(&self.overview).map(full_stop),
+            back => self.list_url(),
+        };
+        Ok(self.render("many.html", values))
     }
 
     /// Applies one step, and shows the progress.
@@ -73,32 +69,34 @@ impl Visit<'_> {
         let Some(as_of) = number("as_of") else {
             return Err(self.unconfirmed());
         };
-        let who = &self.login.who;
+
         let filter = Filter {
             as_of: Some(as_of),
             ..self.held_filter(action)?
         };
-        let page = Queue {
+        let page = self.run(&Queue {
             filter,
             after: number("after"),
             limit: STEP,
-        }
-        .answer(self.operator, who)?;
+        })?;
         let messages: Vec<String> = page
             .messages
             .into_iter()
             .filter(|one| one.agent.is_none())
             .map(|one| one.message_id)
             .collect();
-        let step = match messages.is_empty() {
-            true => Changed::default(),
-            false => Change {
+
+        let step = if messages.is_empty() {
+            Changed::default()
+        } else {
+            let change = Change {
                 action,
                 messages,
                 ..Change::default()
-            }
-            .run(self.operator, who, Lift::InBulk)?,
+            };
+            change.run(self.operator, &self.login.who, Lift::InBulk)?
         };
+
         let done = number("done").unwrap_or(0) + i64::from(step.changed);
         let left = number("left").unwrap_or(0) + i64::from(step.left + step.still_held);
         let of = number("of").unwrap_or(done).max(done);
@@ -116,7 +114,12 @@ impl Visit<'_> {
         } else {
             "/".into()
         };
-        let values = context! { cancels => action == Action::Cancel, goes_on, done, left, of, back, fields => fields.to_vec() };
+
+        let values = context! {
+            goes_on, done, left, of, back,
+            cancels => action == Action::Cancel,
+            fields => fields.to_vec(),
+        };
         Ok(self.render("step.html", values))
     }
 
@@ -126,13 +129,14 @@ impl Visit<'_> {
         filter
             .states
             .retain(|status| matches!(status, Status::Held | Status::Parked));
-        match filter.states.is_empty() || !matches!(action, Action::Release | Action::Cancel) {
-            true => Err(self.unconfirmed()),
-            false => Ok(filter),
+
+        if filter.states.is_empty() || !matches!(action, Action::Release | Action::Cancel) {
+            return Err(self.unconfirmed());
         }
+        Ok(filter)
     }
 
     fn list_url(&self) -> String {
-        format!("/list?{}", self.meant("", self.shown()))
+        format!("/list?{}", self.query("", self.shown()))
     }
 }

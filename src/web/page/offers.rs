@@ -8,19 +8,19 @@ use crate::operations::messages::resend::is_possible_in_bulk;
 use crate::operations::{Action, Filter, Refusal, Selection};
 use crate::store::inbox::{self, Record};
 
-/// Beyond either limit, a button is offered anyway. Its question then has the exact count.
+/// Maximum messages read. Beyond either limit, a button is offered anyway, and its confirmation
+/// form has the exact count.
 const READ_MAX: u32 = 5_000;
-/// Of the messages whose deadline has not passed.
+/// Maximum messages examined, among those whose deadline has not passed.
 const EXAMINED_MAX: u32 = 200;
 
 impl Visit<'_> {
     pub(super) fn way_to_send(&self, id: &str) -> Result<Option<Action>, Refusal> {
         let found = self.operator.find(&*self.operator.read()?, id, None)?;
-        Ok(if let Found::Taken(record) = found {
-            way_to_send(&record, self.operator)
-        } else {
-            None
-        })
+        match found {
+            Found::Taken(record) => Ok(way_to_send(&record, self.operator)),
+            _ => Ok(None),
+        }
     }
 
     pub(super) fn can_release_some(&self, mut filter: Filter) -> Result<bool, Refusal> {
@@ -46,6 +46,7 @@ impl Visit<'_> {
             undelivered: true,
             ..filter.clone()
         };
+
         let has_failed = !filter.undelivered
             && filter
                 .states()
@@ -53,11 +54,13 @@ impl Visit<'_> {
         Ok(has_failed && self.any(failed, can)? || self.any(undelivered, can)?)
     }
 
+    /// Whether `can` holds for a matching message, or there are too many to tell.
     fn any(&self, filter: Filter, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
         let region = self.operator.settings.agent.region;
         let reader = self.operator.read()?;
         let found = Selection::from(filter).find_in(region, &reader, i64::MAX, READ_MAX)?;
         drop(reader);
+
         let is_current = |record: &&Record| {
             record
                 .message

@@ -1,5 +1,8 @@
 //! Explains problems to shop staff, in English and Korean. The text is chosen by the kind, because
-//! a problem's own is for administrators.
+//! a problem's own text is for administrators.
+//!
+//! The match is exhaustive, like those of `check` and the alerts, so a new kind does not compile
+//! until it is explained here.
 
 use serde::Serialize;
 
@@ -47,6 +50,7 @@ impl Words {
             "서버 담당자에게 알려 주세요.",
         );
         let ask_admin = |title: String| (title, format!("{cause}{tell}"), None);
+
         let (title, advice, link) = match problem.kind {
             Stopping => ask_admin(say!(
                 self,
@@ -454,6 +458,7 @@ impl Words {
                 "삭제한 메시지의 흔적이 서버에 남아 있을 수 있습니다"
             )),
         };
+
         let at = self.at(problem.since_ms);
         Card {
             kind: problem.kind,

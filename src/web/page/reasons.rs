@@ -1,5 +1,8 @@
 //! Explains reasons to shop staff, in English and Korean. The text is chosen by the reason's code.
 //! Details are in English, so the Korean page shows none except for notes that people wrote.
+//!
+//! A new code needs a translation here, which the compiler checks, and a row in
+//! `docs/reference/reason-codes.md`, which a test checks.
 
 use super::words::Words;
 use crate::model::reason::{Holds, Reason, ReasonCode, Settlement};
@@ -26,17 +29,18 @@ impl Words {
         if let Some(note) = reason.note() {
             return note.trim_end_matches('.').to_owned();
         }
+
         // The author of the sending program needs these details to fix it.
-        if !self.ko
-            && matches!(
-                reason.code,
-                InvalidJson | InvalidPayload | MissingField | Other
-            )
-        {
+        let needs_detail = matches!(
+            reason.code,
+            InvalidJson | InvalidPayload | MissingField | Other
+        );
+        if !self.ko && needs_detail {
             return words::sentence(reason.detail)
                 .trim_end_matches('.')
                 .to_owned();
         }
+
         let (english, korean) = translations(reason);
         self.say(english, korean).to_owned()
     }
@@ -47,8 +51,8 @@ impl Words {
     }
 }
 
-/// English and Korean. There is no wildcard arm, so a new code does not compile until it is
-/// translated.
+/// A reason in English and Korean. There is no wildcard arm, so a new code does not compile until
+/// it is translated.
 #[rustfmt::skip]
 fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
     use ReasonCode::*;

@@ -4,16 +4,20 @@
 use onceward_wire::Answer;
 
 use super::words::Words;
-use super::{Visit, alone, came_from, redirect};
+use super::{Visit, came_from, notice, redirect};
 use crate::operations::messages::denial::Denial;
 use crate::operations::text::words::sentence;
 use crate::operations::{Kind, Refusal};
 
 impl Words {
-    /// For an error without a code. The page's own errors are already in the reader's language.
+    /// Explains an error without a code. The page's own errors are already in the reader's
+    /// language.
     pub fn refusal(&self, refusal: &Refusal) -> String {
-        match (refusal.kind, refusal.field.as_deref()) {
-            _ if !self.ko => return sentence(refusal.text.trim_end_matches('.')),
+        if !self.ko {
+            return sentence(refusal.text.trim_end_matches('.'));
+        }
+
+        let text = match (refusal.kind, refusal.field.as_deref()) {
             (_, Some("month")) => "조회할 달을 2026-12와 같이 입력해 주세요.",
             (_, Some("batch")) => {
                 "발송 이름이 올바르지 않습니다. ‘명단 발송’에서 명단을 다시 골라 주세요."
@@ -31,8 +35,8 @@ impl Words {
             (Kind::CannotCreate | Kind::Io | Kind::NotPermitted | Kind::Settings, _) => {
                 "서버 담당자에게 알려 주세요."
             }
-        }
-        .to_owned()
+        };
+        text.to_owned()
     }
 
     pub(super) fn not_done(&self) -> &'static str {
@@ -41,15 +45,11 @@ impl Words {
 }
 
 impl Visit<'_> {
-    /// `text` is in the reader's language.
+    /// The notice for a refusal. `text` is already in the reader's language.
     pub(super) fn refused(&self, kind: Kind, text: &str) -> Answer {
-        alone(
-            self.words,
-            kind.codes().1,
-            self.words.not_done(),
-            text,
-            came_from(self.operator, self.head),
-        )
+        let words = self.words;
+        let back = came_from(self.operator, self.head);
+        notice(words, kind.codes().1, words.not_done(), text, back)
     }
 
     pub(super) fn denied(&self, denial: Denial) -> Result<Answer, Refusal> {
@@ -61,17 +61,18 @@ impl Visit<'_> {
 
     /// Redirects after an action, or says why it was refused.
     pub(super) fn go_to(&self, outcome: Result<(), Denial>, path: &str) -> Result<Answer, Refusal> {
-        outcome.map_or_else(|denial| self.denied(denial), |()| Ok(redirect(path)))
+        match outcome {
+            Ok(()) => Ok(redirect(path)),
+            Err(denial) => self.denied(denial),
+        }
     }
 
-    /// For a bulk action that did not come from its question.
+    /// The refusal of a bulk action that did not come from its confirmation form.
     pub(super) fn unconfirmed(&self) -> Refusal {
-        Refusal::new(
-            Kind::Usage,
-            self.words.say(
-                "Go back to the list and try again.",
-                "목록에서 다시 시도해 주세요.",
-            ),
-        )
+        let text = self.words.say(
+            "Go back to the list and try again.",
+            "목록에서 다시 시도해 주세요.",
+        );
+        Refusal::new(Kind::Usage, text)
     }
 }

@@ -6,7 +6,7 @@ use onceward_wire::Answer;
 use super::words::full_stop;
 use super::{Visit, redirect};
 use crate::operations::text::moment::future;
-use crate::operations::{Kind, Refusal, Request, Reschedule, Show};
+use crate::operations::{Kind, Refusal, Reschedule, Show};
 use crate::store::inbox::actions::requests::VALID_TIMES;
 
 const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";
@@ -14,24 +14,27 @@ const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";
 impl Visit<'_> {
     pub(super) fn reschedule_form(&self, problem: Option<&str>) -> Result<Answer, Refusal> {
         let message = self.field("id").unwrap_or_default().to_owned();
-        let story = Show {
+        let story = self.run(&Show {
             message,
             source: None,
             reveal: false,
-        }
-        .answer(self.operator, &self.login.who)?;
+        })?;
+
         let words = self.words;
         let one = &story.message;
         let details = &story.details;
         let current = words.time(details.not_before_ms.max(words.now_ms), INPUT_FORMAT);
-        Ok(self.render(
-            "reschedule.html",
-            context! {
-                to => one.recipient.as_str(), what => words.label(one), problem, back => self.message_url(&one.message_id),
-                planned => words.day_at(details.not_before_ms), deadline => details.expires_at_ms.map(|ms| words.day_at(ms)),
-                chosen => self.field("at").unwrap_or(&current), earliest => words.time(words.now_ms, INPUT_FORMAT),
-            },
-        ))
+        let values = context! {
+            problem,
+            to => one.recipient.as_str(),
+            what => words.label(one),
+            back => self.message_url(&one.message_id),
+            planned => words.day_at(details.not_before_ms),
+            deadline => details.expires_at_ms.map(|ms| words.day_at(ms)),
+            chosen => self.field("at").unwrap_or(&current),
+            earliest => words.time(words.now_ms, INPUT_FORMAT),
+        };
+        Ok(self.render("reschedule.html", values))
     }
 
     pub(super) fn reschedule(&self) -> Result<Answer, Refusal> {
@@ -45,6 +48,7 @@ impl Visit<'_> {
             );
             return self.ask_again(Kind::Usage, problem);
         };
+
         let request = Reschedule {
             message: id.to_owned(),
             not_before_ms,

@@ -8,25 +8,17 @@ use super::words::full_stop;
 use super::{Visit, redirect, url_encode};
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::show::Story;
-use crate::operations::{Filter, Refusal, Request, Resend, Show};
-use crate::store::inbox::{self, Did};
+use crate::operations::{Filter, Refusal, Resend, Show};
+use crate::store::inbox::{self, AuditEntry, Did};
 
 pub(super) fn copy_id(story: &Story) -> Option<&str> {
-    story
-        .audit
-        .iter()
-        .find(|entry| entry.did == Did::Resend.as_str())?
-        .after
-        .as_deref()
+    let is_resend = |entry: &&AuditEntry| entry.did == Did::Resend.as_str();
+    story.audit.iter().find(is_resend)?.after.as_deref()
 }
 
 pub(super) fn original_id(story: &Story) -> Option<&str> {
-    story
-        .audit
-        .iter()
-        .find(|entry| entry.did == Did::Copy.as_str())?
-        .before
-        .as_deref()
+    let is_copy = |entry: &&AuditEntry| entry.did == Did::Copy.as_str();
+    story.audit.iter().find(is_copy)?.before.as_deref()
 }
 
 impl Visit<'_> {
@@ -34,49 +26,55 @@ impl Visit<'_> {
         if self.field("id").is_some() {
             return self.ask();
         }
+
         // The action covers only what had failed when the question was asked.
         let as_of = inbox::last_change(&*self.operator.read()?)?;
-        let planned = self.resend_all(as_of, true)?;
-        Ok(self.render(
-            "resend.html",
-            context! { fields => vec![("as_of", as_of)], ..self.resend_facts(&planned) },
-        ))
+        let plan = self.run(&Resend {
+            dry_run: true,
+            ..self.resend_all(as_of)
+        })?;
+
+        let values = context! { fields => vec![("as_of", as_of)], ..self.resend_facts(&plan) };
+        Ok(self.render("resend.html", values))
     }
 
-    fn resend_all(&self, as_of: i64, dry_run: bool) -> Result<Changed, Refusal> {
+    fn resend_all(&self, as_of: i64) -> Resend {
         let all = Some(Filter {
             as_of: Some(as_of),
             ..self.filter()
         });
         Resend {
             all,
-            dry_run,
             ..Resend::default()
         }
-        .answer(self.operator, &self.login.who)
     }
 
     fn resend_facts(&self, changed: &Changed) -> Value {
         let back = match self.field("batch") {
             Some(batch) => format!("/batches?batch={}", url_encode(batch)),
-            None => format!("/list?{}", self.meant("", self.shown())),
+            None => format!("/list?{}", self.query("", self.shown())),
         };
         let stopped = self.words.all_stopped(&self.overview).map(full_stop);
-        context! { count => changed.changed, left => changed.left, batch => self.field("batch"), stopped, back }
+
+        context! {
+            stopped, back,
+            count => changed.changed,
+            left => changed.left,
+            batch => self.field("batch"),
+        }
     }
 
-    /// Redirects to the copy, even if an earlier click created it.
+    /// Resends all listed messages, or one. For one, it redirects to the copy, even if an earlier
+    /// click created it.
     pub(super) fn resend(&self) -> Result<Answer, Refusal> {
-        if let (None, Some(as_of)) = (
-            self.field("id"),
-            self.field("as_of").and_then(|as_of| as_of.parse().ok()),
-        ) {
-            let changed = self.resend_all(as_of, false)?;
-            return Ok(self.render(
-                "resend.html",
-                context! { is_done => true, ..self.resend_facts(&changed) },
-            ));
+        if self.field("id").is_none()
+            && let Some(as_of) = self.field("as_of").and_then(|as_of| as_of.parse().ok())
+        {
+            let changed = self.run(&self.resend_all(as_of))?;
+            let values = context! { is_done => true, ..self.resend_facts(&changed) };
+            return Ok(self.render("resend.html", values));
         }
+
         let id = self.field("id").unwrap_or_default();
         let who = &self.login.who;
         let resend = Resend {
@@ -86,11 +84,11 @@ impl Visit<'_> {
         if let Err(denial) = resend.apply_to_one(self.operator, who) {
             return self.denied(denial);
         }
-        let story = Show {
+
+        let story = self.run(&Show {
             message: id.to_owned(),
             ..Show::default()
-        }
-        .answer(self.operator, who)?;
+        })?;
         Ok(redirect(&self.message_url(copy_id(&story).unwrap_or(id))))
     }
 }

@@ -5,13 +5,11 @@ use super::Visit;
 use crate::operations::{Filter, Refusal, Selection};
 use crate::store::inbox::queries::search::{self, Candidates};
 
-/// `78` of `78` or `010****78`.
+/// The two digits of a search such as `78` or `010****78`.
 pub(super) fn last_two(q: &str) -> Option<&str> {
     let digits = match q.split_once("****") {
-        Some((start, end)) => start
-            .chars()
-            .all(|c| c.is_ascii_digit() || c == '+')
-            .then_some(end)?,
+        Some((start, end)) if start.chars().all(|c| c.is_ascii_digit() || c == '+') => end,
+        Some(_) => return None,
         None => q,
     };
     (digits.len() == 2 && digits.chars().all(|c| c.is_ascii_digit())).then_some(digits)
@@ -25,6 +23,7 @@ impl Visit<'_> {
         let prefix = batch
             .as_deref()
             .map(|pattern| pattern.trim_end_matches('*'));
+
         let found = match last_two(q) {
             Some(digits) => search::by_last_two(&reader, digits, prefix)?,
             None => search::by_name(&reader, q, prefix)?,
@@ -32,16 +31,14 @@ impl Visit<'_> {
         if found.ids.is_empty() && !found.is_partial && batch.is_none() && last_two(q).is_none() {
             return Ok(None);
         }
+
         let filter = Filter {
             key: batch,
             destination: self.field("to").map(Into::into),
             ..Filter::default()
         };
-        let ids = Selection::from(filter).among(
-            self.operator.settings.agent.region,
-            &reader,
-            &found.ids,
-        )?;
+        let region = self.operator.settings.agent.region;
+        let ids = Selection::from(filter).among(region, &reader, &found.ids)?;
         Ok(Some(Candidates { ids, ..found }))
     }
 }

@@ -31,7 +31,7 @@ const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Source", "출처"),
 ];
 
-/// Follow the others in the results of a list.
+/// The additional headings in the results of a list.
 const SHEET_HEADINGS: [(&str, &str); 3] =
     [("Row", "행"), ("Key cell", "구분 값"), ("Name", "이름")];
 
@@ -63,6 +63,7 @@ pub(crate) struct Spreadsheet {
 /// known.
 #[derive(Default)]
 pub(crate) struct ListResults {
+    /// Each line, after its row number and creation time.
     lines: Vec<(u32, i64, String)>,
     pub(crate) bytes: usize,
 }
@@ -77,10 +78,10 @@ impl ListResults {
                 ..
             } = row.message.sheet_row.clone().unwrap_or_default();
             let mut cells = sheet.message(row);
-            cells.push(Cell::Value(
-                number.map(|number| number.to_string()).unwrap_or_default(),
-            ));
+            let number_text = number.map(|number| number.to_string());
+            cells.push(Cell::Value(number_text.unwrap_or_default()));
             cells.extend([key_cell, name].map(|text| Cell::Text(text.unwrap_or_default())));
+
             let line = lines([cells]);
             self.bytes += line.len();
             self.lines
@@ -98,11 +99,12 @@ impl ListResults {
         self.lines.reverse(); // pages are newest first
         self.lines
             .sort_by_key(|(number, created_at_ms, _)| (*number, *created_at_ms));
-        let headings = sheet.headings(&[&MESSAGE_HEADINGS[..], &SHEET_HEADINGS].concat());
-        self.lines
-            .iter()
-            .take(limit)
-            .fold(headings, |file, (.., line)| file + line)
+
+        let mut file = sheet.headings(&[&MESSAGE_HEADINGS[..], &SHEET_HEADINGS].concat());
+        for (.., line) in self.lines.iter().take(limit) {
+            file += line;
+        }
+        file
     }
 }
 
@@ -144,34 +146,37 @@ impl Spreadsheet {
             .caveats(usage)
             .into_iter()
             .map(|caveat| vec![Cell::Text(caveat)]);
+
         self.headings(&USAGE_HEADINGS) + &lines(rows.chain(caveats))
     }
 
     /// Why a report may count less than the invoice.
     pub(crate) fn caveats(&self, usage: &Usage) -> Vec<String> {
         let words = &self.words;
-        let deleted = usage.deleted_until.as_ref().map(|day| {
-            say!(
+        let mut caveats = Vec::new();
+
+        if let Some(day) = &usage.deleted_until {
+            caveats.push(say!(
                 words,
                 "Incomplete: messages up to {day} were deleted after the retention period.",
                 "일부 누락: {day}까지의 메시지는 보관 기간이 지나 삭제되었습니다."
-            )
-        });
-        let shared = usage.this_server_only.then(|| {
-            say!(
-                words,
-                "This server only. Add the other servers’ reports.",
-                "이 서버의 건수입니다. 다른 서버의 건수를 더해 주세요."
-            )
-        });
-        let restored = usage.restored_on.as_ref().map(|day| {
-            say!(
+            ));
+        }
+        if let Some(day) = &usage.restored_on {
+            caveats.push(say!(
                 words,
                 "The data was restored or moved on {day}. Messages sent between the backup and that day may be missing.",
                 "{day}에 데이터를 복원하거나 옮겼습니다. 백업 이후 그날까지 보낸 메시지는 빠져 있을 수 있습니다."
-            )
-        });
-        deleted.into_iter().chain(restored).chain(shared).collect()
+            ));
+        }
+        if usage.this_server_only {
+            caveats.push(say!(
+                words,
+                "This server only. Add the other servers’ reports.",
+                "이 서버의 건수입니다. 다른 서버의 건수를 더해 주세요."
+            ));
+        }
+        caveats
     }
 
     fn headings(&self, headings: &[(&str, &str)]) -> String {
@@ -187,31 +192,32 @@ impl Spreadsheet {
         let time =
             |ms: Option<i64>| Cell::Value(ms.map(|ms| words.time(ms, "%F %T")).unwrap_or_default());
         let optional = |text: &Option<String>| Cell::Text(text.clone().unwrap_or_default());
+
+        let state = match message.status {
+            // Unlike the page, the file keeps the word of earlier releases, which formulas may
+            // count.
+            Status::Failed => words.say("Refused", "거절"),
+            status => words.state(status, message.delivery.as_deref()).1,
+        };
+        let reason = message
+            .reason
+            .as_deref()
+            .map(|reason| words.reason(Some(reason)));
+        let due_ms = message
+            .due_ms
+            .map(|due_ms| due_ms.max(message.created_at_ms));
         let server = message
             .agent
             .as_deref()
             .map(|agent| format!(" ({})", host(agent)))
             .unwrap_or_default();
+
         vec![
             time(Some(message.created_at_ms)),
             self.recipient(&message.recipient),
-            match message.status {
-                // Unlike the page, the file keeps the word of earlier releases, which formulas may
-                // count.
-                Status::Failed => Cell::text(words.say("Refused", "거절")),
-                status => Cell::text(words.state(status, message.delivery.as_deref()).1),
-            },
-            optional(
-                &message
-                    .reason
-                    .as_deref()
-                    .map(|reason| words.reason(Some(reason))),
-            ),
-            time(
-                message
-                    .due_ms
-                    .map(|due_ms| due_ms.max(message.created_at_ms)),
-            ),
+            Cell::text(state),
+            optional(&reason),
+            time(due_ms),
             time(message.asked_at_ms),
             Cell::text(&message.kind),
             optional(&row.message_type),
@@ -225,14 +231,18 @@ impl Spreadsheet {
         ]
     }
 
-    /// Hyphens or asterisks keep the leading zero of a Korean number without an apostrophe.
+    /// The cell of a recipient. Hyphens or asterisks keep the leading zero of a Korean number
+    /// without an apostrophe.
     fn recipient(&self, text: &str) -> Cell {
         if captures!(r"^\d{3}\*{4}\d\d$", text).is_some() {
             return Cell::Value(text.to_owned());
         }
-        let e164 = recipient::for_sending(text, self.region)
-            .filter(|_| self.region == Region::KOREA)
-            .unwrap_or_default();
+
+        let e164 = if self.region == Region::KOREA {
+            recipient::for_sending(text, self.region).unwrap_or_default()
+        } else {
+            String::new()
+        };
         match captures!(r"^\+82(2|1[016-9]|[3-7]\d)(\d{3,4})(\d{4})$", &e164) {
             Some(groups) => Cell::Value(format!("0{}-{}-{}", &groups[1], &groups[2], &groups[3])),
             None => Cell::text(text),

@@ -17,7 +17,7 @@ use crate::spreadsheet::table::{self, Sheet};
 const FILE: &str = "file";
 const CARRIED: &str = "file_base64";
 const CARRIED_NAME: &str = "file_name";
-/// The form of a list has a tick for each value of up to 40 columns.
+/// Maximum fields of a form. The form of a list has a tick for each value of up to 40 columns.
 const PARTS_MAX: usize = 2_000;
 
 pub(super) struct Upload<'a> {
@@ -47,6 +47,7 @@ impl<'a> Part<'a> {
         let headers = String::from_utf8_lossy(&bytes[..end]);
         // Browsers always quote these values, and percent-encode quotes within them.
         let value = |start: &str| Some(headers.split_once(start)?.1.split_once('"')?.0.to_owned());
+
         Some(Self {
             name: value("; name=\"")?,
             file_name: value("; filename=\""),
@@ -65,13 +66,18 @@ fn boundary(head: &Head) -> Option<&str> {
     Some(value.trim_matches('"'))
 }
 
-/// `None` unless the whole body is well formed, so that a truncated file is never read.
+/// The parts of a multipart body. `None` unless the whole body is well formed, so that a truncated
+/// file is never read.
 fn parts<'a>(head: &Head, body: &'a [u8]) -> Option<Vec<Part<'a>>> {
     let delimiter = format!("\r\n--{}", boundary(head)?);
     let mut rest = body.strip_prefix(delimiter.trim_start().as_bytes())?;
+
     let mut parts = Vec::new();
     while !rest.starts_with(b"--") {
-        let end = memmem::find(rest, delimiter.as_bytes()).filter(|_| parts.len() < PARTS_MAX)?;
+        if parts.len() >= PARTS_MAX {
+            return None;
+        }
+        let end = memmem::find(rest, delimiter.as_bytes())?;
         parts.push(Part::parse(&rest[..end])?);
         rest = &rest[end + delimiter.len()..];
     }
@@ -83,6 +89,7 @@ pub(super) fn form<'a>(head: &Head, body: &'a [u8]) -> Vec<(Cow<'a, str>, Cow<'a
     if boundary(head).is_none() {
         return Head::form(body).collect();
     }
+
     let texts = parts(head, body)
         .into_iter()
         .flatten()

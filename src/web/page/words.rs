@@ -1,11 +1,9 @@
-//! The page's wording for times and states, in English and Korean.
+//! The page's wording for messages and their states, in English and Korean. `times.rs` has that for
+//! times.
 
-use jiff::Unit;
-use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use minijinja::value::Object;
 
-use crate::base::clock;
 use crate::lists::{DEFAULT_KIND, SingleMessage};
 use crate::model::condition::DestinationCondition;
 use crate::model::fingerprint::original_key;
@@ -32,10 +30,8 @@ pub(super) use say;
 /// Ends a text with one full stop, unless it ends with `?` or `!`.
 pub fn full_stop(text: &str) -> String {
     let text = text.trim_end_matches('.');
-    format!(
-        "{text}{}",
-        if text.ends_with(['?', '!']) { "" } else { "." }
-    )
+    let stop = if text.ends_with(['?', '!']) { "" } else { "." };
+    format!("{text}{}", stop)
 }
 
 /// Whether its key is a hash that means nothing to a person.
@@ -56,122 +52,12 @@ pub struct Words {
     pub now_ms: i64,
 }
 
-/// Lets template functions access it.
+/// Lets template functions access the words of their request.
 impl Object for Words {}
 
 impl Words {
     pub fn say<'a>(&self, english: &'a str, korean: &'a str) -> &'a str {
         if self.ko { korean } else { english }
-    }
-
-    pub fn time(&self, ms: i64, form: &str) -> String {
-        clock::local(ms, &self.zone).strftime(form).to_string()
-    }
-
-    fn is_today(&self, ms: i64) -> bool {
-        self.time(ms, "%F") == self.time(self.now_ms, "%F")
-    }
-
-    /// `17 Dec`, and in another year `5 Jan 2027`.
-    pub fn date(&self, date: Date) -> String {
-        let is_this_year = date.year() == clock::local(self.now_ms, &self.zone).year();
-        let form = if is_this_year {
-            self.say("%-d %b", "%-m월 %-d일")
-        } else {
-            self.say("%-d %b %Y", "%Y년 %-m월 %-d일")
-        };
-        date.strftime(form).to_string()
-    }
-
-    pub fn day(&self, ms: i64) -> String {
-        self.date(clock::local(ms, &self.zone).date())
-    }
-
-    /// `Thu 17 Dec`.
-    pub fn weekday_and_date(&self, date: Date) -> String {
-        let korean = ["월", "화", "수", "목", "금", "토", "일"]
-            [date.weekday().to_monday_zero_offset() as usize];
-        let english = date.strftime("%a");
-        let date = self.date(date);
-        say!(self, "{english} {date}", "{date}({korean})")
-    }
-
-    /// `Thu 17 Dec 11:00`. An appointment without a time is stored as its midnight.
-    pub fn booked(&self, at: DateTime) -> String {
-        let day = self.weekday_and_date(at.date());
-        if at.time() == Time::MIN {
-            day
-        } else {
-            format!("{day} {}", at.strftime("%H:%M"))
-        }
-    }
-
-    pub fn is_ahead(&self, appointment: DateTime) -> bool {
-        let now = clock::local(self.now_ms, &self.zone).datetime();
-        appointment > now || appointment == now.date().to_datetime(Time::MIN)
-    }
-
-    /// `16:43`, `17 Dec 08:00`.
-    pub fn at(&self, ms: i64) -> String {
-        let time = self.time(ms, "%H:%M");
-        if self.is_today(ms) {
-            time
-        } else {
-            format!("{} {time}", self.day(ms))
-        }
-    }
-
-    /// `Today 16:43`, `17 Dec 08:00`.
-    pub fn day_at(&self, ms: i64) -> String {
-        let day = if self.is_today(ms) {
-            self.say("Today ", "오늘 ")
-        } else {
-            ""
-        };
-        format!("{day}{}", self.at(ms))
-    }
-
-    /// `Appointment Wed 30 Dec 11:00`, from what a sheet row has.
-    pub fn appointment(&self, stored: &str) -> String {
-        let Ok(at) = stored.parse().map(|at| self.booked(at)) else {
-            return String::new();
-        };
-        say!(self, "Appointment {at}", "{at} 예약")
-    }
-
-    /// `34 min`.
-    pub fn span(&self, ms: i64) -> String {
-        if self.ko {
-            self.long_span(ms)
-        } else {
-            words::span(ms)
-        }
-    }
-
-    /// `34 minutes`.
-    pub fn long_span(&self, ms: i64) -> String {
-        let (count, unit) = words::span_parts(ms);
-        let unit = match unit {
-            Unit::Second => self.say("second", "초"),
-            Unit::Minute => self.say("minute", "분"),
-            Unit::Hour => self.say("hour", "시간"),
-            _ => self.say("day", "일"),
-        };
-        let plural = if count == 1 { "" } else { "s" };
-        say!(self, "{count} {unit}{plural}", "{count}{unit}")
-    }
-
-    /// The agent's zone: `Times in Seoul`.
-    pub fn zone(&self) -> String {
-        let city = self
-            .zone
-            .iana_name()
-            .and_then(|name| name.rsplit('/').next())
-            .unwrap_or("UTC");
-        let city = city
-            .replace('_', " ")
-            .replace("Seoul", self.say("Seoul", "서울"));
-        say!(self, "Times in {city}", "{city} 시간")
     }
 
     /// Distinguishes a message from others to the same customer. Most keys begin with the kind.
@@ -187,13 +73,13 @@ impl Words {
                 .as_ref()
                 .and_then(|row| row.appointment.as_deref())
                 .map(|at| self.appointment(at));
-            return Vec::from_iter(
-                row.chain(&at)
-                    .map(String::as_str)
-                    .chain([self.kind(message)]),
-            )
-            .join(" · ");
+            let parts = row
+                .chain(&at)
+                .map(String::as_str)
+                .chain([self.kind(message)]);
+            return Vec::from_iter(parts).join(" · ");
         }
+
         let Summary {
             kind, dedup_key, ..
         } = message;
@@ -230,6 +116,7 @@ impl Words {
         }
     }
 
+    /// The icon and the name of a message's state.
     pub fn state(&self, status: Status, delivery: Option<&str>) -> (&'static str, &'static str) {
         let (icon, english, korean) = match (status, delivery) {
             (Status::Sent, Some("DELIVERED")) => ("delivered", "Delivered", "도착"),
@@ -267,6 +154,7 @@ impl Words {
             one.reason_code,
             Some(ReasonCode::Timeout | ReasonCode::ConnectionLost | ReasonCode::UnclearResponse)
         );
+
         let (icon, state) = match one.condition() {
             Some(DestinationCondition::Paused) => ("stopped", self.say("Stopped", "발송 중지")),
             Some(DestinationCondition::Waiting) => {
@@ -294,12 +182,11 @@ impl Words {
             _ => {
                 let next = one.load.next_ms.map(|ms| self.at(ms));
                 let next = next.map(|at| say!(self, "Ready, next at {at}", "정상, {at}부터 발송"));
-                return (
-                    "check",
-                    next.unwrap_or_else(|| self.say("Ready", "정상").into()),
-                );
+                let state = next.unwrap_or_else(|| self.say("Ready", "정상").into());
+                return ("check", state);
             }
         };
+
         let since = one.since_ms.map(|ms| self.at(ms));
         let since = since
             .map(|at| say!(self, " since {at}", "{at}부터 "))
@@ -316,14 +203,13 @@ impl Words {
         } else {
             String::new()
         };
-        (
-            icon,
-            say!(
-                self,
-                "{state}{since}{next}{why}",
-                "{since}{state}{next}{why}"
-            ),
-        )
+
+        let text = say!(
+            self,
+            "{state}{since}{next}{why}",
+            "{since}{state}{next}{why}"
+        );
+        (icon, text)
     }
 
     /// Why a message waits, and until when.
@@ -337,26 +223,24 @@ impl Words {
                 )
                 .into();
         }
+
         let at = self.at(message.due_ms.unwrap_or(self.now_ms));
         let destination = || {
             let to = overview
                 .destinations
                 .iter()
                 .find(|one| one.name == message.destination)?;
-            Some(format!(
-                "{}: {}",
-                to.name,
-                self.destination(&DestinationStatus {
-                    since_ms: None,
-                    ..to.clone()
-                })
-                .1
-            ))
+            let (_, state) = self.destination(&DestinationStatus {
+                since_ms: None,
+                ..to.clone()
+            });
+            Some(format!("{}: {}", to.name, state))
         };
         let stopped = self.say(
             "Waiting until sending is started again",
             "발송을 시작할 때까지 기다립니다",
         );
+
         match message.waits_for.unwrap_or(Turn) {
             Scheduled | SendingHours => say!(self, "Will be sent at {at}", "{at}에 발송합니다"),
             Retry => say!(
@@ -418,11 +302,11 @@ impl Words {
         )
     }
 
+    /// What has happened to a message, for its row in a list.
     pub fn happened(&self, message: &Summary, overview: &Overview) -> String {
-        let at = self.time(
-            message.asked_at_ms.unwrap_or(message.updated_at_ms),
-            "%H:%M",
-        );
+        let at_ms = message.asked_at_ms.unwrap_or(message.updated_at_ms);
+        let at = self.time(at_ms, "%H:%M");
+
         match (message.status, &message.delivery) {
             (Status::Pending | Status::Sending, _) => self.waits(message, overview),
             (Status::Held | Status::Parked, _) if let Some(agent) = &message.agent => {

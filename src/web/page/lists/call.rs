@@ -7,7 +7,7 @@ use minijinja::value::Value;
 use crate::lists::SingleMessage;
 use crate::model::message::Class;
 use crate::operations::messages::queue::Summary;
-use crate::operations::{Refusal, Request, Show};
+use crate::operations::{Refusal, Show};
 use crate::store::inbox::lists::left_out;
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::web::page::Visit;
@@ -18,17 +18,17 @@ impl Visit<'_> {
     /// What the reminder said, and what its list now has for that number. `None` for any other
     /// message.
     pub(in crate::web::page) fn call(&self, message: &Summary) -> Result<Option<Value>, Refusal> {
-        let Some((told, at)) = message
-            .sheet_row
-            .as_ref()
-            .and_then(|row| Some((row, row.appointment()?)))
-        else {
+        let Some(told) = &message.sheet_row else {
+            return Ok(None);
+        };
+        let Some(at) = told.appointment() else {
             return Ok(None);
         };
 
         let reader = self.operator.read()?;
         let listed = left_out::with_prefix(&reader, sheet_rows::number_of(&message.dedup_key))?;
         let others = sheet_rows::of_number(&reader, &message.dedup_key)?;
+
         let booking = |row: &SheetRow, unsent: Option<&str>| {
             let at = row.appointment().filter(|at| self.words.is_ahead(*at))?;
             Some(context! { name => row.name.as_deref(), time => self.words.booked(at), unsent })
@@ -41,7 +41,10 @@ impl Visit<'_> {
             .take(BOOKINGS_SHOWN);
 
         Ok(Some(context! {
-            name => told.name.as_deref(), time => self.words.booked(at), is_gone => told.number.is_none(), bookings => Vec::from_iter(bookings),
+            name => told.name.as_deref(),
+            time => self.words.booked(at),
+            is_gone => told.number.is_none(),
+            bookings => Vec::from_iter(bookings),
         }))
     }
 
@@ -49,12 +52,11 @@ impl Visit<'_> {
     /// from here.
     pub(super) fn listed_message(&self, key: &str) -> Result<Option<SingleMessage>, Refusal> {
         let message = self.field("id").unwrap_or_default().to_owned();
-        let story = Show {
+        let story = self.run(&Show {
             message,
             source: None,
             reveal: true,
-        }
-        .answer(self.operator, &self.login.who)?;
+        })?;
         let listed = left_out::with_prefix(
             &*self.operator.read()?,
             sheet_rows::number_of(&story.message.dedup_key),
@@ -63,17 +65,19 @@ impl Visit<'_> {
         let row = listed
             .into_iter()
             .find(|one| one.key == key && one.text.is_some());
-        Ok(row
-            .zip(story.details.recipient)
-            .map(|(row, number)| SingleMessage {
-                form_id: row.key,
-                number,
-                template: None,
-                text: row.text,
-                values: Default::default(),
-                at: None,
-                advertising: story.message.class == Class::Advertising.as_str(),
-                destination: Some(story.message.destination),
-            }))
+        let (Some(row), Some(number)) = (row, story.details.recipient) else {
+            return Ok(None);
+        };
+
+        Ok(Some(SingleMessage {
+            form_id: row.key,
+            number,
+            template: None,
+            text: row.text,
+            values: Default::default(),
+            at: None,
+            advertising: story.message.class == Class::Advertising.as_str(),
+            destination: Some(story.message.destination),
+        }))
     }
 }

@@ -5,54 +5,47 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use crate::lists::SingleMessage;
+use crate::lists::{ListError, SingleMessage};
 use crate::model::fingerprint;
 use crate::operations::Refusal;
 use crate::web::page::{Visit, redirect, url_encode};
 
-/// Precedes a variable's name in the name of its field.
+/// The prefix of a variable's name in the name of its field.
 const VALUE: &str = "value:";
 
 impl Visit<'_> {
     pub(in crate::web::page) fn ask_for_message(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
-        Ok(self.message_form(
-            &SingleMessage {
-                form_id: fingerprint::random::<16>(),
-                ..self.single_message()
-            },
-            context! {},
-        ))
+
+        let form = SingleMessage {
+            form_id: fingerprint::random::<16>(),
+            ..self.single_message()
+        };
+        Ok(self.message_form(&form, context! {}))
     }
 
     pub(in crate::web::page) fn send_message(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
         if let Some(key) = self.field("listed") {
-            return self.listed_message(key)?.map_or_else(
-                || self.nothing(),
-                |form| Ok(self.message_form(&form, context! {})),
-            );
+            return match self.listed_message(key)? {
+                Some(form) => Ok(self.message_form(&form, context! {})),
+                None => self.nothing(),
+            };
         }
 
         let message = self.single_message();
         if message.form_id.is_empty() {
             return self.ask_for_message();
         }
+        if self.field("edit").is_some() {
+            return Ok(self.message_form(&message, context! {}));
+        }
+
         let answer = match self.field("confirm") {
-            _ if self.field("edit").is_some() => Ok(self.message_form(&message, context! {})),
             Some(code) => message
                 .send(self.operator, code, &self.login.who)
                 .map(|id| redirect(&format!("/message?id={}", url_encode(&id)))),
-            None => message.preview(self.operator).map(|preview| {
-                let values = context! {
-                    time => preview.not_before_ms.map(|time_ms| self.full_time(time_ms)),
-                    warnings => Vec::from_iter(preview.warnings.iter().map(|warning| self.remark(warning))),
-                    stopped => self.words.all_stopped(&self.overview),
-                    preview => Serde(&preview),
-                    form => Serde(&message),
-                };
-                self.render("lists/compose_preview.html", values)
-            }),
+            None => self.preview_message(&message),
         };
         Ok(answer.unwrap_or_else(|error| {
             let (kind, error) = self.list_error(error);
@@ -63,12 +56,27 @@ impl Visit<'_> {
         }))
     }
 
+    fn preview_message(&self, message: &SingleMessage) -> Result<Answer, ListError> {
+        let preview = message.preview(self.operator)?;
+        let warnings = preview.warnings.iter().map(|warning| self.remark(warning));
+
+        let values = context! {
+            time => preview.not_before_ms.map(|time_ms| self.full_time(time_ms)),
+            warnings => Vec::from_iter(warnings),
+            stopped => self.words.all_stopped(&self.overview),
+            preview => Serde(&preview),
+            form => Serde(message),
+        };
+        Ok(self.render("lists/compose_preview.html", values))
+    }
+
     fn single_message(&self) -> SingleMessage {
         let field = |name: &str| self.field(name).map(str::to_owned);
         let values = self
             .fields
             .iter()
             .filter_map(|(name, _)| Some((name.strip_prefix(VALUE)?.to_owned(), field(name)?)));
+
         SingleMessage {
             form_id: field("form_id").unwrap_or_default(),
             number: field("number").unwrap_or_default(),
@@ -84,9 +92,7 @@ impl Visit<'_> {
     fn message_form(&self, form: &SingleMessage, findings: Value) -> Answer {
         let variables = form.variables(self.operator);
         let offers = self.offers(SingleMessage::KIND);
-        self.render(
-            "lists/compose.html",
-            context! { form => Serde(form), variables, offers, ..findings },
-        )
+        let values = context! { form => Serde(form), variables, offers, ..findings };
+        self.render("lists/compose.html", values)
     }
 }

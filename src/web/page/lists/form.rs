@@ -11,7 +11,7 @@ use crate::base::text::time;
 use crate::lists::{
     BatchName, DEFAULT_KIND, ListBatches, ListError, ListOptions, RowRemark, ShowBatch, Survey,
 };
-use crate::operations::{Refusal, Request};
+use crate::operations::Refusal;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
 
@@ -27,19 +27,14 @@ impl Visit<'_> {
     }
 
     pub(super) fn file_form(&self, error: Option<String>) -> Result<Answer, Refusal> {
-        let batches = ListBatches {}
-            .answer(self.operator, &self.login.who)?
-            .batches;
+        let batches = self.run(&ListBatches {})?.batches;
         let again = self
             .field("batch")
             .filter(|name| self.options_of(name).is_some());
         let again = again.or_else(|| self.field("start")?.strip_prefix(AGAIN));
-        let names = Vec::from_iter(
-            batches
-                .into_iter()
-                .take(BATCHES_OFFERED)
-                .map(|batch| batch.name),
-        );
+
+        let newest = batches.into_iter().take(BATCHES_OFFERED);
+        let names = Vec::from_iter(newest.map(|batch| batch.name));
         let options = names.iter().filter_map(|name| self.options_of(name));
         let mut models = Vec::from_iter(
             options.filter(|options| options.text.is_some() || options.template.is_some()),
@@ -47,15 +42,15 @@ impl Visit<'_> {
         // Reminders come every week, and a notice only once.
         models.sort_by_key(|options| options.at_columns.is_empty());
         let models = Vec::from_iter(models.into_iter().map(|options| options.batch));
+
         Ok(self.render("lists/file.html", context! { names, models, again, error }))
     }
 
     fn options_of(&self, batch: &str) -> Option<ListOptions> {
-        ShowBatch {
+        let show = ShowBatch {
             name: batch.to_owned(),
-        }
-        .options(self.operator)
-        .ok()
+        };
+        show.options(self.operator).ok()
     }
 
     /// The second screen, with an earlier batch's options as far as they fit the file, and
@@ -76,6 +71,7 @@ impl Visit<'_> {
             .and_then(|name| self.options_of(name));
         let is_again = again.is_some();
         let is_first = again.is_none() && like.is_none();
+
         let model = again.as_ref().or(like.as_ref()).map(|options| ShowBatch {
             name: options.batch.clone(),
         });
@@ -87,11 +83,12 @@ impl Visit<'_> {
             batch: self.unused_name(&file.name),
             update: false,
             skip_invalid: false,
-            // The new text decides.
+            // The deadline depends on the new text, so it is not inherited.
             expires: None,
             ..like.unwrap_or_default()
         });
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
+
         let has = |name: &str| survey.columns.iter().any(|column| column.name == name);
         if !is_again {
             form.key_columns.retain(|name| has(name));
@@ -103,6 +100,7 @@ impl Visit<'_> {
                     .any(|column| statuses::is_about(text, &column.name))
             });
         }
+
         if is_first || !form.at_columns.is_empty() {
             form.at_columns = survey
                 .time_columns
@@ -111,29 +109,27 @@ impl Visit<'_> {
                 .clone();
         }
         if is_first && !form.at_columns.is_empty() {
-            (form.before, form.at) = (Some("1d".to_owned()), Some("10:00".to_owned()));
+            form.before = Some("1d".to_owned());
+            form.at = Some("10:00".to_owned());
         }
         form.conditions
             .extend(statuses::propose(&form, &survey, seen.as_ref()));
-        (form.column, form.sheet) = (
-            survey.phone_column,
-            Some(survey.sheet).filter(|_| survey.sheets.len() > 1),
-        );
-        self.columns_form(
-            &form,
-            file,
-            None,
-            context! { instead => matching.map(|_| start) },
-        )
+        form.column = survey.phone_column;
+        form.sheet = (survey.sheets.len() > 1).then_some(survey.sheet);
+
+        let findings = context! { instead => matching.map(|_| start) };
+        self.columns_form(&form, file, None, findings)
     }
 
-    /// A file that is exported each week may always have the same name.
+    /// A name for a new list. It gets a date if necessary, because a file that is exported each
+    /// week may always have the same name.
     fn unused_name(&self, file_name: &str) -> String {
         let stem = BatchName::like(file_name);
         let stem = stem
             .as_ref()
             .map_or(self.words.say("list", "명단"), BatchName::as_str);
         let dated = format!("{stem}-{}", self.words.time(self.words.now_ms, "%m-%d"));
+
         let mut names = [stem.to_owned(), dated.clone()]
             .into_iter()
             .chain((2..100).map(|count| format!("{dated}-{count}")));
@@ -142,7 +138,8 @@ impl Visit<'_> {
             .unwrap_or_default()
     }
 
-    /// Without `problems`, it looks for them.
+    /// The second screen. `problems` are the number of invalid rows and the remarks on them.
+    /// Without them, a trial upload finds them.
     pub(super) fn columns_form(
         &self,
         form: &ListOptions,
@@ -154,11 +151,9 @@ impl Visit<'_> {
             Some(problems) => problems,
             None => self.find_problems(form, file)?,
         };
-        let survey = form.survey(
-            self.operator,
-            &file.bytes,
-            &problems.iter().map(|problem| problem.row).collect(),
-        )?;
+        let problem_rows = problems.iter().map(|problem| problem.row).collect();
+        let survey = form.survey(self.operator, &file.bytes, &problem_rows)?;
+
         let questions = statuses::questions(form, &survey);
         let mut conditions = form.conditions.clone();
         let mut ignored = form.ignored.clone();
@@ -175,16 +170,23 @@ impl Visit<'_> {
             .and_then(time::time_of_day)
             .map(|time| time.strftime("%H:%M").to_string());
         let values = context! {
-            form => Serde(form), offers => self.offers(DEFAULT_KIND), file_name => file.name.as_str(), fields => Serde(file.fields()),
-            table => self.table(&survey, &problems), survey => Serde(&survey), questions => Serde(&questions), invalid, rows => self.row_remarks(&problems),
-            conditions, ignored, time_of_day, keys => form.key_columns.clone(),
+            invalid, conditions, ignored, time_of_day,
+            form => Serde(form),
+            offers => self.offers(DEFAULT_KIND),
+            file_name => file.name.as_str(),
+            fields => Serde(file.fields()),
+            table => self.table(&survey, &problems),
+            survey => Serde(&survey),
+            questions => Serde(&questions),
+            rows => self.row_remarks(&problems),
+            keys => form.key_columns.clone(),
             is_known => self.options_of(&form.batch).is_some(),
             ..findings
         };
         Ok(self.render("lists/send.html", values))
     }
 
-    /// A corrected file can have a status that its form did not show.
+    /// Whether a corrected file has a status that its form did not show.
     pub(super) fn has_new_status(
         &self,
         form: &ListOptions,
@@ -193,6 +195,7 @@ impl Visit<'_> {
         if self.field("picked").is_none() || self.chosen_file().is_none() {
             return Ok(false);
         }
+
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
         Ok(statuses::questions(form, &survey)
             .iter()
@@ -212,6 +215,7 @@ impl Visit<'_> {
         if trial.template.is_none() {
             trial.text.get_or_insert_with(|| "-".to_owned());
         }
+
         let columns = form
             .survey(self.operator, &file.bytes, &BTreeSet::new())?
             .columns;
@@ -220,16 +224,15 @@ impl Visit<'_> {
                 .iter()
                 .all(|condition| !condition.starts_with(name))
         };
-        trial.ignored.extend(
-            columns
-                .into_iter()
-                .filter(|column| column.is_consent)
-                .map(|column| column.name)
-                .filter(is_open),
-        );
+        for column in columns {
+            if column.is_consent && is_open(&column.name) {
+                trial.ignored.push(column.name);
+            }
+        }
         trial.destination = trial
             .destination
             .or_else(|| self.text_destinations().next().cloned());
+
         let report = trial.upload(self.operator, &file.bytes, None, &self.login.who);
         Ok(report
             .map(|report| (report.invalid, report.problems))
@@ -238,16 +241,11 @@ impl Visit<'_> {
 
     fn table(&self, survey: &Survey, problems: &[RowRemark]) -> Vec<Value> {
         let row = |(number, cells): &(u32, Vec<String>)| {
-            let wrong = Vec::from_iter(
-                problems
-                    .iter()
-                    .filter(|problem| problem.row == *number)
-                    .map(|problem| problem.column.as_ref()),
-            );
-            let cells = cells
-                .iter()
-                .zip(&survey.columns)
-                .map(|(text, column)| context! { text, is_wrong => wrong.contains(&Some(&column.label)) });
+            let in_row = problems.iter().filter(|problem| problem.row == *number);
+            let wrong = Vec::from_iter(in_row.map(|problem| problem.column.as_ref()));
+            let cells = cells.iter().zip(&survey.columns).map(|(text, column)| {
+                context! { text, is_wrong => wrong.contains(&Some(&column.label)) }
+            });
             context! { number, cells => Vec::from_iter(cells), is_wrong => !wrong.is_empty() }
         };
         survey.rows.iter().map(row).collect()
@@ -258,6 +256,11 @@ impl Visit<'_> {
         let field = |name| self.field(name).map(str::to_owned);
         let at_columns = self.lines("at_columns");
         let conditions = self.lines("conditions");
+        // The preview posts the ticks as conditions.
+        let has_picked_values = self.field("picked") == Some("all")
+            || field("picked").is_some()
+                && conditions.iter().all(|condition| condition.contains("!="));
+
         let mut options = ListOptions {
             batch: field("batch").unwrap_or_default(),
             template: field("template"),
@@ -274,10 +277,7 @@ impl Visit<'_> {
             is_job: false,
             format: None,
             is_trial: false,
-            // The preview posts the ticks as conditions.
-            has_picked_values: self.field("picked") == Some("all")
-                || field("picked").is_some()
-                    && conditions.iter().all(|condition| condition.contains("!=")),
+            has_picked_values,
             ignored: self.lines("ignored"),
             key_columns: self.lines("key_column"),
             column: field("column"),
@@ -288,14 +288,19 @@ impl Visit<'_> {
             at_columns,
             conditions: [conditions, self.ticked_conditions()].concat(),
         };
+
         // The second screen also posts the fields that it hides.
         if self.fields.iter().any(|(name, _)| name == "time_of_day") {
-            options.text = options.text.filter(|_| options.template.is_none());
+            if options.template.is_some() {
+                options.text = None;
+            }
             if self.field("at_columns").is_none() {
-                (options.at_columns, options.before) = (Vec::new(), None);
+                options.at_columns = Vec::new();
+                options.before = None;
+            } else if options.before.is_some() && options.takes_time_of_day() {
+                options.at = field("time_of_day");
             } else {
-                options.at = field("time_of_day")
-                    .filter(|_| options.before.is_some() && options.takes_time_of_day());
+                options.at = None;
             }
         }
         options

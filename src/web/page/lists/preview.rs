@@ -11,9 +11,9 @@ use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
 
-/// The preview names these rows instead.
+/// The warnings that the preview omits, because it names their rows instead.
 const WARNINGS_OF_LEFT_OUT_ROWS: [&str; 3] = ["HIDDEN_ROWS", "STRUCK_ROWS", "IN_OTHER_BATCH"];
-/// Nobody misses a message because of these.
+/// The remarks on left-out rows for which nobody misses a message.
 const HARMLESS_ROWS: [&str; 3] = ["NOT_A_CUSTOMER", "FREE_SLOT", "REPEATED"];
 
 impl Visit<'_> {
@@ -36,12 +36,11 @@ impl Visit<'_> {
                     format!("{first}–{last}")
                 }
             });
-            (
-                day.parse::<Date>()
-                    .map_or(day.clone(), |date| self.words.weekday_and_date(date)),
-                hours,
-                *count,
-            )
+            let label = match day.parse::<Date>() {
+                Ok(date) => self.words.weekday_and_date(date),
+                Err(_) => day.clone(),
+            };
+            (label, hours, *count)
         };
 
         let lines = report
@@ -86,10 +85,11 @@ impl Visit<'_> {
             && at.is_none_or(|at| self.words.is_ahead(at))
     }
 
-    /// Takes the line's row out of `unsent`, so that a customer is shown once.
+    /// Describes a changed row. It also takes the row out of `unsent`, so that a customer is shown
+    /// once.
     fn line(&self, line: &Line<'_>, unsent: &mut Vec<&RowRemark>) -> Value {
         let row = &line.change.row;
-        let is_its = |remark: &&RowRemark| match row.number {
+        let is_same_row = |remark: &&RowRemark| match row.number {
             Some(number) => remark.row == number,
             None => {
                 row.name.is_some()
@@ -98,7 +98,7 @@ impl Visit<'_> {
         };
         let why = unsent
             .iter()
-            .position(is_its)
+            .position(is_same_row)
             .map(|index| self.remark(&unsent.remove(index).remark));
 
         let time = |row: Option<&SheetRow>| Some(self.words.booked(row?.appointment()?));
@@ -106,31 +106,41 @@ impl Visit<'_> {
             .old_row()
             .and_then(|old| old.name.as_deref())
             .filter(|name| Some(*name) != row.name.as_deref());
+
         context! {
-            old => time(line.old_row()), new => time(line.new_row()), old_name, is_open_call => line.change.is_open_call, old_recipient => line.old_recipient(), why,
-            call => line.call.map(|call| call.dedup_key.as_str()), has_story => line.call.is_some_and(|call| call.status.is_some()),
+            old_name, why,
+            old => time(line.old_row()),
+            new => time(line.new_row()),
+            is_open_call => line.change.is_open_call,
+            old_recipient => line.old_recipient(),
+            call => line.call.map(|call| call.dedup_key.as_str()),
+            has_story => line.call.is_some_and(|call| call.status.is_some()),
             ..Value::from(Serde(line.change))
         }
     }
 
-    /// Rows with the same remark are listed together.
+    /// Describes rows with remarks. Those with the same remark are listed together.
     pub(super) fn row_remarks<'r>(
         &self,
         rows: impl IntoIterator<Item = &'r RowRemark>,
     ) -> Vec<Value> {
         let mut groups: Vec<Vec<&RowRemark>> = Vec::new();
         for row in rows {
-            match groups.iter_mut().find(|group| {
-                (&group[0].column, &group[0].remark.text) == (&row.column, &row.remark.text)
-            }) {
+            let same = groups.iter_mut().find(|group| {
+                group[0].column == row.column && group[0].remark.text == row.remark.text
+            });
+            match same {
                 Some(group) => group.push(row),
                 None => groups.push(vec![row]),
             }
         }
+
         let describe = |group: &Vec<&RowRemark>| {
             context! {
-                numbers => Vec::from_iter(group.iter().map(|row| row.row)), names => Vec::from_iter(group.iter().filter_map(|row| row.name.clone())),
-                column => group[0].column.as_deref(), text => self.remark(&group[0].remark),
+                numbers => Vec::from_iter(group.iter().map(|row| row.row)),
+                names => Vec::from_iter(group.iter().filter_map(|row| row.name.clone())),
+                column => group[0].column.as_deref(),
+                text => self.remark(&group[0].remark),
             }
         };
         groups.iter().map(describe).collect()

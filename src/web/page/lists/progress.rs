@@ -8,7 +8,7 @@ use onceward_wire::Answer;
 
 use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
-use crate::operations::{Action, Change, Filter, Kind, Refusal, Request};
+use crate::operations::{Action, Change, Filter, Kind, Refusal};
 use crate::web::page::{Visit, redirect, url_encode};
 
 const ROWS_PER_PAGE: u32 = 100;
@@ -17,9 +17,7 @@ impl Visit<'_> {
     pub(in crate::web::page) fn batches(&self) -> Result<Answer, Refusal> {
         match (self.field("batch"), self.field("do")) {
             (None, _) => {
-                let batches = ListBatches {}
-                    .answer(self.operator, &self.login.who)?
-                    .batches;
+                let batches = self.run(&ListBatches {})?.batches;
                 Ok(self.render("lists/batches.html", context! { batches => Serde(batches) }))
             }
             (Some(batch), None) => self.progress(batch),
@@ -31,8 +29,10 @@ impl Visit<'_> {
         let Some(batch) = self.field("batch") else {
             return self.nothing();
         };
+
         let change = self.batch_change(batch)?;
-        let changed = change.answer(self.operator, &self.login.who)?;
+        let changed = self.run(&change)?;
+
         let remaining = self.stoppable(batch, change.action)?;
         let mark = if remaining + changed.left > 0 {
             "&partly=1"
@@ -45,31 +45,34 @@ impl Visit<'_> {
     fn ask_about_batch(&self, batch: &str, action: &str) -> Result<Answer, Refusal> {
         let change = self.batch_change(batch)?;
         let facts = if change.action == Action::Release {
-            let plan = Change {
+            let plan = self.run(&Change {
                 dry_run: true,
                 ..change
-            }
-            .answer(self.operator, &self.login.who)?;
+            })?;
             // A release must not cover a message that is held after the question, for example by a
             // limit.
             let fields = vec![("as_of", plan.as_of.unwrap_or(0))];
-            context! { fields, count => plan.changed, is_futile => plan.changed + plan.still_held == 0, may_repeat => plan.may_repeat }
+            context! {
+                fields,
+                count => plan.changed,
+                is_futile => plan.changed + plan.still_held == 0,
+                may_repeat => plan.may_repeat,
+            }
         } else {
             context! { count => self.stoppable(batch, change.action)? }
         };
-        Ok(self.render(
-            "lists/change.html",
-            context! { batch, action, back => address(batch), ..facts },
-        ))
+
+        let values = context! { batch, action, back => address(batch), ..facts };
+        Ok(self.render("lists/change.html", values))
     }
 
     /// The messages on all servers that an action is meant to stop.
     fn stoppable(&self, batch: &str, action: Action) -> Result<u32, Refusal> {
-        let counts = ShowBatch {
+        let show = ShowBatch {
             name: batch.to_owned(),
-        }
-        .answer(self.operator, &self.login.who)?
-        .counts;
+        };
+        let counts = self.run(&show)?.counts;
+
         Ok(match action {
             Action::Hold => counts.waiting,
             Action::Cancel => counts.waiting + counts.held,
@@ -83,11 +86,10 @@ impl Visit<'_> {
             .and_then(|after| after.parse().ok())
             .unwrap_or(0);
         let end = first.saturating_add(ROWS_PER_PAGE);
-        let (progress, rows) = match (ShowBatch {
+        let show = ShowBatch {
             name: batch.to_owned(),
-        })
-        .with_rows(self.operator, first..end)
-        {
+        };
+        let (progress, rows) = match show.with_rows(self.operator, first..end) {
             Err(refusal) if refusal.kind == Kind::NotFound => {
                 let text = self.words.say(
                     "There is no list with this name.",
@@ -97,6 +99,7 @@ impl Visit<'_> {
             }
             found => found?,
         };
+
         let filter = Filter {
             key: Some(BatchName::pattern(batch)?),
             ..Filter::default()
@@ -110,15 +113,17 @@ impl Visit<'_> {
             let (icon, name) = self.words.state(status, None);
             Some(context! { count, icon, name, status => status.as_str() })
         });
+        let has_next = rows.len() as u32 == ROWS_PER_PAGE && end < progress.total;
         let left_out = progress.left_out.iter().map(
             |one| context! { why => self.remark(&one.remark), ..Value::from(Serde(&one.row)) },
         );
+
         let values = context! {
             left_out => Vec::from_iter(left_out),
             states => Vec::from_iter(states),
             batch => Serde(&progress),
             reasons => Serde(Vec::from_iter(reasons)),
-            next => (rows.len() as u32 == ROWS_PER_PAGE && end < progress.total).then_some(end),
+            next => has_next.then_some(end),
             rows => Vec::from_iter(rows.iter().map(|row| self.batch_row(row))),
             query => format!("batch={}", url_encode(&progress.batch.name)),
             stopped => self.words.all_stopped(&self.overview),
@@ -133,12 +138,17 @@ impl Visit<'_> {
     fn batch_row(&self, one: &BatchRow) -> Value {
         let (icon, state) = self.words.state(one.status, one.delivery);
         let is_scheduled = one.status == Status::Pending && one.not_before_ms > self.words.now_ms;
-        let reason = one
-            .reason
-            .as_deref()
-            .map(|reason| self.words.reason(Some(reason)));
-        let detail = reason.or_else(|| is_scheduled.then(|| self.words.day_at(one.not_before_ms)));
-        context! { key => one.dedup_key.as_str(), icon, state, detail, ..Value::from(Serde(&one.row)) }
+        let detail = match one.reason.as_deref() {
+            Some(reason) => Some(self.words.reason(Some(reason))),
+            None if is_scheduled => Some(self.words.day_at(one.not_before_ms)),
+            None => None,
+        };
+
+        context! {
+            icon, state, detail,
+            key => one.dedup_key.as_str(),
+            ..Value::from(Serde(&one.row))
+        }
     }
 
     fn batch_change(&self, batch: &str) -> Result<Change, Refusal> {
@@ -148,6 +158,7 @@ impl Visit<'_> {
             Some("cancel") => Action::Cancel,
             _ => return Err(self.unconfirmed()),
         };
+
         let as_of = self.field("as_of").and_then(|as_of| as_of.parse().ok());
         let filter = Filter {
             key: Some(BatchName::pattern(batch)?),

@@ -13,19 +13,8 @@ use crate::web::page::{Visit, redirect, url_encode};
 impl Visit<'_> {
     pub(in crate::web::page) fn send_list(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
-        let answer =
-            self.upload()
-                .map_err(ListError::from)
-                .and_then(|file| match self.field("start") {
-                    Some(start) => self.propose(&file, start),
-                    None if self.field("edit").is_some() => {
-                        self.columns_form(&self.list_options(), &file, None, context! {})
-                    }
-                    None => self
-                        .check_list(&file)
-                        .or_else(|error| self.refuse_list(&file, error)),
-                });
-        answer.or_else(|error| {
+
+        self.next_screen().or_else(|error| {
             let (kind, error) = self.list_error(error);
             Ok(Answer {
                 status: kind.codes().1,
@@ -34,22 +23,35 @@ impl Visit<'_> {
         })
     }
 
+    /// The screen that follows the posted form. An error leads back to the first screen.
+    fn next_screen(&self) -> Result<Answer, ListError> {
+        let file = self.upload()?;
+
+        if let Some(start) = self.field("start") {
+            self.propose(&file, start)
+        } else if self.field("edit").is_some() {
+            self.columns_form(&self.list_options(), &file, None, context! {})
+        } else {
+            self.check_list(&file)
+                .or_else(|error| self.refuse_list(&file, error))
+        }
+    }
+
+    /// Previews the list, or queues it if the form has the preview's confirmation.
     fn check_list(&self, file: &Upload<'_>) -> Result<Answer, ListError> {
+        let confirmation = self.field("confirm");
         let upload = |form: &ListOptions| {
-            form.upload(
-                self.operator,
-                &file.bytes,
-                self.field("confirm"),
-                &self.login.who,
-            )
+            form.upload(self.operator, &file.bytes, confirmation, &self.login.who)
         };
+
         let mut form = self.list_options();
         if self.has_new_status(&form, file)? {
             return self.columns_form(&form, file, None, context! {});
         }
 
         let mut report = upload(&form)?;
-        // The preview shows this proposal, and its form confirms it.
+        // For a text with a relative day, propose that each message expires with its day. The
+        // preview shows this proposal, and its form confirms it.
         if report.queued.is_none()
             && form.expires.is_none()
             && report.warnings.iter().any(|one| one.code == "RELATIVE_DAY")
@@ -57,25 +59,17 @@ impl Visit<'_> {
             form.expires = Some(SENDING_DAY.to_owned());
             report = upload(&form)?;
         }
+
         if report.is_stopped_by_rows() {
-            return self.columns_form(
-                &form,
-                file,
-                Some((report.invalid, report.problems)),
-                context! { is_stopped => true },
-            );
+            let problems = Some((report.invalid, report.problems));
+            return self.columns_form(&form, file, problems, context! { is_stopped => true });
         }
+
         // The customers to call must be seen, and the preview may not have had them all.
-        if report.queued.is_some()
-            && report
-                .update
-                .as_ref()
-                .is_none_or(|update| update.to_call == 0)
-        {
-            return Ok(redirect(&format!(
-                "/batches?batch={}",
-                url_encode(&report.batch)
-            )));
+        let update = report.update.as_ref();
+        if report.queued.is_some() && update.is_none_or(|update| update.to_call == 0) {
+            let progress = format!("/batches?batch={}", url_encode(&report.batch));
+            return Ok(redirect(&progress));
         }
         Ok(self.preview(file, &form, &report))
     }
@@ -113,11 +107,10 @@ impl Visit<'_> {
     }
 
     pub(super) fn full_time(&self, time_ms: i64) -> String {
-        self.words.time(
-            time_ms,
-            self.words
-                .say("%a %-d %b %Y, %H:%M", "%Y년 %-m월 %-d일 %H:%M"),
-        )
+        let form = self
+            .words
+            .say("%a %-d %b %Y, %H:%M", "%Y년 %-m월 %-d일 %H:%M");
+        self.words.time(time_ms, form)
     }
 
     fn refuse_list(&self, file: &Upload<'_>, error: ListError) -> Result<Answer, ListError> {

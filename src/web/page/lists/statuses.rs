@@ -15,7 +15,7 @@ use crate::web::page::Visit;
 pub(super) struct Question<'a> {
     pub(super) name: &'a str,
     pub(super) is_consent: bool,
-    /// Otherwise it is folded away, and a new value is sent.
+    /// Whether the column is a status. Any other is folded away, and its new values are sent.
     is_status: bool,
     choices: Vec<Choice<'a>>,
 }
@@ -24,7 +24,7 @@ pub(super) struct Question<'a> {
 struct Choice<'a> {
     value: &'a str,
     rows: u32,
-    /// `None` until somebody has decided.
+    /// Whether rows with this value are sent, or `None` until somebody has decided.
     is_sent: Option<bool>,
 }
 
@@ -40,7 +40,7 @@ pub(super) fn is_about(condition: &str, column: &str) -> bool {
     Condition::parse(condition).is_ok_and(|condition| fold(condition.column) == fold(column))
 }
 
-/// By folded value.
+/// The form's conditions on a column, by folded value.
 fn answers<'a>(form: &'a ListOptions, column: &Column) -> BTreeMap<String, Condition<'a>> {
     let own = form
         .conditions
@@ -53,11 +53,11 @@ fn answers<'a>(form: &'a ListOptions, column: &Column) -> BTreeMap<String, Condi
 
 pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Question<'a>> {
     let mut all = Vec::new();
-    for column in survey
-        .columns
-        .iter()
-        .filter(|column| !column.values.is_empty() || column.is_consent)
-    {
+    for column in &survey.columns {
+        if column.values.is_empty() && !column.is_consent {
+            continue;
+        }
+
         let answers = answers(form, column);
         let has_wanted = answers.values().any(|answer| answer.is_wanted);
         let is_ignored = form.ignored.contains(&column.name);
@@ -80,10 +80,11 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
             {
                 same.rows += rows;
             } else if can_be_a_condition(value) {
-                let is_sent = answers
-                    .get(&fold(value))
-                    .map(|answer| answer.is_wanted)
-                    .or((!is_status).then_some(true));
+                let is_sent = match answers.get(&fold(value)) {
+                    Some(answer) => Some(answer.is_wanted),
+                    None if is_status => None,
+                    None => Some(true),
+                };
                 choices.push(Choice {
                     value,
                     rows,
@@ -91,6 +92,7 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
                 });
             }
         }
+
         all.push(Question {
             name: &column.name,
             is_consent: column.is_consent,
@@ -113,12 +115,12 @@ pub(super) fn propose(
     seen: Option<&SeenValues>,
 ) -> Vec<String> {
     let mut conditions = Vec::new();
-    for column in survey
-        .columns
-        .iter()
-        .filter(|column| !form.ignored.contains(&column.name))
-    {
+    for column in &survey.columns {
         let name = &column.name;
+        if form.ignored.contains(name) {
+            continue;
+        }
+
         let answers = answers(form, column);
         let values = || column.values.iter().map(|one| &one.value);
         let seen = seen.filter(|seen| seen.count(name) > 0);
@@ -153,8 +155,11 @@ pub(super) fn propose(
 impl Visit<'_> {
     /// The conditions that the form's ticks stand for.
     pub(super) fn ticked_conditions(&self) -> Vec<String> {
-        let [ticked, statuses, consents, ignored] =
-            ["sends", "statuses", "consents", "ignored"].map(|name| self.lines(name));
+        let ticked = self.lines("sends");
+        let statuses = self.lines("statuses");
+        let consents = self.lines("consents");
+        let ignored = self.lines("ignored");
+
         let mut conditions = Vec::new();
         for choice in self.lines("asked") {
             let Ok(Condition { column, value, .. }) = Condition::parse(&choice) else {

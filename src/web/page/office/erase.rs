@@ -3,9 +3,8 @@
 use minijinja::context;
 use onceward_wire::Answer;
 
-use crate::erase::Erase;
-use crate::erase::{Erased, Leftover, Remainder};
-use crate::operations::{Kind, Refusal, Request};
+use crate::erase::{Erase, Erased, Leftover, Remainder};
+use crate::operations::{Kind, Refusal};
 use crate::web::page::Visit;
 
 impl Visit<'_> {
@@ -13,8 +12,8 @@ impl Visit<'_> {
         Ok(self.render("erase.html", context! {}))
     }
 
-    /// The number travels only in form bodies, so it stays out of the browser's history and a
-    /// proxy's log.
+    /// Previews or confirms an erasure. The number travels only in form bodies, so it stays out of
+    /// the browser's history and a proxy's log.
     pub(in crate::web::page) fn erase(&self) -> Result<Answer, Refusal> {
         let number = self.field("number").unwrap_or_default();
         let request = Erase {
@@ -27,7 +26,7 @@ impl Visit<'_> {
             cancelled,
             complete,
             leftovers,
-        } = match request.answer(self.operator, &self.login.who) {
+        } = match self.run(&request) {
             Err(refusal) if refusal.kind == Kind::BadData => return Err(self.invalid_number()),
             Err(refusal) if refusal.kind == Kind::Conflict && self.words.ko => {
                 let text =
@@ -36,6 +35,7 @@ impl Visit<'_> {
             }
             erased => erased?,
         };
+
         let leftovers = leftovers.iter().map(|leftover| {
             let text = if self.words.ko {
                 korean(leftover)
@@ -46,10 +46,8 @@ impl Visit<'_> {
         });
         let leftovers = Vec::from_iter(leftovers);
         let fields = vec![("number", number.to_owned()), ("confirm", "yes".into())];
-        Ok(self.render(
-            "erase.html",
-            context! { number, erased, messages, cancelled, complete, leftovers, fields },
-        ))
+        let values = context! { number, erased, messages, cancelled, complete, leftovers, fields };
+        Ok(self.render("erase.html", values))
     }
 }
 

@@ -8,7 +8,7 @@ use super::ROWS_SHOWN;
 use crate::base::text::pattern::captures;
 use crate::model::recipient::{Recipient, strict};
 use crate::operations::opt_outs::Covers;
-use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal, Request};
+use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal};
 use crate::spreadsheet::list::{Entry, Finding, List, ListError, Options};
 use crate::web::page::Visit;
 use crate::web::page::words::say;
@@ -24,26 +24,28 @@ impl Visit<'_> {
             after,
             ..ListOptOuts::default()
         };
-        let page = request.answer(self.operator, &self.login.who)?;
+        let page = self.run(&request)?;
         // A typing error must not read as "has not opted out".
         if page.opt_outs.is_empty() && number.is_some_and(|number| !self.is_whole(number)) {
             return Err(self.invalid_number());
         }
+
         let rows = page
             .opt_outs
             .iter()
             .map(|one| context! { since => self.words.time(one.at_ms, "%F"), entry => Serde(one) });
-        Ok(self.render(
-            "opt_outs.html",
-            context! { number, rows => Vec::from_iter(rows), next => page.next },
-        ))
+        let values = context! { number, rows => Vec::from_iter(rows), next => page.next };
+        Ok(self.render("opt_outs.html", values))
     }
 
-    pub(in crate::web::page) fn opt_out_form(&self, multipart: bool) -> Result<Answer, Refusal> {
-        Ok(self.render(
-            "opt_out_form.html",
-            context! { multipart, number => self.field("number") },
-        ))
+    pub(in crate::web::page) fn ask_for_opt_out(&self) -> Result<Answer, Refusal> {
+        let values = context! { multipart => false, number => self.field("number") };
+        Ok(self.render("opt_out_form.html", values))
+    }
+
+    pub(in crate::web::page) fn ask_for_opt_out_file(&self) -> Result<Answer, Refusal> {
+        let values = context! { multipart => true, number => self.field("number") };
+        Ok(self.render("opt_out_form.html", values))
     }
 
     pub(in crate::web::page) fn add_opt_out(&self) -> Result<Answer, Refusal> {
@@ -51,9 +53,8 @@ impl Visit<'_> {
             .field("number")
             .filter(|number| self.is_whole(number))
             .ok_or_else(|| self.invalid_number())?;
-        let done = self
-            .opt_out_request(vec![number.to_owned()], false)
-            .answer(self.operator, &self.login.who)?;
+
+        let done = self.run(&self.opt_out_request(vec![number.to_owned()]))?;
         if !done.bad.is_empty() {
             return Err(self.invalid_number());
         }
@@ -64,6 +65,7 @@ impl Visit<'_> {
         let file = self.upload()?;
         let dry_run = !self.is_confirmed();
         let sheets = self.sheets(&file)?;
+
         let columns: Vec<String> = self
             .field("column")
             .into_iter()
@@ -84,6 +86,7 @@ impl Visit<'_> {
             ..Options::default()
         };
         let list = List::new(&sheets, &options).map_err(|error| self.unusable_opt_outs(&error))?;
+
         let mut recipients = Vec::new();
         let mut places = Vec::new();
         let mut problems = Vec::new();
@@ -99,31 +102,35 @@ impl Visit<'_> {
                 Finding::Skipped => {}
             }
         }
-        let done = self
-            .opt_out_request(recipients, dry_run)
-            .answer(self.operator, &self.login.who)?;
-        problems.extend(
-            done.bad
-                .iter()
-                .map(|(index, reason)| self.rejected_opt_out(&places[*index], reason)),
-        );
+
+        let done = self.run(&ImportOptOuts {
+            dry_run,
+            ..self.opt_out_request(recipients)
+        })?;
+        for (index, reason) in &done.bad {
+            problems.push(self.rejected_opt_out(&places[*index], reason));
+        }
         let rejected = problems.len();
         problems.truncate(ROWS_SHOWN);
+
         let mut fields = if dry_run { file.fields() } else { Vec::new() };
-        fields.extend(
-            OPTIONS
-                .into_iter()
-                .filter_map(|name| Some((name, self.field(name)?.to_owned()))),
-        );
+        for name in OPTIONS {
+            if let Some(value) = self.field(name) {
+                fields.push((name, value.to_owned()));
+            }
+        }
         fields.push(("confirm", "yes".into()));
+
         let doubts = Vec::from_iter(list.warnings().iter().map(|warning| self.remark(warning)));
         let has_unread = list.has_unread_numbers();
-        Ok(self.render(
-            "opt_outs_added.html",
-            context! { done => Serde(done), dry_run, rejected, problems, has_unread, excluded, doubts, fields },
-        ))
+        let values = context! {
+            done => Serde(done),
+            dry_run, rejected, problems, has_unread, excluded, doubts, fields
+        };
+        Ok(self.render("opt_outs_added.html", values))
     }
 
+    /// Whether a text is a complete phone number or email address.
     fn is_whole(&self, text: &str) -> bool {
         matches!(
             strict::parse(text, self.operator.settings.agent.region),
@@ -131,7 +138,7 @@ impl Visit<'_> {
         )
     }
 
-    fn opt_out_request(&self, recipients: Vec<String>, dry_run: bool) -> ImportOptOuts {
+    fn opt_out_request(&self, recipients: Vec<String>) -> ImportOptOuts {
         let covers = Covers {
             class: self.field("class").unwrap_or_default().into(),
             ..Covers::default()
@@ -140,24 +147,25 @@ impl Visit<'_> {
             recipients,
             covers,
             note: self.field("note").map(Into::into),
-            dry_run,
+            dry_run: false,
         }
     }
 
     fn rejected_opt_out(&self, place: &str, reason: &str) -> String {
-        match captures!(r"^(.*)row (\d+)(?:, column (\w+))?$", place).filter(|_| self.words.ko) {
-            Some(parts) => {
-                let column = parts
-                    .get(3)
-                    .map(|column| format!(" {}열", column.as_str()))
-                    .unwrap_or_default();
-                format!(
-                    "{}{}행{column}: 전화번호 열에 온전한 번호가 있는지 확인해 주세요.",
-                    parts[1].replacen("sheet", "시트", 1),
-                    &parts[2]
-                )
-            }
-            None => format!("{place}: {}", reason.replace(" with --column", "")),
+        if self.words.ko
+            && let Some(parts) = captures!(r"^(.*)row (\d+)(?:, column (\w+))?$", place)
+        {
+            let column = parts
+                .get(3)
+                .map(|column| format!(" {}열", column.as_str()))
+                .unwrap_or_default();
+            format!(
+                "{}{}행{column}: 전화번호 열에 온전한 번호가 있는지 확인해 주세요.",
+                parts[1].replacen("sheet", "시트", 1),
+                &parts[2]
+            )
+        } else {
+            format!("{place}: {}", reason.replace(" with --column", ""))
         }
     }
 

@@ -7,7 +7,7 @@ use onceward_wire::Answer;
 use super::ROWS_SHOWN;
 use crate::operations::messages::vendor_list::Finding;
 use crate::operations::text::file::FileBytes;
-use crate::operations::{Kind, Refusal, Request, SettleFromList};
+use crate::operations::{Kind, Refusal, SettleFromList};
 use crate::web::page::Visit;
 
 const OPTIONS: [&str; 4] = [
@@ -41,36 +41,37 @@ impl Visit<'_> {
             assume_sent: self.field("assume_sent").is_some(),
             note: None,
         };
-        let mut done = request
-            .answer(self.operator, &self.login.who)
-            .map_err(|refusal| match refusal.kind {
-                Kind::BadData if self.words.ko => Refusal::new(Kind::Usage, UNUSABLE_KO),
-                _ => refusal,
-            })?;
+        let mut done = self.run(&request).map_err(|refusal| match refusal.kind {
+            Kind::BadData if self.words.ko => Refusal::new(Kind::Usage, UNUSABLE_KO),
+            _ => refusal,
+        })?;
+
         let mut fields = Vec::new();
         if done.dry_run {
             fields = file.fields();
-            fields.extend(
-                OPTIONS
-                    .into_iter()
-                    .filter_map(|name| Some((name, self.field(name)?.to_owned()))),
-            );
+            for name in OPTIONS {
+                if let Some(value) = self.field(name) {
+                    fields.push((name, value.to_owned()));
+                }
+            }
             fields.push(("confirm", "yes".into()));
         }
-        let [sent, failed, unclear, proposed] = [
-            Finding::Sent,
-            Finding::Failed,
-            Finding::Unclear,
-            Finding::Proposed,
-        ]
-        .map(|finding| done.count(finding));
+
+        let sent = done.count(Finding::Sent);
+        let failed = done.count(Finding::Failed);
+        let unclear = done.count(Finding::Unclear);
+        let proposed = done.count(Finding::Proposed);
+
+        // The matches that still need a decision come first, so that they are shown.
         let more = done.matches.len().saturating_sub(ROWS_SHOWN);
         done.matches
             .sort_by_key(|one| matches!(one.finding, Finding::Sent | Finding::Failed));
         done.matches.truncate(ROWS_SHOWN);
-        Ok(self.render(
-            "reconcile.html",
-            context! { done => Serde(&done), sent, failed, unclear, proposed, more, fields },
-        ))
+
+        let values = context! {
+            done => Serde(&done),
+            sent, failed, unclear, proposed, more, fields
+        };
+        Ok(self.render("reconcile.html", values))
     }
 }

@@ -6,10 +6,9 @@ use minijinja::value::Value;
 use onceward_wire::Answer;
 
 use crate::base::clock;
-use crate::operations::{Refusal, Request};
+use crate::operations::Refusal;
 use crate::store::inbox::queries::usage::sent_on;
-use crate::usage::Group;
-use crate::usage::MonthlyReport;
+use crate::usage::{Group, MonthlyReport};
 use crate::web::downloads::attachment;
 use crate::web::page::{Spreadsheet, Visit};
 
@@ -23,11 +22,12 @@ impl Visit<'_> {
             month: self.field("month").map(Into::into),
             batch: batch.map(Into::into),
         };
-        let usage = request.answer(self.operator, &self.login.who)?;
+        let usage = self.run(&request)?;
         let sheet = Spreadsheet::new(&self.operator.settings, self.language());
         if self.field("format") == Some("csv") {
             return Ok(attachment(&usage.month, sheet.usage(&usage)));
         }
+
         let table = |heading: &str, label: &dyn Fn(&Group) -> String| {
             let rows = usage
                 .totals_by(label)
@@ -45,6 +45,7 @@ impl Visit<'_> {
             }),
             table(words.say("By day", "일별"), &|group| group.day.clone()),
         ];
+
         let first = request.first_day(&words.zone)?;
         let month = |offset: i32| {
             first
@@ -56,13 +57,17 @@ impl Visit<'_> {
         let next = Some(month(1)).filter(|next| *next <= words.time(words.now_ms, "%Y-%m"));
         let sent = usage.total.sent;
         let caveats = sheet.caveats(&usage);
-        Ok(self.render(
-            "report.html",
-            context! { month => month(0), previous => month(-1), next, period, sent, tables, caveats, batch },
-        ))
+
+        let values = context! {
+            month => month(0),
+            previous => month(-1),
+            next, period, sent, tables, caveats, batch
+        };
+        Ok(self.render("report.html", values))
     }
 
-    /// Reads the daily counters, so its cost does not depend on the number of messages.
+    /// The chart of messages sent per day. It reads the daily counters, so its cost does not depend
+    /// on the number of messages.
     pub(in crate::web::page) fn chart(&self) -> Result<Value, Refusal> {
         let words = self.words;
         let reader = self.operator.read()?;
@@ -74,6 +79,7 @@ impl Visit<'_> {
             .iter()
             .map(|date| sent_on(&reader, &date.to_string()))
             .collect::<Result<Vec<_>, _>>()?;
+
         let peak = counts.iter().copied().max().unwrap_or(0);
         let total = counts.iter().sum::<u32>();
         let days = dates.iter().zip(counts).map(|(date, sent)| {

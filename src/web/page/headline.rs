@@ -1,0 +1,165 @@
+//! The headings of the message list. For a search, the heading answers whether the customer was
+//! notified.
+
+use super::Visit;
+use super::search::last_two;
+use super::words::say;
+use crate::model::lifecycle::Status;
+use crate::operations::messages::queue::{Page, Summary};
+use crate::policy::number;
+
+impl Visit<'_> {
+    /// The heading for a tab or a state name.
+    pub(super) fn state_heading(&self, show: &str) -> &'static str {
+        let words = self.words;
+        match show {
+            "delivered" => words.state(Status::Sent, Some("DELIVERED")).1,
+            "undelivered" => words.say(
+                "These messages were not delivered.",
+                "도착하지 않은 메시지입니다.",
+            ),
+            _ => {
+                let status = Status::parse(&show.to_ascii_uppercase());
+                let state = status.map(|status| words.state(status, None).1);
+                let tab = self
+                    .tab_names()
+                    .into_iter()
+                    .find(|(tab, _)| !tab.is_empty() && *tab == show)
+                    .map(|(_, name)| name);
+                state
+                    .or(tab)
+                    .unwrap_or_else(|| words.say("Messages", "메시지"))
+            }
+        }
+    }
+
+    /// The heading and hint for an empty search. A typo must not read as "this customer was not
+    /// notified".
+    pub(super) fn missing(&self, q: &str, is_number: bool, days: u64) -> (&str, String) {
+        let words = &self.words;
+        let is_valid =
+            last_two(q).is_some() || is_number && (q.len() == 4 || number::check(q).is_ok());
+        if !is_valid {
+            let hint = words.say(
+                "Only messages from a list with names can be found by name. Enter the full number, or its last two or four digits.",
+                "이름은 이름이 있는 명단에서만 찾을 수 있습니다. 전체 번호나 뒤 2자리 또는 4자리를 입력해 주세요.",
+            );
+            let title = words.say(
+                "This is not a known name, number, key or reference.",
+                "일치하는 이름이나 번호가 없습니다.",
+            );
+            return (title, hint.to_owned());
+        }
+
+        let hint = if let Some(batch) = self.field("batch") {
+            say!(
+                words,
+                "Only the list {batch} was searched.",
+                "{batch} 명단에서만 찾았습니다."
+            )
+        } else if !is_number {
+            say!(
+                words,
+                "Enter the full number to be sure.",
+                "정확히 확인하려면 전체 번호를 입력해 주세요."
+            )
+        } else {
+            say!(
+                words,
+                "Nothing was sent to this number in the last {days} days. Erased messages are not searched.",
+                "최근 {days}일 동안 이 번호로 보낸 메시지가 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
+            )
+        };
+        (words.say("No message found.", "메시지가 없습니다."), hint)
+    }
+
+    /// A heading that says whether the messages were sent.
+    pub(super) fn headline(&self, page: &Page) -> String {
+        let words = &self.words;
+        let went = count(page, |one| {
+            one.status == Status::Sent && !is_undelivered(one)
+        });
+        let waits = count(page, |one| {
+            matches!(one.status, Status::Pending | Status::Sending)
+        });
+        let undelivered = count(page, is_undelivered);
+
+        let more = if page.next.is_some() { "+" } else { "" };
+        let all = format!("{}{}", page.messages.len(), more);
+        let waiting = match waits {
+            0 => String::new(),
+            1 => say!(words, ", 1 waiting", ", 1건 대기 중"),
+            _ => say!(words, ", {waits} waiting", ", {waits}건 대기 중"),
+        };
+
+        let are_all_sent = went == page.messages.len();
+        if are_all_sent && went == 1 {
+            say!(words, "Yes, it was sent.", "네, 발송했습니다.")
+        } else if are_all_sent {
+            say!(
+                words,
+                "Yes, all {all} were sent.",
+                "네, {all}건 모두 발송했습니다."
+            )
+        } else if went > 0 {
+            say!(
+                words,
+                "{went} of {all} sent{waiting}.",
+                "{all}건 중 {went}건 발송{waiting}."
+            )
+        } else if count(page, is_unknown) > 0 {
+            say!(words, "Not known yet.", "아직 알 수 없습니다.")
+        } else if undelivered > 0 {
+            say!(
+                words,
+                "{undelivered} of {all} not delivered{waiting}.",
+                "{all}건 중 {undelivered}건 미도착{waiting}."
+            )
+        } else if waits + count(page, is_kept) > 0 {
+            say!(words, "Not yet.", "아직 보내지 않았습니다.")
+        } else if page.unread.is_empty() {
+            say!(
+                words,
+                "No, nothing was sent.",
+                "아니요, 발송되지 않았습니다."
+            )
+        } else {
+            say!(words, "Not as far as we know.", "확인된 발송이 없습니다.")
+        }
+    }
+
+    /// A sentence on the messages that need attention, if there are any.
+    pub(super) fn need_attention(&self, page: &Page) -> Option<String> {
+        let words = &self.words;
+        let unknown = count(page, is_unknown);
+        let kept = count(page, is_kept);
+
+        Some(match (unknown, kept) {
+            (0, 0) => return None,
+            (0, 1) => say!(words, "1 needs attention.", "1건을 확인해 주세요."),
+            (0, _) => say!(words, "{kept} need attention.", "{kept}건을 확인해 주세요."),
+            (1, _) => say!(words, "1 outcome is unknown.", "결과 미확인 1건."),
+            _ => say!(
+                words,
+                "{unknown} outcomes are unknown.",
+                "결과 미확인 {unknown}건."
+            ),
+        })
+    }
+}
+
+fn count(page: &Page, fits: fn(&Summary) -> bool) -> usize {
+    page.messages.iter().filter(|one| fits(one)).count()
+}
+
+fn is_undelivered(message: &Summary) -> bool {
+    message.delivery.as_deref() == Some("UNDELIVERED")
+}
+
+fn is_unknown(message: &Summary) -> bool {
+    message.status == Status::Error
+}
+
+fn is_kept(message: &Summary) -> bool {
+    matches!(message.status, Status::Held | Status::Parked)
+}
