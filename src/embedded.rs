@@ -1,4 +1,7 @@
 //! The agent with its socket, inside `onceward run` or inside another program.
+//!
+//! `Embedded` is the crate's documented interface: rustdoc shows it and the types that its methods
+//! use, and hides the other public paths.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -22,7 +25,9 @@ use crate::web::Server;
 #[must_use = "the agent stops when it is dropped"]
 pub struct Embedded {
     operator: Current<Operator>,
+    /// The agent and its server, until they are stopped.
     running: Option<(Agent, Server)>,
+    /// The record of this run. Unless it is ended, the next start reports a crash.
     run: Option<Run>,
 }
 
@@ -72,10 +77,11 @@ impl Embedded {
     ///
     /// An invalid message is an error of [`Kind::BadData`], so the result is never [`Put::Bad`].
     pub fn enqueue(&self, message: NewMessage) -> Result<Put, Refusal> {
-        let mut enqueued = Enqueue {
+        let request = Enqueue {
             messages: vec![message],
-        }
-        .answer(&self.operator(), "embedded")?;
+        };
+        let mut enqueued = request.answer(&self.operator(), "embedded")?;
+
         match enqueued.messages.remove(0) {
             Put::Bad { field, why } => Err(Refusal::in_field(Kind::BadData, &field, why)),
             stored => Ok(stored),
@@ -85,11 +91,10 @@ impl Embedded {
     /// Waits for an answer from the agent. False means that it has crashed and sends nothing: stop
     /// it, and start another.
     pub fn is_alive(&self) -> bool {
-        let answers =
-            |agent: &Agent| agent.dispatcher().write(|_| Ok(())).is_ok() || !agent.has_died();
-        self.running
-            .as_ref()
-            .is_some_and(|(agent, _)| answers(agent))
+        let Some((agent, _)) = &self.running else {
+            return false;
+        };
+        agent.dispatcher().write(|_| Ok(())).is_ok() || !agent.has_died()
     }
 
     /// Waits for the requests in flight, and records their outcomes. Other messages stay queued for
@@ -98,7 +103,7 @@ impl Embedded {
         drop(self);
     }
 
-    /// With the settings of the last reload.
+    /// The operator, with the settings of the last reload.
     pub(crate) fn operator(&self) -> Arc<Operator> {
         if let Some(successor) = self.operator.get().successor() {
             self.operator.set(Arc::new(successor));
@@ -121,14 +126,16 @@ impl Drop for Embedded {
         agent.stop();
         server.stop(); // last, so that webhooks and commands are served until the end
 
-        if let Some(run) = self.run.take().filter(|_| !has_crashed) {
+        if let Some(run) = self.run.take()
+            && !has_crashed
+        {
             run.end();
         }
     }
 }
 
-/// Root must not follow another user's links, and a library must not change the user of its
-/// program.
+/// Refuses to run as root on another user's state. Root must not follow that user's links, and a
+/// library must not change the user of its program.
 fn require_owner(state_dir: &Path) -> Result<(), Refusal> {
     if user::is_root() && user::owner_of(state_dir).is_some() {
         let text = format!(

@@ -27,12 +27,8 @@ pub mod bizppurio {
     pub mod reports {
         /// Parses a webhook body with one report or a list. `None` if it is not JSON.
         pub fn read_body(body: &[u8]) -> Option<Vec<crate::model::reports::Report>> {
-            Some(
-                crate::adapters::bizppurio::reports::read_all(body)?
-                    .into_iter()
-                    .map(Into::into)
-                    .collect(),
-            )
+            let reports = crate::adapters::bizppurio::reports::read_all(body)?;
+            Some(reports.into_iter().map(Into::into).collect())
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Released methods that the agent no longer calls.
+//! Released methods that the agent no longer calls. Their names keep *take over*, the older term
+//! for ingest.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -21,9 +22,9 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::environment::Environment;
 use crate::store::db::DbError;
-use crate::store::inbox::DestinationRow;
-use crate::store::inbox::Selection;
-use crate::store::inbox::{Arrival, Filter, Inbox, Matches, ReportsTaken, Turn};
+use crate::store::inbox::{
+    Arrival, DestinationRow, Filter, Inbox, Matches, ReportsTaken, Selection, Turn,
+};
 
 const PLAIN: Scope<'static> = Scope {
     is_neutral: false,
@@ -60,12 +61,12 @@ impl SettingsError {
     /// Whether the only problems are missing secrets that only the service receives (`credential:`,
     /// `env:`).
     pub fn is_for_the_service(&self) -> bool {
-        let for_it = |problem: &Problem| {
+        let is_service_secret = |problem: &Problem| {
             ["(credential:", "(env:"]
                 .iter()
                 .any(|kind| problem.what.starts_with(kind))
         };
-        matches!(self, Self::Wrong(_, problems) if problems.iter().all(for_it))
+        matches!(self, Self::Wrong(_, problems) if problems.iter().all(is_service_secret))
     }
 }
 
@@ -107,10 +108,8 @@ impl Turn<'_> {
         destination: &DestinationName,
         reports: &[Report],
     ) -> rusqlite::Result<ReportsTaken> {
-        self.take_vendor_reports(
-            destination,
-            &reports.iter().cloned().map(Into::into).collect::<Vec<_>>(),
-        )
+        let reports: Vec<_> = reports.iter().cloned().map(Into::into).collect();
+        self.take_vendor_reports(destination, &reports)
     }
 
     /// Ingests a message, and returns its id in the inbox. Idempotent.
@@ -142,16 +141,12 @@ impl Operator {
     pub fn not_running(&self) -> Option<String> {
         match Obstacles::now(self) {
             Ok(obstacles) => {
-                obstacles
-                    .causes()
-                    .into_iter()
-                    .find(|(cause, _)| *cause == "not_running")?
-                    .1
+                let mut causes = obstacles.causes().into_iter();
+                let (_, text) = causes.find(|(cause, _)| *cause == "not_running")?;
+                text
             }
-            Err(_) => self
-                .dispatcher
-                .is_none()
-                .then(|| "the agent is not running".into()),
+            Err(_) if self.dispatcher.is_none() => Some("the agent is not running".into()),
+            Err(_) => None,
         }
     }
 
@@ -177,39 +172,29 @@ impl Operator {
 impl Changes<'_> {
     /// Applies the change to all matching messages.
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
-        self.all_where(
-            &Versions::new(VersionRule::Independent),
-            &filter.clone().into(),
-            |_| true,
-            done,
-        )
+        let versions = Versions::new(VersionRule::Independent);
+        self.all_where(&versions, &filter.clone().into(), |_| true, done)
     }
 }
 
 impl Obstacles<'_> {
     /// A warning for each destination that is the sandbox vendor.
     pub fn practice(&self) -> impl Iterator<Item = String> {
-        let practice = self
-            .operator
-            .settings
-            .destinations
-            .iter()
-            .filter(|one| one.is_practice());
-        practice.map(|one| format!("{} is {PRACTICE}.", one.name))
+        let destinations = self.operator.settings.destinations.iter();
+        destinations
+            .filter(|one| one.is_practice())
+            .map(|one| format!("{} is {PRACTICE}.", one.name))
     }
 
     /// A warning for each destination whose delivery reports cannot be fetched.
     pub fn without_reports(&self) -> impl Iterator<Item = String> {
-        let told = |one: &DestinationRow| {
-            Some((
-                one.name.clone(),
-                words::reason(one.reports.as_deref()?).to_owned(),
+        self.all.iter().filter_map(|one: &DestinationRow| {
+            let name = &one.name;
+            let why = words::reason(one.reports.as_deref()?);
+            Some(format!(
+                "Delivery reports from {name} cannot be fetched: {why}."
             ))
-        };
-        self.all
-            .iter()
-            .filter_map(told)
-            .map(|(name, why)| format!("Delivery reports from {name} cannot be fetched: {why}."))
+        })
     }
 
     /// Whether the reports of this destination cannot be fetched.

@@ -55,8 +55,8 @@ pub mod backup {
     /// Returns the number of opt-outs that are newer than the backup, or `None` if the previous
     /// `outbox.db` is unreadable.
     pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
-        run(state_dir, folder)
-            .map(|restored| restored.has_all_opt_outs.then_some(restored.opt_outs))
+        let restored = run(state_dir, folder)?;
+        Ok(restored.has_all_opt_outs.then_some(restored.opt_outs))
     }
 }
 

@@ -43,6 +43,7 @@ impl OptOuts {
         if self.by_recipient.is_empty() {
             return None;
         }
+
         let keys = keys(message, Region::KOREA);
         keys.iter()
             .find_map(|key| judge(self.by_recipient.get(key.as_str())?, message))
@@ -52,17 +53,15 @@ impl OptOuts {
 impl OptOutList {
     /// The result of the last [`Self::current`].
     pub fn last_known(&self) -> Arc<OptOuts> {
-        self.loaded
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .1
-            .clone()
+        let loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+        loaded.1.clone()
     }
 
     /// Loads the whole list into memory, for library users. The agent never calls this.
     pub fn current(&self) -> Result<Arc<OptOuts>, DbError> {
         let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
         let head = Some(self.head()?);
+
         if loaded.0 != head {
             let mut all = OptOuts::default();
             for page in rows::pages(&OUTBOX.open(self.path(), Use::Reading)?) {
@@ -85,17 +84,16 @@ pub fn add(
     at_ms: i64,
 ) -> rusqlite::Result<usize> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+
     let mut added = 0;
     for text in recipients {
-        let row = OptOutRow::new(
-            &recipient::stored_form(text, Region::KOREA),
-            opt_out,
-            note,
-            at_ms,
-        );
+        let recipient = recipient::stored_form(text, Region::KOREA);
+        let row = OptOutRow::new(&recipient, opt_out, note, at_ms);
         added += usize::from(rows::insert(&tx, &row)?);
     }
-    tx.commit().map(|()| added)
+
+    tx.commit()?;
+    Ok(added)
 }
 
 /// Removes the opt-outs with exactly this scope that are not newer than `until_ms`. Returns how
@@ -108,9 +106,12 @@ pub fn remove(
 ) -> rusqlite::Result<usize> {
     let mut matches = Matches::of_recipients(outbox, None, Region::KOREA, recipients)?;
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+
     let mut removed = 0;
     for text in recipients {
         removed += usize::from(!matches.delete(&tx, text, opt_out, until_ms)?.is_empty());
     }
-    tx.commit().map(|()| removed)
+
+    tx.commit()?;
+    Ok(removed)
 }

@@ -83,12 +83,13 @@ pub mod outbox {
                     RowState::Removed => {
                         InitialStatus::Ended(Status::Cancelled, Some(REMOVED.into()))
                     }
-                    RowState::Open { holds, .. } => InitialStatus::Hold(
-                        Holds::parse(Some(&holds))
-                            .with(&Holds::parse(Some(MAY_BE_SENT)))
-                            .to_string(),
-                    ),
+                    RowState::Open { holds, .. } => {
+                        let may_be_sent = Holds::parse(Some(MAY_BE_SENT));
+                        let holds = Holds::parse(Some(&holds)).with(&may_be_sent);
+                        InitialStatus::Hold(holds.to_string())
+                    }
                 };
+
                 Ok(states_after(path, id, max, 0)?
                     .into_iter()
                     .map(|(row, adopted)| (row, initial(adopted.state)))
