@@ -6,13 +6,13 @@ use std::fmt::Display;
 use serde::{Deserialize, Serialize};
 
 macro_rules! codes {
-    ($(#[doc = $meaning:literal] $(#[$attribute:meta])* $name:ident = $stored:literal,)*) => {
+    ($($(#[doc = $meaning:literal])+ $(#[serde($option:ident)])? $name:ident = $stored:literal,)*) => {
         /// The cause of a state. Only a message's status says whether it was sent.
         #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize, schemars::JsonSchema)]
         #[schemars(with = "String")] // not a closed list, because later releases add codes
         #[non_exhaustive]
         pub enum ReasonCode {
-            $(#[doc = $meaning] $(#[$attribute])* #[serde(rename = $stored)] $name,)*
+            $($(#[doc = $meaning])+ $(#[serde($option)])? #[serde(rename = $stored)] $name,)*
         }
 
         impl ReasonCode {
@@ -26,10 +26,10 @@ macro_rules! codes {
                 }
             }
 
-            /// The first line of the code's documentation, which alerts show.
+            /// The code's documentation, which alerts show.
             pub(crate) fn meaning(self) -> &'static str {
                 match self {
-                    $(Self::$name => $meaning.trim_start(),)*
+                    $(Self::$name => concat!($($meaning),+).trim_start(),)*
                 }
             }
 
