@@ -67,18 +67,34 @@ pub(crate) fn init_for(
     secrets: &[PathBuf],
 ) -> Result<Made, Refusal> {
     make_top_folders(new_owner, state_dir, secrets)?;
+    user::become_owner_of(state_dir)?;
     make_databases(state_dir)
 }
 
-/// [`init_for`] with the secret files that the settings name. Also returns those that
-/// [`give_secrets`] has left.
-pub(crate) fn init_with(
-    new_owner: Owner,
-    settings: &Settings,
-) -> Result<(Made, Vec<PathBuf>), Refusal> {
-    make_top_folders(new_owner, &settings.agent.state_dir, &[])?;
-    let left = give_secrets(settings)?;
-    Ok((make_databases(&settings.agent.state_dir)?, left))
+/// What [`init_with`] has done and found.
+pub(crate) struct Initialised {
+    pub(crate) made: Made,
+    /// The files that [`give_secrets`] has left.
+    pub(crate) unowned_secrets: Vec<PathBuf>,
+    /// An agent has used this state folder before.
+    pub(crate) had_witness: bool,
+}
+
+/// [`init_for`] with the secret files that the settings name.
+pub(crate) fn init_with(new_owner: Owner, settings: &Settings) -> Result<Initialised, Refusal> {
+    let state_dir = &settings.agent.state_dir;
+    make_top_folders(new_owner, state_dir, &[])?;
+    let unowned_secrets = give_secrets(settings)?;
+
+    user::become_owner_of(state_dir)?;
+    let witness = inbox::witness_dir(state_dir).join("witness");
+    let had_witness = witness.symlink_metadata().is_ok_and(|file| file.len() > 0);
+
+    Ok(Initialised {
+        made: make_databases(state_dir)?,
+        unowned_secrets,
+        had_witness,
+    })
 }
 
 /// If run as root, gives the secret files in the settings' folder to the owner of the state folder.
@@ -133,8 +149,8 @@ fn open_beneath(folder: &Path, path: &Path) -> std::io::Result<Option<File>> {
     Ok((found.is_file() && found.nlink() == 1).then_some(file))
 }
 
+/// Call this as the owner of the state folder.
 fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
-    user::become_owner_of(state_dir)?;
     make_inner_folders(state_dir)?;
 
     // A running agent has the lock, and both files.
