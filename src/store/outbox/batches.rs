@@ -14,8 +14,8 @@ use crate::store::db::{self, Use};
 use crate::store::inbox;
 use crate::store::inbox::lists::batches::PREFIX;
 
-/// The settings of a batch, from its first upload or its last update. Has no personal data, and is
-/// never deleted.
+/// The settings of a batch, from its first upload or its last update. A definition has no personal
+/// data, and is never deleted.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) name: String,
@@ -38,7 +38,7 @@ pub(crate) struct Definition {
     pub(crate) at: Option<String>,
     pub(crate) not_before_ms: Option<i64>,
     pub(crate) created_at_ms: i64,
-    /// Increases before and after each upload, to detect a restore.
+    /// A counter that increases before and after each upload, to detect a restore.
     pub(crate) revision: u64,
     #[serde(default)]
     pub(crate) expires_at_ms: Option<i64>,
@@ -48,14 +48,15 @@ pub(crate) struct Definition {
     /// the batch.
     #[serde(default)]
     pub(crate) last_update: Option<String>,
-    /// A restore has merged two batches with this name, so some rows have keys that `secret` does
-    /// not give.
+    /// Whether a restore has merged two batches with this name, so that some rows have keys that do
+    /// not derive from `secret`.
     #[serde(default)]
     pub(crate) has_lost_secret: bool,
-    /// Its latest send time, as of the last upload. Releases before 0.4.0 do not record it.
+    /// The latest send time, as of the last upload. Releases before 0.4.0 do not record it.
     #[serde(default)]
     pub(crate) last_time_ms: Option<i64>,
-    /// These three cover all saved uploads of reminders. Releases before 0.4.0 do not record them.
+    /// The lead times of all saved uploads of reminders. The next two fields cover the same
+    /// uploads. Releases before 0.4.0 record none of the three.
     #[serde(default)]
     pub(crate) leads: BTreeSet<Lead>,
     #[serde(default)]
@@ -78,18 +79,18 @@ pub(crate) struct Written {
     pub(crate) at_columns: Vec<String>,
     pub(crate) before: Option<String>,
     pub(crate) expires: Option<String>,
-    /// Only a text with variables, or a reminder to several numbers. Any other may be about a
-    /// person.
+    /// The message text, if it has variables or is a reminder to several numbers. Any other text
+    /// may be about a person, and is not stored.
     pub(crate) text: Option<String>,
     pub(crate) subject: Option<String>,
     pub(crate) column: Option<String>,
     pub(crate) sheet: Option<String>,
-    /// Not those on a name, number or key.
+    /// The conditions that select rows, except those on a name, number or key.
     pub(crate) conditions: Vec<String>,
     /// The columns of all conditions.
     pub(crate) filtered: Vec<String>,
     pub(crate) ignored: Vec<String>,
-    /// Only the page proposes it again.
+    /// Whether invalid rows were skipped. Only the page proposes this option again.
     pub(crate) skip_invalid: bool,
     /// Whether its uploads have had different conditions. Releases before 0.4.0 do not record it.
     pub(crate) has_varied: Option<bool>,
@@ -112,12 +113,13 @@ impl Definition {
             .collect()
     }
 
-    /// Includes the current one, which is all that an earlier release has stored.
+    /// Every lead time, including the current one, which is all that an earlier release has stored.
     pub(crate) fn all_leads(&self) -> BTreeSet<Lead> {
         let current = self.written.before.clone().map(|before| Lead {
             before,
             at: self.at.clone(),
         });
+
         self.leads.iter().cloned().chain(current).collect()
     }
 
@@ -133,8 +135,10 @@ impl Definition {
             has_varied,
             ..
         } = &self.written;
+
         // An upload makes two revisions.
         let has_varied = has_varied.unwrap_or(self.revision > 2);
+
         if has_varied || conditions.len() != filtered.len() {
             &[]
         } else {
@@ -169,6 +173,7 @@ pub(crate) fn to_share(
     if let Ok(outbox) = db::open(&sqlite::own_path(state_dir), Use::Reading) {
         stored.extend(sqlite::batches::definitions(&outbox).unwrap_or_default());
     }
+
     let shared = Definition::parse_all(&stored)
         .into_iter()
         .filter(|batch| batch.source == OWN || batch.source == source);

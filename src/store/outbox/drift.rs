@@ -1,8 +1,17 @@
 //! Schema drift: how an outbox differs from the schema of its format version, typically after a
 //! framework has recreated its tables.
 //!
-//! Each store describes both schemas as a [`Shape`]. Objects that only the actual schema has belong
-//! to the application.
+//! Each store describes both schemas as a [`Shape`]. The expected one is the schema that the
+//! migration files define. Objects that only the actual schema has belong to the application.
+//!
+//! # Invariants
+//!
+//! - **A drifted outbox sends nothing**, except a SQLite outbox of format 1 that has only lost
+//!   triggers, constraints or defaults (`sqlite/tolerated_drift.rs`). A missing or changed index
+//!   stops nothing.
+//! - **After a repair, the queued messages are compared with their rows** by
+//!   `src/engine/relay/drift.rs`. `inbox.former_options` tells the agent's own changes from the
+//!   application's.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,6 +19,7 @@ use std::ops::RangeInclusive;
 
 use crate::model::reason::ReasonCode;
 
+/// The most differences that a message names.
 const MAX_LISTED: usize = 5;
 
 /// The kinds of schema object, in the order in which they must be created.
@@ -25,6 +35,7 @@ pub(crate) enum Kind {
     Index,
 }
 
+/// A part of a schema.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Object {
     pub(crate) kind: Kind,
@@ -36,6 +47,7 @@ pub(crate) struct Object {
 /// Each object with its normalized definition.
 pub(crate) type Shape = BTreeMap<Object, String>;
 
+/// An expected object that is missing, or has another definition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Difference {
     pub(crate) object: Object,
@@ -48,11 +60,11 @@ pub struct Drift {
     /// The format version that the schema was compared with.
     pub(crate) version: u32,
     pub(crate) differences: Vec<Difference>,
-    /// The schema was repaired, and the agent has yet to compare its queued messages with their
-    /// rows.
+    /// Whether the schema was repaired, and the agent has yet to compare its queued messages with
+    /// their rows.
     pub(crate) was_repaired: bool,
-    /// Sending continues despite these differences, because they cannot cause a duplicate and
-    /// release 0.1.0 accepted them.
+    /// Whether sending continues despite these differences, because they cannot cause a duplicate
+    /// and release 0.1.0 accepted them.
     pub(crate) is_tolerated: bool,
 }
 
@@ -80,6 +92,7 @@ impl Drift {
                 is_missing: !actual.contains_key(object),
             })
             .collect();
+
         Self {
             version,
             differences,
@@ -97,14 +110,18 @@ impl Drift {
         expected: impl Fn(u32) -> Result<Shape, E>,
     ) -> Result<Self, E> {
         let compare = |version| Ok(Self::between(version, &expected(version)?, actual));
+
         let mut closest = compare(*versions.start())?;
         for version in versions.skip(1) {
             if closest.is_empty() {
                 break;
             }
-            closest =
-                std::cmp::min_by_key(closest, compare(version)?, |drift| drift.differences.len());
+            let drift = compare(version)?;
+            if drift.differences.len() < closest.differences.len() {
+                closest = drift;
+            }
         }
+
         Ok(closest)
     }
 
@@ -137,7 +154,12 @@ impl Drift {
             .any(|object| object.kind == Kind::Table && object.name == name)
     }
 
+    /// The reason to show for the source, or `None` if its schema is intact.
     pub(crate) fn reason(&self, source: &str) -> Option<String> {
+        if self.is_empty() {
+            return None;
+        }
+
         let effect = if self.stops_sending() {
             "Its messages are not sent"
         } else if self.needs_repair() {
@@ -145,16 +167,15 @@ impl Drift {
         } else {
             "It may be slow"
         };
-        (!self.is_empty()).then(|| {
-            ReasonCode::SourceDrift.with(format_args!(
-                "its schema has drifted: {self}. {effect} until you run `onceward migrate {source}`"
-            ))
-        })
+        Some(ReasonCode::SourceDrift.with(format_args!(
+            "its schema has drifted: {self}. {effect} until you run `onceward migrate {source}`"
+        )))
     }
 }
 
 impl fmt::Display for Drift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // A missing table implies that its columns, indexes and triggers are missing.
         let is_implied =
             |object: &Object| object.kind != Kind::Table && self.lacks_table(&object.table);
         let mut parts: Vec<String> = self
@@ -163,6 +184,7 @@ impl fmt::Display for Drift {
             .filter(|one| !is_implied(&one.object))
             .map(ToString::to_string)
             .collect();
+
         if parts.len() > MAX_LISTED {
             let more = parts.drain(MAX_LISTED..).count();
             parts.push(format!("and {more} more"));
@@ -179,6 +201,7 @@ impl fmt::Display for Difference {
         } else {
             "changed "
         })?;
+
         match kind {
             Kind::Table => write!(f, "table {name}"),
             Kind::Column => write!(f, "column {table}.{name}"),

@@ -1,6 +1,13 @@
 //! The tables that applications insert into, behind the [`Outbox`] trait. `sqlite/` serves one
 //! agent, `shared/` and `postgres/` several. `follow/` fills a SQLite outbox from a table that the
 //! agent only reads.
+//!
+//! A message's path needs three calls, which the relay repeats: [`Outbox::look`] finds work with a
+//! read, [`Outbox::exchange`] writes results back and claims rows in one transaction, and
+//! [`Outbox::wait`] blocks until there may be more. `sqlite/mod.rs` follows a row through them.
+//!
+//! An outbox may return a row more than once, for example after a crash. The inbox deduplicates it
+//! by its source and key.
 
 pub(crate) mod batches;
 pub(crate) mod drift;
@@ -43,7 +50,8 @@ pub struct Permission {
     pub agents: u32,
     /// Why all agents must wait: one of them has not reconciled since a failover.
     pub held: Option<String>,
-    /// All agents must wait briefly, because the database was just set up or has failed over.
+    /// Whether all agents must wait briefly, because the database was just set up or has failed
+    /// over.
     pub is_new: bool,
     /// A warning for the operator.
     pub notice: Option<String>,
@@ -117,6 +125,7 @@ impl Place {
 pub trait Outbox: Send {
     /// Polls for work, without changing any message.
     fn look(&mut self) -> Result<Look, DbError>;
+
     /// In one transaction: marks `taken` rows PUBLISHED, writes statuses back, and claims new rows.
     /// A commit that claims rows is synced, together with all earlier commits. A claimed row is
     /// returned again until it is marked PUBLISHED.
@@ -126,6 +135,7 @@ pub trait Outbox: Send {
         changes: &[StatusChange],
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError>;
+
     /// Reconciles a shared outbox with one batch of inbox records, and restores the rows that the
     /// outbox has lost. `told` is the batch's last change number. `last` marks the final batch,
     /// which has every message that could still be sent.
@@ -141,13 +151,16 @@ pub trait Outbox: Send {
     ) -> Result<Option<Compared>, DbError> {
         Ok(Some(Compared::default()))
     }
+
     /// The maximum number of rows and of status changes in the next exchange, if this outbox needs
     /// short transactions now.
     fn batch_limit(&self) -> Option<u32> {
         None
     }
+
     /// Deletes some rows that finished before `before_ms`. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
+
     /// Like [`Self::delete_old`], but keeps a row if `is_retained` returns true for its message id.
     /// This protects rows that only look old because a wrong clock set their time.
     fn delete_old_except(
@@ -157,42 +170,50 @@ pub trait Outbox: Send {
     ) -> Result<bool, DbError> {
         self.delete_old(before_ms)
     }
+
     /// Access to the table of cancel and reschedule requests, if this outbox supports it.
     #[doc(hidden)]
     fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {
         None
     }
+
     /// The additional operations of a shared outbox.
     #[doc(hidden)]
     fn shared(&mut self) -> Option<&mut dyn shared::SharedOutbox> {
         None
     }
+
     /// The additional operations of a SQLite outbox.
     #[doc(hidden)]
     fn as_file(&mut self) -> Option<&mut sqlite::SqliteOutbox> {
         None
     }
-    /// The look, in one transaction, if the schema is intact, no request is unanswered and no
-    /// opt-out has changed. After `None`, ask for each of these.
+
+    /// Like [`Self::look`], but also checks in the same transaction that the schema is intact, no
+    /// request is unanswered and no opt-out has changed. After `None`, ask for each of these.
     #[doc(hidden)]
     fn glance(&mut self) -> Result<Option<Look>, DbError> {
         Ok(None)
     }
+
     /// How its schema differs from the expected one. Cheap enough to call before every look.
     #[doc(hidden)]
     fn drift(&mut self) -> Result<drift::Drift, DbError> {
         Ok(drift::Drift::default())
     }
+
     /// The rows that have these keys now, to compare with the inbox after a repair.
     #[doc(hidden)]
     fn rows_with_keys(&mut self, _keys: &[&str]) -> Result<Vec<Row>, DbError> {
         Ok(Vec::new())
     }
+
     /// Records that the comparison after a repair is complete.
     #[doc(hidden)]
     fn acknowledge_repair(&mut self) -> Result<(), DbError> {
         Ok(())
     }
+
     /// Closes the file if it is an application's. Then blocks until an application commits, the
     /// waker fires or `longest` has passed.
     fn wait(&mut self, longest: Duration);

@@ -12,6 +12,7 @@ use crate::store::db::{self, DbError, FilePlace};
 #[derive(Debug)]
 pub struct OptOutList {
     path: PathBuf,
+    /// The file's identity at the first read.
     place: OnceLock<FilePlace>,
     reader: Mutex<Option<HeadReader>>,
     /// The cache of [`Self::current`], and the state of the list that it reflects.
@@ -19,7 +20,7 @@ pub struct OptOutList {
 }
 
 impl OptOutList {
-    /// Does not open the file yet.
+    /// Creates the list without opening its file.
     pub fn new(path: &Path) -> Self {
         Self {
             path: path.to_owned(),
@@ -35,8 +36,12 @@ impl OptOutList {
 
     /// Fails if `outbox.db` was moved, replaced or deleted since it was first read.
     pub fn check_place(&self) -> Result<(), DbError> {
-        let checked = self.place.get().map_or(Ok(()), FilePlace::check);
-        checked.map_err(|why| DbError::unusable(&self.path, why))
+        match self.place.get() {
+            Some(place) => place
+                .check()
+                .map_err(|why| DbError::unusable(&self.path, why)),
+            None => Ok(()),
+        }
     }
 
     /// Reads the list's current [`Head`], which differs after every change of the list. The result
@@ -47,10 +52,13 @@ impl OptOutList {
             self.place.get_or_init(|| FilePlace::of(&self.path));
         }
         self.check_place()?;
+
+        // The reader returns to its slot only after a success, so an error closes the file.
         let mut slot = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut reader = slot
-            .take()
-            .map_or_else(|| HeadReader::open(&self.path), Ok)?;
+        let mut reader = match slot.take() {
+            Some(reader) => reader,
+            None => HeadReader::open(&self.path)?,
+        };
         let head = reader
             .read()
             .map_err(|error| DbError::new(&self.path, error))?;

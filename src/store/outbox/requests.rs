@@ -19,20 +19,22 @@ pub enum Selection<'a> {
 pub trait RequestTable {
     /// The requests that this agent has to apply, in commit order for each key.
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError>;
+
     /// Writes answers and the resulting row changes (`revisions`) in one transaction. Returns how
     /// many answers were written.
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError>;
+
     /// Deletes some requests that were answered before `before_ms`. True if there may be more.
     fn delete_answered(&mut self, before_ms: i64) -> Result<bool, DbError>;
 }
 
-/// The `request_id` that a mirror gives to a row of a followed table. Stored, so it must never
-/// change.
+/// The `request_id` that a mirror gives to a row of a followed table. It is stored, so its format
+/// must never change.
 pub(super) fn id_of_log_row(id: i64, created_at_ms: i64, digest: i64) -> String {
     format!("{id:x}-{created_at_ms:x}-{digest:016x}")
 }
 
-/// The time in such an id, or `i64::MAX` if the row had no valid one.
+/// The creation time in an id from [`id_of_log_row`], or `i64::MAX` if the row had no valid one.
 pub(super) fn time_of_log_row(request_id: &str) -> i64 {
     let time_ms = request_id
         .split('-')

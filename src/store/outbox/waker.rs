@@ -36,10 +36,11 @@ impl Wakers {
     pub fn wake_all(&self) {
         let mut wakers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         wakers.retain(|waker| {
-            waker
-                .upgrade()
-                .inspect(|waker| Waker(waker.clone()).wake())
-                .is_some()
+            let Some(inner) = waker.upgrade() else {
+                return false;
+            };
+            Waker(inner).wake();
+            true
         });
     }
 }
@@ -101,6 +102,7 @@ impl Waker {
         &self.0.fd
     }
 
+    /// Resets the eventfd after a poll has reported it, so that the next poll blocks.
     pub(super) fn drain(&self) {
         let _ = rustix::io::read(&self.0.fd, &mut [0u8; 8]);
     }

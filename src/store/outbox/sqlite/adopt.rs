@@ -1,13 +1,16 @@
-//! Reads a whole outbox for `onceward adopt`. The file is open only for one batch at a time.
+//! Reads a whole outbox for `onceward adopt`, and transfers it to this agent. The file is open only
+//! for one batch at a time.
 
 use std::path::Path;
 
 use rusqlite::{TransactionBehavior, params};
 
-use super::{BIND, MESSAGE, OutboxFile, meta, notes, read};
+use super::owner::{BIND, Binding};
+use super::{MESSAGE, OutboxFile, notes, read, requests};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{self, Holds, ReasonCode};
+use crate::model::revision::Revision;
 use crate::store::db::{DbError, Lossy, Use, from_row};
 use crate::store::inbox::actions::requests::{AnsweredCancel, OutboxRequest};
 pub use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
@@ -16,89 +19,100 @@ use crate::store::inbox::{InitialStatus, RESTORE_TOKEN};
 use crate::store::outbox::requests::time_of_log_row;
 use crate::store::outbox::{Place, Row, Source};
 
-/// The agent that owns a file, if any.
+/// The agent that owns a file, if any. Fails if the file was added under another source name.
 pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
     let outbox = OutboxFile::open(&source.path, Use::Application)?;
-    let found = meta(&outbox, "name").and_then(|name| Ok((name, meta(&outbox, "served_by")?)));
-    match found.map_err(|error| DbError::new(&source.path, error))? {
-        (Some(name), _) if name != source.name => Err(DbError::unusable(
-            &source.path,
-            format!("was added as the source {name:?}"),
-        )),
-        (_, agent) => Ok(agent),
+    let binding = Binding::read(&outbox).map_err(|error| DbError::new(&source.path, error))?;
+
+    if let Some(name) = binding.name
+        && name != source.name
+    {
+        let why = format!("was added as the source {name:?}");
+        return Err(DbError::unusable(&source.path, why));
     }
+    Ok(binding.served_by)
 }
 
+/// The token that pairs this file with the inbox of the same restore, if it has one.
 pub(crate) fn restore_token(path: &Path) -> Result<Option<String>, DbError> {
-    meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN)
-        .map_err(|error| DbError::new(path, error))
+    OutboxFile::with(path, |outbox| outbox.meta(RESTORE_TOKEN))
 }
 
-/// The next rows. Those up to the id `backup_rows` are from the backup.
+/// Up to `limit` rows with an id above `id`, each with its state. Those up to the id `backup_rows`
+/// are from the backup.
 pub(crate) fn states_after(
     path: &Path,
     id: i64,
     limit: u32,
     backup_rows: i64,
 ) -> Result<Vec<(Row, AdoptedRow)>, DbError> {
-    let outbox = OutboxFile::open(path, Use::Application)?;
-    let with_state = |row: Row, state, revision| {
-        let adopted = AdoptedRow {
-            message: row.message.clone(),
-            state,
-            is_from_backup: row.place.id() <= backup_rows,
-            revision,
-            keeps_first: false,
-        };
-        (row, adopted)
-    };
-    let adopted = |row: &rusqlite::Row<'_>| {
-        let read = read(row, Place::Outbox(row.get("id")?))?;
-        let (status, reason): (String, Option<String>) =
-            (row.lossy("status")?, row.lossy("reason")?);
-        let says_removed = status == "CANCELLED"
-            && reason::code(reason.as_deref()) == Some(ReasonCode::RowRemoved)
-            && !read.message.recipient.is_empty();
-        if let Some(status) =
-            Status::parse(&status).filter(|status| status.is_finished() && !says_removed)
-        {
-            let revision = (status == Status::Error)
-                .then(|| notes::revision(&outbox, &read.message.dedup_key))
-                .transpose()?
-                .flatten();
-            let state = RowState::Ended(status, reason);
-            return Ok(with_state(read, state, revision));
-        }
-        // The relay writes the revision before the status.
-        let revision = notes::revision(&outbox, &read.message.dedup_key)?;
-        let state = if revision
-            .as_ref()
-            .map_or(says_removed, |revision| revision.is_removal())
-        {
-            RowState::Removed
-        } else {
-            let problem = Holds::parse(read.initial.as_ref().and_then(InitialStatus::reason));
-            let holds = Holds::parse(reason.as_deref())
-                .without(ReasonCode::RowRemoved)
-                .with(&problem)
-                .to_string();
-            RowState::Open {
-                is_ingested: revision.is_some() || status != "PENDING" && status != "PUBLISHING",
-                holds,
-            }
-        };
-        Ok(with_state(read, state, revision))
-    };
-    let sql = format!(
+    let select = format!(
         "SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"
     );
-    let rows = || {
+
+    OutboxFile::with(path, |outbox| {
+        let read_with_state = |columns: &rusqlite::Row<'_>| {
+            let row = read(columns, Place::Outbox(columns.get("id")?))?;
+            let status: String = columns.lossy("status")?;
+            let reason: Option<String> = columns.lossy("reason")?;
+
+            let (state, revision) = state_of(outbox, &row, &status, reason)?;
+            let adopted = AdoptedRow {
+                message: row.message.clone(),
+                state,
+                is_from_backup: row.place.id() <= backup_rows,
+                revision,
+                keeps_first: false,
+            };
+            Ok((row, adopted))
+        };
+
         outbox
-            .prepare(&sql)?
-            .query_map(params![id, limit], adopted)?
-            .collect::<rusqlite::Result<_>>()
-    };
-    rows().map_err(|error| DbError::new(path, error))
+            .prepare(&select)?
+            .query_map(params![id, limit], read_with_state)?
+            .collect()
+    })
+}
+
+/// What a row says about its message, and the row's revision if the message may still be sent.
+fn state_of(
+    outbox: &OutboxFile,
+    row: &Row,
+    status: &str,
+    reason: Option<String>,
+) -> rusqlite::Result<(RowState, Option<Revision>)> {
+    let key = &row.message.dedup_key;
+
+    // An update of a list can bring back a removed row, so it has not ended until it is wiped.
+    let says_removed = status == "CANCELLED"
+        && reason::code(reason.as_deref()) == Some(ReasonCode::RowRemoved)
+        && !row.message.recipient.is_empty();
+    if let Some(status) = Status::parse(status)
+        && status.is_finished()
+        && !says_removed
+    {
+        let revision = match status {
+            Status::Error => notes::revision(outbox, key)?,
+            _ => None,
+        };
+        return Ok((RowState::Ended(status, reason), revision));
+    }
+
+    // The relay writes the revision before the status, so the revision decides.
+    let revision = notes::revision(outbox, key)?;
+    let is_removed = revision.as_ref().map_or(says_removed, Revision::is_removal);
+    if is_removed {
+        return Ok((RowState::Removed, revision));
+    }
+
+    let problem = Holds::parse(row.initial.as_ref().and_then(InitialStatus::reason));
+    let holds = Holds::parse(reason.as_deref())
+        .without(ReasonCode::RowRemoved)
+        .with(&problem)
+        .to_string();
+    let is_waiting = status == "PENDING" || status == "PUBLISHING";
+    let is_ingested = revision.is_some() || !is_waiting;
+    Ok((RowState::Open { is_ingested, holds }, revision))
 }
 
 /// The key conflicts that have been ingested, and have not ended.
@@ -120,8 +134,8 @@ pub(crate) fn corrections(path: &Path) -> Result<Vec<AdoptedRow>, DbError> {
             keeps_first: false,
         }
     };
-    let all = notes::corrections(&OutboxFile::open(path, Use::Application)?)
-        .map_err(|error| DbError::new(path, error))?;
+
+    let all = OutboxFile::with(path, notes::corrections)?;
     Ok(all.into_iter().map(adopted).collect())
 }
 
@@ -132,28 +146,30 @@ pub(crate) struct NewId {
     pub(crate) to: MessageId,
 }
 
+/// Gives rows and corrections the ids that their messages have in the inbox, in one transaction.
 pub(crate) fn change_ids(path: &Path, ids: &[NewId]) -> Result<(), DbError> {
     if ids.is_empty() {
         return Ok(());
     }
-    let outbox = OutboxFile::open(path, Use::Application)?;
-    let change = |NewId {
-                      dedup_key,
-                      from,
-                      to,
-                  }: &NewId| {
-        outbox.execute(
-            "UPDATE outbox SET message_id = ?3 WHERE dedup_key = ?1 AND message_id = ?2",
-            params![dedup_key, from, to],
-        )?;
-        notes::rename_correction(&outbox, from, to)
-    };
-    let change_all = || {
+
+    OutboxFile::with(path, |outbox| {
         let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        tx.as_agent(|| ids.iter().try_for_each(change))?;
+        tx.as_agent(|| {
+            for id in ids {
+                change_id(&tx, id)?;
+            }
+            Ok(())
+        })?;
         tx.commit()
-    };
-    change_all().map_err(|error| DbError::new(path, error))
+    })
+}
+
+fn change_id(tx: &OutboxFile, id: &NewId) -> rusqlite::Result<()> {
+    tx.execute(
+        "UPDATE outbox SET message_id = ?3 WHERE dedup_key = ?1 AND message_id = ?2",
+        params![id.dedup_key, id.from, id.to],
+    )?;
+    notes::rename_correction(tx, &id.from, &id.to)
 }
 
 /// Up to `limit` cancel requests answered APPLIED or TOO_LATE, with `id > after`.
@@ -165,19 +181,19 @@ pub(crate) fn answered_cancels(
     const SELECT: &str = "
         SELECT id, ifnull(request_id, '') AS request_id, dedup_key, message_id, answered_at_ms FROM outbox_request
          WHERE id > ?1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT ?2";
-    let outbox = OutboxFile::open(path, Use::Application)?;
-    let cancels = || -> rusqlite::Result<_> {
-        if !super::requests::has_table(&outbox)? {
+
+    OutboxFile::with(path, |outbox| {
+        if !requests::has_table(outbox)? {
             return Ok(Vec::new());
         }
+
         outbox
             .prepare(SELECT)?
             .query_map(params![after, limit], |row| {
                 from_row!(row => AnsweredCancel { row: row.get("id")?, request_id, dedup_key, message_id, answered_at_ms })
             })?
             .collect()
-    };
-    cancels().map_err(|error| DbError::new(path, error))
+    })
 }
 
 /// Where a request stands in a followed table.
@@ -195,14 +211,10 @@ pub(crate) fn requests_to_replay(
     after: i64,
     limit: u32,
 ) -> Result<Vec<OutboxRequest>, DbError> {
-    let mirror = OutboxFile::open(path, Use::Application)?;
-    let mut requests = super::requests::unanswered_after(
-        &mirror,
-        after,
-        position == Position::AfterItsMessage,
-        limit,
-    )
-    .map_err(|error| DbError::new(path, error))?;
+    let mut requests = OutboxFile::with(path, |mirror| {
+        requests::unanswered_after(mirror, after, position, limit)
+    })?;
+
     for request in &mut requests {
         request.replay_at_ms = Some(time_of_log_row(&request.request_id));
     }
@@ -216,9 +228,8 @@ pub(crate) fn interim_owner(agent: &str) -> String {
 
 /// Makes `agent` the file's owner, so that no other agent can claim its rows.
 pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
-    let outbox = OutboxFile::open(&source.path, Use::Application)?;
-    outbox
-        .execute(BIND, [&source.name, agent])
-        .map(drop)
-        .map_err(|error| DbError::new(&source.path, error))
+    OutboxFile::with(&source.path, |outbox| {
+        outbox.execute(BIND, [&source.name, agent])?;
+        Ok(())
+    })
 }

@@ -1,6 +1,16 @@
-//! Selects the rows that the relay ingests next: by priority, then in insertion order. Before a row
-//! with an `ordering_key`, it selects the earlier rows of that key, because the inbox sends them in
-//! the order in which it receives them.
+//! Claims the rows that the relay ingests next, by making them PUBLISHING.
+//!
+//! Rows are selected by priority, then in insertion order, so that an urgent message does not wait
+//! behind a backlog. The selected rows are returned in insertion order.
+//!
+//! # Invariants
+//!
+//! - **A row is claimed again until it is PUBLISHED.** Every query here selects PUBLISHING as well
+//!   as PENDING rows, so a crash after the claim loses nothing. The inbox ignores the repeat.
+//! - **No row overtakes an earlier row with the same `ordering_key`,** whatever their priorities,
+//!   because the inbox sends them in the order in which it receives them.
+//! - **A key's original is ingested before its conflicts.** Rows of `outbox_conflict` are claimed
+//!   only when no other row is left.
 
 use std::collections::BTreeSet;
 
@@ -27,50 +37,74 @@ const BY_PRIORITY: [&str; 3] = [
     "SELECT id, ordering_key IS NOT NULL AS is_ordered FROM outbox
       WHERE (status = 'PENDING' OR status = 'PUBLISHING') AND priority > 5 ORDER BY priority, id",
 ];
+/// The waiting rows that precede the row `?1` and have its `ordering_key`.
 const EARLIER_IN_LINE: &str = "
     SELECT id FROM outbox WHERE ordering_key = (SELECT ordering_key FROM outbox WHERE id = ?1) AND id < ?1
        AND (status = 'PENDING' OR status = 'PUBLISHING') ORDER BY id";
+const MARK_PUBLISHING: &str = "UPDATE outbox SET status = 'PUBLISHING' WHERE id = ?1";
 
 /// Claims up to `limit` rows, including earlier claims that are not PUBLISHED yet.
 pub(super) fn claim(tx: &OutboxFile, version: u32, limit: u32) -> rusqlite::Result<Vec<Row>> {
     let ids = if version >= PRIORITY_VERSION {
         by_priority(tx, limit as usize)?
     } else {
-        tx.prepare_cached(BY_ID)?
-            .query_map([limit], |row| row.get(0))?
-            .collect::<rusqlite::Result<_>>()?
+        in_insertion_order(tx, limit)?
     };
-    let mut mark = tx.prepare_cached("UPDATE outbox SET status = 'PUBLISHING' WHERE id = ?1")?;
+
+    let mut rows = mark_and_read(tx, &ids)?;
+
+    let room = limit - ids.len() as u32;
+    add_conflicts(tx, &mut rows, room)?;
+    Ok(rows)
+}
+
+/// Makes the rows PUBLISHING, and reads their messages.
+fn mark_and_read(tx: &OutboxFile, ids: &BTreeSet<i64>) -> rusqlite::Result<Vec<Row>> {
+    let mut mark = tx.prepare_cached(MARK_PUBLISHING)?;
     let mut select = tx.prepare_cached(&format!(
         "SELECT message_id, {MESSAGE}, reason FROM outbox WHERE id = ?1"
     ))?;
-    let read_original = if tx.is_mirror() { read_copied } else { read };
+    let read_row = if tx.is_mirror() { read_copied } else { read };
+
     let mut rows = Vec::with_capacity(ids.len());
-    for &id in &ids {
+    for &id in ids {
         mark.execute([id])?;
-        rows.extend(
-            select
-                .query_row([id], |row| read_original(row, Place::Outbox(id)))
-                .optional()?,
-        );
-    }
-    // Rows of `outbox_conflict` are claimed only when no other row is left, so a key's original is
-    // always ingested before its conflicts.
-    let left = limit - ids.len() as u32;
-    let mut conflicts = tx.prepare_cached(&format!(
-        "SELECT id, NULL AS message_id, {MESSAGE} FROM outbox_conflict ORDER BY id LIMIT ?1"
-    ))?;
-    for conflict in conflicts.query_map([left], |row| read(row, Place::Conflict(row.get("id")?)))? {
-        rows.push(conflict?);
+        let found = select.query_row([id], |row| read_row(row, Place::Outbox(id)));
+        if let Some(row) = found.optional()? {
+            rows.push(row);
+        }
     }
     Ok(rows)
 }
 
+/// Appends up to `limit` rows of `outbox_conflict`. They have no status to mark: each is returned
+/// again until the write-back deletes it.
+fn add_conflicts(tx: &OutboxFile, rows: &mut Vec<Row>, limit: u32) -> rusqlite::Result<()> {
+    let mut select = tx.prepare_cached(&format!(
+        "SELECT id, NULL AS message_id, {MESSAGE} FROM outbox_conflict ORDER BY id LIMIT ?1"
+    ))?;
+
+    for conflict in select.query_map([limit], |row| read(row, Place::Conflict(row.get("id")?)))? {
+        rows.push(conflict?);
+    }
+    Ok(())
+}
+
+/// The ids of the `limit` oldest waiting rows.
+fn in_insertion_order(tx: &OutboxFile, limit: u32) -> rusqlite::Result<BTreeSet<i64>> {
+    tx.prepare_cached(BY_ID)?
+        .query_map([limit], |row| row.get(0))?
+        .collect()
+}
+
+/// The ids of up to `limit` waiting rows: the most urgent ones, and those that must precede them.
 fn by_priority(tx: &OutboxFile, limit: usize) -> rusqlite::Result<BTreeSet<i64>> {
     let mut ids = BTreeSet::new();
+
     for sql in BY_PRIORITY {
         let mut statement = tx.prepare_cached(sql)?;
         let mut rows = statement.query([])?;
+
         while ids.len() < limit
             && let Some(row) = rows.next()?
         {
@@ -78,14 +112,17 @@ fn by_priority(tx: &OutboxFile, limit: usize) -> rusqlite::Result<BTreeSet<i64>>
             if row.get("is_ordered")? {
                 add_earlier_rows(tx, id, &mut ids, limit)?;
             }
+            // If the earlier rows have filled the batch, this row waits for the next one.
             if ids.len() < limit {
                 ids.insert(id);
             }
         }
     }
+
     Ok(ids)
 }
 
+/// Adds the rows that must be ingested before the row `id`, oldest first, until `ids` is full.
 fn add_earlier_rows(
     tx: &OutboxFile,
     id: i64,
@@ -94,6 +131,7 @@ fn add_earlier_rows(
 ) -> rusqlite::Result<()> {
     let mut statement = tx.prepare_cached(EARLIER_IN_LINE)?;
     let mut rows = statement.query([id])?;
+
     while ids.len() < limit
         && let Some(row) = rows.next()?
     {

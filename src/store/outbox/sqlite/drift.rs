@@ -1,14 +1,14 @@
-//! Detects schema drift in a SQLite outbox.
+//! Detects schema drift in a SQLite outbox: in its tables, and in the rows of `outbox_meta` that
+//! the relay needs.
 
 use std::path::Path;
 
-use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{OptionalExtension, Result};
 
-use super::{MESSAGE, OutboxFile, key, read, shape};
-use crate::store::db::migrate::{INHERITED_DRIFT, OUTBOX};
-use crate::store::db::{DbError, RawText, Use};
-use crate::store::outbox::drift::{Difference, Drift, Kind};
+use super::{MESSAGE, OutboxFile, key, read, shape, tolerated_drift};
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{DbError, RawText};
+use crate::store::outbox::drift::{Drift, Kind};
 use crate::store::outbox::{Place, Row};
 
 /// Detects drift, and caches the result: an application's file is reopened and checked for every
@@ -23,86 +23,83 @@ pub(super) struct Detector {
 
 impl Detector {
     pub(super) fn inspect(&mut self, file: &OutboxFile) -> Result<Drift> {
+        let mut drift = self.inspect_tables(file)?;
+        inspect_meta_rows(file, &mut drift)?;
+        Ok(drift)
+    }
+
+    fn inspect_tables(&mut self, file: &OutboxFile) -> Result<Drift> {
         let sql = "SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name LIKE 'outbox%'";
         let definitions = file.query_row(sql, [], |row| row.get(0))?;
         let version = file.version()?;
+
         let current = Some((version, definitions));
         if self.compared != current {
+            let versions = version..=OUTBOX.migrations.latest();
+            let actual = shape::of(file)?;
             let expected = |version| shape::of(&shape::reference(file.table(), version)?);
-            self.tables = Drift::from_closest(
-                version..=OUTBOX.migrations.latest(),
-                &shape::of(file)?,
-                expected,
-            )?;
+            self.tables = Drift::from_closest(versions, &actual, expected)?;
             self.compared = current;
         }
-        let mut drift = self.tables.clone();
-        let meta = file.table().rename("outbox_meta");
-        if !drift
-            .objects()
-            .any(|object| object.kind == Kind::Column && object.table == meta)
-        {
-            let keys: Vec<RawText> = file
-                .prepare("SELECT key FROM outbox_meta")?
-                .query_map([], |row| row.get(0))?
-                .collect::<Result<_>>()?;
-            drift.was_repaired = keys.contains(&"repaired".into());
-            for key in ["name", "told"]
-                .into_iter()
-                .filter(|key| !keys.contains(&(*key).into()))
-            {
-                drift.add_missing_row(&meta, key);
-            }
-            drift.is_tolerated = (drift.version == 1 || keys.contains(&INHERITED_DRIFT.into()))
-                && drift
-                    .differences
-                    .iter()
-                    .all(|difference| is_tolerable(file, difference));
+        Ok(self.tables.clone())
+    }
+}
+
+/// Adds to `drift` what the rows of `outbox_meta` show, unless that table's columns have drifted.
+fn inspect_meta_rows(file: &OutboxFile, drift: &mut Drift) -> Result<()> {
+    let meta = file.table().rename("outbox_meta");
+    let has_drifted_columns = drift
+        .objects()
+        .any(|object| object.kind == Kind::Column && object.table == meta);
+    if has_drifted_columns {
+        return Ok(());
+    }
+
+    let keys: Vec<RawText> = file
+        .prepare("SELECT key FROM outbox_meta")?
+        .query_map([], |row| row.get(0))?
+        .collect::<Result<_>>()?;
+
+    drift.was_repaired = keys.contains(&"repaired".into());
+    for key in ["name", "told"] {
+        if !keys.contains(&key.into()) {
+            drift.add_missing_row(&meta, key);
         }
-        Ok(drift)
     }
+    drift.is_tolerated = tolerated_drift::is_tolerated(file, drift, &keys);
+    Ok(())
 }
 
-/// Whether sending is safe despite this difference. The inbox validates and deduplicates every row
-/// itself, so the relay needs only the columns, the row ids and the metadata.
-fn is_tolerable(file: &OutboxFile, Difference { object, is_missing }: &Difference) -> bool {
-    let has_messages = ["outbox", "outbox_conflict"]
-        .iter()
-        .any(|name| file.table().rename(name) == object.table);
-    match object.kind {
-        Kind::Index => true,
-        Kind::Trigger | Kind::Unique => has_messages,
-        Kind::Column => has_messages && !is_missing && object.name != "id",
-        Kind::Table | Kind::Row | Kind::View | Kind::Function => false,
-    }
-}
-
+/// Opens a file, and compares it with its expected schema.
 pub(crate) fn inspect(path: &Path) -> Result<Drift, DbError> {
-    let file = OutboxFile::open(path, Use::Application)?;
-    file.snapshot()
-        .and_then(|file| Detector::default().inspect(&file))
-        .map_err(|error| DbError::new(path, error))
+    OutboxFile::with(path, |file| {
+        let snapshot = file.snapshot()?;
+        Detector::default().inspect(&snapshot)
+    })
 }
 
+/// The first row with each of these inbox keys, to compare with its message after a repair.
 pub(super) fn rows_with_keys(file: &OutboxFile, keys: &[&str]) -> Result<Vec<Row>> {
-    let file = file.snapshot()?;
-    let mut select = file.prepare(&format!(
+    let snapshot = file.snapshot()?;
+    let mut select = snapshot.prepare(&format!(
         "SELECT id, message_id, {MESSAGE} FROM outbox WHERE dedup_key IN (?1, ?2, ?3) ORDER BY id"
     ))?;
-    keys.iter()
-        .filter_map(|key| {
-            let bytes = key::original_bytes(key);
-            let as_text = bytes
-                .as_deref()
-                .map(|bytes| ToSqlOutput::Borrowed(ValueRef::Text(bytes)));
-            select
-                .query_row((key, as_text, &bytes), |row| {
-                    read(row, Place::Outbox(row.get("id")?))
-                })
-                .optional()
-                .transpose()
-        })
-        .collect()
+
+    let mut rows = Vec::new();
+    for key in keys {
+        let bytes = key::original_bytes(key);
+        let text = bytes.as_deref().map(key::as_text);
+        let found = select.query_row((key, text, &bytes), |row| {
+            read(row, Place::Outbox(row.get("id")?))
+        });
+        rows.extend(found.optional()?);
+    }
+    Ok(rows)
+}
+
+/// Records that the queued messages were compared with their rows after a repair.
+pub(super) fn acknowledge_repair(file: &OutboxFile) -> Result<()> {
+    file.execute_batch("DELETE FROM outbox_meta WHERE key = 'repaired'")
 }
 
 #[cfg(test)]
@@ -111,7 +108,7 @@ mod tests {
     use rusqlite::Connection;
 
     use super::*;
-    use crate::store::outbox::sqlite::BIND;
+    use crate::store::outbox::sqlite::owner::BIND;
 
     fn drift_of(file: &OutboxFile) -> String {
         file.execute(BIND, ["shop", "agent"]).expect("bound");

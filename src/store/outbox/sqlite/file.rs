@@ -9,7 +9,8 @@ use std::path::Path;
 
 use onceward_client::TableName;
 use rusqlite::{
-    CachedStatement, Connection, Params, Result, Row, Statement, Transaction, TransactionBehavior,
+    CachedStatement, Connection, OptionalExtension, Params, Result, Row, Statement, Transaction,
+    TransactionBehavior,
 };
 
 use crate::store::db::migrate::OUTBOX;
@@ -17,13 +18,16 @@ use crate::store::db::side_files::SideFiles;
 use crate::store::db::{self, DbError, Use};
 use crate::store::outbox::follow::files;
 
+/// A connection to an outbox, and the name of its table.
 pub(crate) struct OutboxFile {
     connection: Connection,
     table: TableName,
     is_mirror: bool,
+    /// The `-wal` and `-shm` that the connection uses. Only [`Self::open`] records them.
     side_files: Option<SideFiles>,
 }
 
+/// A transaction that dereferences to its file. Dropping it rolls it back.
 pub(crate) struct OutboxTransaction<'a> {
     file: &'a OutboxFile,
     transaction: Transaction<'a>,
@@ -43,6 +47,7 @@ impl OutboxFile {
     pub(crate) fn open(path: &Path, purpose: Use) -> Result<Self, DbError> {
         let failed = |error| DbError::new(path, error);
         let is_mirror = files::is_mirror(path);
+
         let mut file = match purpose {
             Use::Own => Self::new(OUTBOX.open(path, purpose)?, TableName::default()),
             // The agent's group may only read a mirror.
@@ -57,9 +62,21 @@ impl OutboxFile {
                 Self::new(connection, table)
             }
         };
+
         file.version().map_err(failed)?;
-        (file.is_mirror, file.side_files) = (is_mirror, Some(SideFiles::of(path)));
+        file.is_mirror = is_mirror;
+        file.side_files = Some(SideFiles::of(path));
         Ok(file)
+    }
+
+    /// Opens a file as an application would, runs `work`, and closes the file. It is opened for
+    /// writing even for a query, so that SQLite can roll back the journal of a crashed application.
+    pub(super) fn with<T>(
+        path: &Path,
+        work: impl FnOnce(&Self) -> Result<T>,
+    ) -> std::result::Result<T, DbError> {
+        let file = Self::open(path, Use::Application)?;
+        work(&file).map_err(|error| DbError::new(path, error))
     }
 
     pub(crate) fn is_mirror(&self) -> bool {
@@ -74,14 +91,16 @@ impl OutboxFile {
             .is_some_and(|files| files.replaced().is_some())
     }
 
-    /// Runs `work` past the trigger `outbox_status`, which keeps applications from changing a
-    /// claimed row's status. Needs a transaction.
+    /// Lets `work` change a claimed row's status, which the trigger `outbox_status` forbids to
+    /// applications. Call it in a transaction, and roll that back after an error.
     pub(crate) fn as_agent<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
         self.prepare_cached(
             "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('writing', 1)",
         )?
         .execute([])?;
+
         let done = work()?;
+
         self.prepare_cached("DELETE FROM outbox_meta WHERE key = 'writing'")?
             .execute([])?;
         Ok(done)
@@ -89,29 +108,47 @@ impl OutboxFile {
 
     /// The format version. Fails if this program does not support it.
     pub(crate) fn version(&self) -> Result<u32> {
-        OUTBOX
-            .version_of(&self.connection, &self.table)
-            .or_else(|error| {
-                if !db::is_about_the_file(&error)
-                    && !self.has_columns("outbox_meta", &["key", "value"])?
-                {
-                    return Ok(1); // the drift check reports the missing table or columns
-                }
-                db::skip_checkpoint_on_close(&self.connection);
-                Err(error)
-            })
+        let error = match OUTBOX.version_of(&self.connection, &self.table) {
+            Ok(version) => return Ok(version),
+            Err(error) => error,
+        };
+
+        if !db::is_about_the_file(&error) && !self.has_meta_table()? {
+            return Ok(1); // the drift check reports the missing table or columns
+        }
+
+        // Leave a file that cannot be used as it is.
+        db::skip_checkpoint_on_close(&self.connection);
+        Err(error)
+    }
+
+    /// The text stored under this key in `outbox_meta`.
+    pub(super) fn meta(&self, key: &str) -> Result<Option<String>> {
+        self.prepare_cached("SELECT value FROM outbox_meta WHERE key = ?1")?
+            .query_row([key], |row| row.get(0))
+            .optional()
+    }
+
+    /// Whether `outbox_meta` exists, with both of its columns.
+    pub(super) fn has_meta_table(&self) -> Result<bool> {
+        self.has_columns("outbox_meta", &["key", "value"])
     }
 
     pub(crate) fn try_make_durable(&mut self) -> Result<()> {
         Ok(db::wal::try_make_durable(&mut self.connection)?)
     }
 
+    /// Whether the table exists, and has all of these columns.
     pub(crate) fn has_columns(&self, table: &str, names: &[&str]) -> Result<bool> {
         let mut select =
             self.prepare("SELECT 1 FROM pragma_table_info(?1) WHERE lower(name) = ?2")?;
-        names.iter().try_fold(true, |all, name| {
-            Ok(all && select.exists([&*self.table.rename(table), name])?)
-        })
+
+        for name in names {
+            if !select.exists([&*self.table.rename(table), name])? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// A number that changes with the schema, as long as this connection is open.
@@ -165,6 +202,7 @@ impl OutboxFile {
         })
     }
 
+    /// Begins a read transaction.
     pub(crate) fn snapshot(&self) -> Result<OutboxTransaction<'_>> {
         self.transaction_with_behavior(TransactionBehavior::Deferred)
     }
@@ -175,8 +213,11 @@ impl Drop for OutboxFile {
         let Some(side_files) = &self.side_files else {
             return;
         };
-        // An application cannot open a mirror without its side files, and may not create them.
-        if !side_files.allow_checkpoint() || self.is_mirror && !side_files.has_lost_wal() {
+
+        // The last connection's checkpoint deletes the side files. An application cannot open a
+        // mirror without them, and may not create them.
+        let keeps_side_files = || self.is_mirror && !side_files.has_lost_wal();
+        if !side_files.allow_checkpoint() || keeps_side_files() {
             db::skip_checkpoint_on_close(&self.connection);
         }
     }

@@ -8,23 +8,31 @@ use super::OutboxFile;
 use crate::model::message::MessageId;
 use crate::store::inbox::BINARY_KEY_PREFIX;
 
+const SELECT_INGESTED: &str = "SELECT id FROM outbox WHERE dedup_key IN (?1, ?2, ?3, ?4) AND message_id = ?5 AND status <> 'PENDING' AND status <> 'PUBLISHING'";
+
 /// A `dedup_key` as the inbox stores it; `None` if the value is neither text nor bytes.
 pub(in crate::store::outbox) fn read(value: ValueRef<'_>) -> Option<String> {
-    match value.as_str() {
-        Ok(text) => Some(text.to_owned()),
-        Err(_) => value
-            .as_bytes()
-            .ok()
-            .map(|bytes| format!("{BINARY_KEY_PREFIX}{}", hex::encode(bytes))),
+    if let Ok(text) = value.as_str() {
+        return Some(text.to_owned());
     }
+
+    let bytes = value.as_bytes().ok()?;
+    Some(format!("{BINARY_KEY_PREFIX}{}", hex::encode(bytes)))
 }
 
+/// The bytes that [`read`] has encoded in an inbox key. `None` if the key is plain text.
 pub(super) fn original_bytes(key: &str) -> Option<Vec<u8>> {
     let digits = key.strip_prefix(BINARY_KEY_PREFIX)?.split('#').next()?;
     (0..digits.len())
         .step_by(2)
         .map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok())
         .collect()
+}
+
+/// Binds bytes as TEXT. An application may have stored them as TEXT or as a BLOB, which SQLite
+/// never treats as equal.
+pub(super) fn as_text(bytes: &[u8]) -> ToSqlOutput<'_> {
+    ToSqlOutput::Borrowed(ValueRef::Text(bytes))
 }
 
 /// Whether this inbox key is certain to equal the outbox row's key: it is not encoded, and has no
@@ -42,13 +50,11 @@ pub(super) fn rows_of(
     // The inbox stores a key conflict as KEY#FINGERPRINT.
     let without_fingerprint = key.rsplit_once('#').map(|(key, _)| key);
     let bytes = original_bytes(key);
-    let as_text = bytes
-        .as_deref()
-        .map(|bytes| ToSqlOutput::Borrowed(ValueRef::Text(bytes)));
+    let text = bytes.as_deref().map(as_text);
+    let values = (key, without_fingerprint, text, &bytes, message_id);
+
     outbox
-        .prepare_cached(
-            "SELECT id FROM outbox WHERE dedup_key IN (?1, ?2, ?3, ?4) AND message_id = ?5 AND status <> 'PENDING' AND status <> 'PUBLISHING'",
-        )?
-        .query_map((key, without_fingerprint, as_text, &bytes, message_id), |row| row.get(0))?
+        .prepare_cached(SELECT_INGESTED)?
+        .query_map(values, |row| row.get(0))?
         .collect()
 }

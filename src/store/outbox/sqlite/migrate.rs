@@ -1,4 +1,7 @@
 //! Migrates or repairs a SQLite outbox. `onceward migrate` runs exactly what `--sql` prints.
+//!
+//! An intact file gets the numbered migrations. Any other gets a repair (`repair.rs`), which leads
+//! straight to the latest format. A migration commits only if the result has no drift.
 
 use std::path::Path;
 
@@ -6,7 +9,7 @@ use onceward_client::TableName;
 use rusqlite::{Result, TransactionBehavior};
 
 use super::drift::Detector;
-use super::{OutboxFile, install, key, meta, repair, shape};
+use super::{OutboxFile, install, key, repair, shape};
 use crate::base::kill;
 use crate::store::db::migrate::{INHERITED_DRIFT, OUTBOX};
 use crate::store::db::sql_text::quote_literal;
@@ -34,11 +37,13 @@ impl Migration<'_> {
     /// The SQL that migrates or repairs the file. Empty if there is nothing to do.
     pub(crate) fn script(&self) -> Result<String, DbError> {
         let (_, statements) = self.with_file(|file| self.plan(&*file.snapshot()?))?;
-        Ok(if statements.is_empty() {
-            statements
-        } else {
-            format!("{NO_CASCADE}BEGIN IMMEDIATE;\n{statements}COMMIT;\n")
-        })
+        if statements.is_empty() {
+            return Ok(statements);
+        }
+
+        Ok(format!(
+            "{NO_CASCADE}BEGIN IMMEDIATE;\n{statements}COMMIT;\n"
+        ))
     }
 
     /// Applies the script in one transaction. Returns the previous version and what was repaired.
@@ -48,6 +53,7 @@ impl Migration<'_> {
             if statements.is_empty() {
                 return Ok(drift);
             }
+
             file.execute_batch(NO_CASCADE)?;
             let tx = file.transaction_with_behavior(TransactionBehavior::Immediate)?;
             // Another process may have changed the file before we had the lock.
@@ -55,10 +61,12 @@ impl Migration<'_> {
             tx.connection()
                 .execute_batch(&statements)
                 .map_err(explain)?;
-            let left = Detector::default().inspect(&tx)?;
-            if !left.is_empty() {
-                return Err(explain(db::other(left.to_string())));
+
+            let remaining = Detector::default().inspect(&tx)?;
+            if !remaining.is_empty() {
+                return Err(explain(db::other(remaining.to_string())));
             }
+
             kill::point("migrate-before-commit").map_err(|_| db::simulated_disk_full())?;
             tx.commit()?;
             kill::point("migrate-after-commit").map_err(|_| db::simulated_disk_full())?;
@@ -66,27 +74,28 @@ impl Migration<'_> {
         })
     }
 
+    /// Opens the file without checking its version. If it has lost its outbox, `self.table` names
+    /// the one to create.
     fn with_file<T>(&self, work: impl FnOnce(&OutboxFile) -> Result<T>) -> Result<T, DbError> {
+        let failed = |error| DbError::new(self.path, error);
         let connection = db::open(self.path, Use::Application)?;
-        TableName::find(&connection)
-            .and_then(|found| {
-                work(&OutboxFile::new(
-                    connection,
-                    found.unwrap_or_else(|| self.table.clone()),
-                ))
-            })
-            .map_err(|error| DbError::new(self.path, error))
+        let found = TableName::find(&connection).map_err(failed)?;
+        let table = found.unwrap_or_else(|| self.table.clone());
+
+        let result = work(&OutboxFile::new(connection, table));
+        result.map_err(failed)
     }
 
+    /// The file's drift, and the statements that bring it to the latest format.
     fn plan(&self, file: &OutboxFile) -> Result<(Drift, String)> {
         let drift = Detector::default().inspect(file)?;
-        if drift.is_empty()
-            && drift.version == file.version()?
-            && !self.would_drop_additions(file, drift.version)?
-        {
-            let statements = OUTBOX.statements(drift.version, self.source == OWN);
+        let is_intact = drift.is_empty() && drift.version == file.version()?;
+        if is_intact && !self.would_drop_additions(file, drift.version)? {
+            let has_opt_outs = self.source == OWN;
+            let statements = OUTBOX.statements(drift.version, has_opt_outs);
             return Ok((drift, file.table().rename(&statements).into_owned()));
         }
+
         if !install::has_outbox(file)? {
             install::check_names_are_free(file)?;
         }
@@ -100,22 +109,26 @@ impl Migration<'_> {
         if self.source == OWN || version >= COLUMN_TYPES_VERSION {
             return Ok(false);
         }
+
         let ours = shape::of(&shape::reference(file.table(), version)?)?;
         let recreated =
             ["outbox_conflict", "outbox_meta"].map(|name| file.table().rename(name).into_owned());
+
         Ok(shape::of(file)?
             .keys()
             .any(|object| recreated.contains(&object.table) && !ours.contains_key(object)))
     }
 
+    /// The statements that restore the rows of `outbox_meta` after a repair.
     fn meta_rows(&self, file: &OutboxFile, drift: &Drift) -> Result<String> {
         let mut rows = format!("('told', 0), ('name', {})", quote_literal(self.source));
-        if self.may_claim(file)? {
+        if self.may_become_owner(file)? {
             rows += &format!(", ('served_by', {})", quote_literal(self.agent));
         }
         if drift.needs_repair() {
             rows += ", ('repaired', 1)";
         }
+
         let table = file.table();
         let latest = OUTBOX.migrations.latest();
         Ok(format!(
@@ -129,14 +142,17 @@ impl Migration<'_> {
 
     /// Whether the migration may make this agent the owner: the file has none, and the inbox knows
     /// every claimed key. Otherwise only `adopt` may change the owner.
-    fn may_claim(&self, file: &OutboxFile) -> Result<bool> {
-        if file.has_columns("outbox_meta", &["key", "value"])? && meta(file, "served_by")?.is_some()
-        {
+    fn may_become_owner(&self, file: &OutboxFile) -> Result<bool> {
+        if file.has_meta_table()? && file.meta("served_by")?.is_some() {
             return Ok(false);
         }
-        claimed_keys(file)?
-            .iter()
-            .try_fold(true, |all, key| Ok(all && (self.is_known)(key)?))
+
+        for key in claimed_keys(file)? {
+            if !(self.is_known)(&key)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 }
 
@@ -145,6 +161,7 @@ pub(super) fn claimed_keys(file: &OutboxFile) -> Result<Vec<String>> {
     if !file.has_columns("outbox", &["dedup_key", "status"])? {
         return Ok(Vec::new());
     }
+
     file.prepare("SELECT dedup_key FROM outbox WHERE status IN ('PUBLISHING', 'PUBLISHED')")?
         .query_map([], |row| Ok(key::read(row.get_ref(0)?).unwrap_or_default()))?
         .collect()
@@ -157,6 +174,7 @@ fn explain(error: rusqlite::Error) -> rusqlite::Error {
         error if db::is_busy(&error) => return error,
         error => error.to_string(),
     };
+
     db::other(format!(
         "the migration failed: {cause}. No data is lost: fix the cause and try again. --sql prints its statements"
     ))

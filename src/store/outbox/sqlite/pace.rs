@@ -6,6 +6,8 @@
 
 use std::time::{Duration, Instant};
 
+use super::{OutboxFile, Role};
+
 /// After its last commit, an application counts as active for this long.
 const ACTIVE_FOR: Duration = Duration::from_secs(2);
 /// Rows per transaction while an application is active.
@@ -18,13 +20,32 @@ const PAUSE_MIN: Duration = Duration::from_millis(6);
 /// The longest pause between transactions, equal to the longest sleep of SQLite's busy handler.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
+/// A number that changes when an application writes to the file.
+pub(super) fn activity(file: &OutboxFile, role: Role) -> rusqlite::Result<i64> {
+    let sql = match role {
+        // Only new messages and requests count, so that a changed opt-out slows no backlog.
+        Role::Own => {
+            "SELECT (SELECT ifnull(max(id), 0) FROM outbox) + (SELECT ifnull(max(id), 0) FROM outbox_request)"
+        }
+        Role::Application => "PRAGMA data_version",
+        // No application writes to a mirror.
+        Role::Mirror => return Ok(0),
+    };
+
+    file.prepare_cached(sql)?.query_row([], |row| row.get(0))
+}
+
+/// Decides the size of the relay's next transaction, and the pause before it.
 #[derive(Default)]
 pub(super) struct Pace {
+    /// The last result of [`activity`].
     activity: Option<i64>,
+    /// Until when an application counts as active.
     active_until: Option<Instant>,
     /// How long the last commits waited for the disk. Only the shortest counts, because the others
     /// may have met a checkpoint.
     commits: [Duration; 4],
+    /// The earliest start of the next transaction.
     resume_at: Option<Instant>,
 }
 
@@ -37,8 +58,8 @@ impl Pace {
         }
     }
 
-    /// Records a transaction of the relay. A change of `activity` means that an application has
-    /// written.
+    /// Records a transaction of the relay, which took `work` before its commit. A change of
+    /// `activity` means that an application has written.
     pub(super) fn record(
         &mut self,
         activity: i64,
@@ -47,25 +68,29 @@ impl Pace {
         commit: Duration,
         now: Instant,
     ) {
-        if self
-            .activity
-            .replace(activity)
-            .is_some_and(|last| last != activity)
-        {
+        let previous = self.activity.replace(activity);
+        if previous.is_some_and(|previous| previous != activity) {
             self.active_until = Some(now + ACTIVE_FOR);
         }
+
         // Writing a batch can take as long as preparing it. If that passed for a slow disk, one
         // large batch would justify the next.
         self.commits.rotate_right(1);
         self.commits[0] = commit.saturating_sub(work);
-        let pauses = rows >= SMALL_BATCH as usize && self.has_active_writer(now);
-        self.resume_at = pauses.then(|| now + self.usual_commit().clamp(PAUSE_MIN, PAUSE_MAX));
+
+        self.resume_at = None;
+        if rows >= SMALL_BATCH as usize && self.has_active_writer(now) {
+            self.resume_at = Some(now + self.usual_commit().clamp(PAUSE_MIN, PAUSE_MAX));
+        }
     }
 
+    /// The most rows for the next transaction, if it must be short.
     pub(super) fn batch_limit(&self, now: Instant) -> Option<u32> {
-        (self.has_active_writer(now) && self.usual_commit() < SLOW_COMMIT).then_some(SMALL_BATCH)
+        let has_fast_disk = self.usual_commit() < SLOW_COMMIT;
+        (self.has_active_writer(now) && has_fast_disk).then_some(SMALL_BATCH)
     }
 
+    /// How long to wait before the next transaction.
     pub(super) fn pause(&self, now: Instant) -> Duration {
         self.resume_at
             .map_or(Duration::ZERO, |at| at.saturating_duration_since(now))

@@ -1,5 +1,5 @@
-//! How far `outbox.db` or a mirror has come, so that a copy of it can be compared without reading
-//! its history.
+//! Summarizes the state of `outbox.db` or a mirror, so that a copy can be compared with it without
+//! reading all rows.
 
 use rusqlite::{Connection, Result};
 
@@ -14,7 +14,8 @@ pub(crate) fn is_fresh(outbox: &Connection) -> Result<bool> {
 
 /// A text that changes with every row, request and opt-out, also while the agent is stopped.
 /// `outbox_meta` has the counter of the opt-outs, the batches, and the cursors of the write-back
-/// and of a mirror.
+/// and of a mirror. A change that this does not see is not uploaded off site, so extend it for new
+/// kinds of data.
 pub(crate) fn summary(outbox: &Connection) -> Result<String> {
     outbox.query_row(
         "SELECT json_array((SELECT max(id) FROM outbox), (SELECT max(id) FROM outbox_conflict), (SELECT max(id) FROM outbox_request),

@@ -26,30 +26,32 @@ pub enum Inserted {
 /// including duplicates.
 pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let done: Vec<_> = messages
+    let results = put_all(&tx, messages)?;
+
+    // A duplicate writes nothing, but its original may not be synced yet.
+    let has_known_key = results
         .iter()
-        .map(|message| put_one(&tx, message))
-        .collect::<rusqlite::Result<_>>()?;
-    if done
-        .iter()
-        .any(|inserted| matches!(inserted, Inserted::Same(_) | Inserted::OtherContent(_)))
-    {
+        .any(|inserted| matches!(inserted, Inserted::Same(_) | Inserted::OtherContent(_)));
+    if has_known_key {
         force_sync_on_commit(&tx)?;
     }
+
     tx.commit()?;
-    Ok(done)
+    Ok(results)
 }
 
 /// Inserts rows for messages that the inbox has already, under their ids. The relay then writes
 /// their results back.
 pub(crate) fn put_ingested(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<()> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+
     for message in messages {
         if let Inserted::New(_) = put_one(&tx, message)? {
             tx.prepare_cached("UPDATE outbox SET message_id = ?2 WHERE dedup_key = ?1")?
                 .execute(params![message.dedup_key, message.message_id])?;
         }
     }
+
     tx.commit()
 }
 
@@ -59,10 +61,7 @@ pub(crate) fn preview(
     messages: &[Message],
 ) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    messages
-        .iter()
-        .map(|message| put_one(&tx, message))
-        .collect()
+    put_all(&tx, messages)
 }
 
 /// The status of the message with this key, which must exist. An unfinished message is reported as
@@ -97,58 +96,78 @@ pub(crate) fn force_sync_on_commit(tx: &Connection) -> rusqlite::Result<()> {
     tx.pragma_update(None, "user_version", version)
 }
 
+fn put_all(tx: &Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
+    messages
+        .iter()
+        .map(|message| put_one(tx, message))
+        .collect()
+}
+
 fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
-    let first = tx
-        .prepare_cached(
-            "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1",
-        )?
-        .query_row([&message.dedup_key], |row| {
-            let text = |column: &str| row.get_ref(column)?.as_str().map_err(Error::from);
-            let kind = text("kind")?;
-            let recipient = text("recipient")?;
-            let payload = text("payload")?;
-            Ok((
-                row.get("message_id")?,
-                fingerprint::of_parts(kind, recipient, payload),
-            ))
-        })
-        .optional()?;
-    if let Some((id, known)) = &first
-        && !fingerprint::tells_apart(known, &fingerprint::of(message))
+    // The trigger compares bytes, but equivalent content is not a conflict.
+    let original = original_of(tx, &message.dedup_key)?;
+    if let Some(original) = &original
+        && !fingerprint::tells_apart(&original.fingerprint, &fingerprint::of(message))
     {
-        return Ok(Inserted::Same(String::clone(id))); // equivalent content is not a conflict
+        return Ok(Inserted::Same(original.message_id.clone()));
     }
-    let scheduled = message.not_before_ms > 0;
-    let inserted = tx
-        .prepare_cached(&format!(
-            "INSERT INTO outbox ({MESSAGE}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12) RETURNING message_id"
-        ))?
-        .query_row(
-            params![
-                message.dedup_key,
-                message.kind,
-                message.recipient,
-                message.payload,
-                message.class.as_str(),
-                message.destination,
-                message.ordering_key,
-                message.priority,
-                scheduled.then_some(message.not_before_ms),
-                message.expires_at_ms,
-                message.traceparent,
-                message.created_at_ms,
-            ],
-            |row| row.get("message_id"),
-        )
-        .optional();
-    match (inserted, first) {
-        (Ok(Some(id)), _) => Ok(Inserted::New(id)),
-        (Ok(None), first) => Ok(Inserted::OtherContent(
-            first.map(|(id, _)| id).unwrap_or_default(),
-        )),
-        (Err(Error::SqliteFailure(_, Some(text))), _) if text.starts_with("onceward: ") => {
+
+    let mut insert = tx.prepare_cached(&format!(
+        "INSERT INTO outbox ({MESSAGE}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12) RETURNING message_id"
+    ))?;
+    let is_scheduled = message.not_before_ms > 0;
+    let values = params![
+        message.dedup_key,
+        message.kind,
+        message.recipient,
+        message.payload,
+        message.class.as_str(),
+        message.destination,
+        message.ordering_key,
+        message.priority,
+        is_scheduled.then_some(message.not_before_ms),
+        message.expires_at_ms,
+        message.traceparent,
+        message.created_at_ms,
+    ];
+    let inserted = insert.query_row(values, |row| row.get("message_id"));
+
+    match inserted.optional() {
+        Ok(Some(message_id)) => Ok(Inserted::New(message_id)),
+        // The trigger `outbox_same_key` has diverted the row to `outbox_conflict`.
+        Ok(None) => {
+            let message_id = original.map(|original| original.message_id);
+            Ok(Inserted::OtherContent(message_id.unwrap_or_default()))
+        }
+        // The trigger `outbox_insert` has found an invalid column.
+        Err(Error::SqliteFailure(_, Some(text))) if text.starts_with("onceward: ") => {
             Ok(Inserted::Refused(text["onceward: ".len()..].to_owned()))
         }
-        (Err(error), _) => Err(error),
+        Err(error) => Err(error),
     }
+}
+
+/// The row that already has a key.
+struct Original {
+    message_id: String,
+    fingerprint: String,
+}
+
+fn original_of(tx: &Connection, key: &str) -> rusqlite::Result<Option<Original>> {
+    let mut select = tx.prepare_cached(
+        "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1",
+    )?;
+
+    let found = select.query_row([key], |row| {
+        let text = |column: &str| row.get_ref(column)?.as_str().map_err(Error::from);
+        let kind = text("kind")?;
+        let recipient = text("recipient")?;
+        let payload = text("payload")?;
+
+        Ok(Original {
+            message_id: row.get("message_id")?,
+            fingerprint: fingerprint::of_parts(kind, recipient, payload),
+        })
+    });
+    found.optional()
 }

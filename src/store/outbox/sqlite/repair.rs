@@ -4,6 +4,13 @@
 //! dropped and created again. It is never renamed, because SQLite would point the application's
 //! views and foreign keys at the new name. The application's own columns, indexes and triggers are
 //! kept.
+//!
+//! The script has four parts:
+//!
+//! 1. Drop all of our triggers and indexes.
+//! 2. Create each missing table, and rebuild each one whose columns or UNIQUE constraints differ.
+//! 3. Correct the rows that were inserted while the defaults were wrong.
+//! 4. Create our triggers and indexes, and those of the application that step 2 has dropped.
 
 use rusqlite::Result;
 
@@ -16,14 +23,13 @@ use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
 /// The name of the table that stores another table's rows while that table is rebuilt.
 const COPY: &str = "onceward_repair";
 
+/// The repair script, without the rows of `outbox_meta` and without a transaction.
 pub(super) fn statements(file: &OutboxFile) -> Result<String> {
     let latest = OUTBOX.migrations.latest();
     let fresh = shape::reference(file.table(), latest)?;
     let drift = Drift::between(latest, &shape::of(&fresh)?, &shape::of(file)?);
-    let mut ours = Shape::new();
-    for version in 1..=latest {
-        ours.extend(shape::of(&shape::reference(file.table(), version)?)?);
-    }
+    let ours = objects_of_all_versions(file)?;
+
     // Earlier formats have an untyped column in the meta table. It compares equal to BLOB, so
     // `drift` does not list it.
     let meta = file.table().rename("outbox_meta");
@@ -36,6 +42,7 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
                 .objects()
                 .any(|one| one.table == table && matches!(one.kind, Kind::Column | Kind::Unique))
     };
+
     let is_table = |one: &Definition| one.object.kind == Kind::Table;
     let (tables, attached): (Vec<_>, Vec<_>) =
         shape::definitions(&fresh)?.into_iter().partition(is_table);
@@ -45,37 +52,44 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
     // Recreate all of our triggers, because the order in which they run depends on the order of
     // their creation.
     let mut script: Vec<String> = ours.keys().filter_map(drop_statement).collect();
+
     // Rebuild the outbox table last, because that moves its duplicate rows to the conflict table,
     // which must be ready by then.
-    for table in tables
-        .iter()
-        .rev()
-        .filter(|table| needs_rebuild(&table.object.name))
-    {
+    for table in tables.iter().rev() {
+        if !needs_rebuild(&table.object.name) {
+            continue;
+        }
         match old_tables.iter().find(|old| old.object == table.object) {
-            Some(old) => script.extend(rebuild(
-                file,
-                old,
-                table,
-                &shape::columns(&fresh, &table.object.name)?,
-            )?),
+            Some(old) => {
+                let columns = shape::columns(&fresh, &table.object.name)?;
+                script.extend(rebuild(file, old, table, &columns)?);
+            }
             None => script.push(table.sql.clone()),
         }
     }
+
     if drift.needs_repair() {
         script.extend(restore_defaults(file, &fresh)?);
     }
+
     let theirs = old_attached
         .into_iter()
         .filter(|old| needs_rebuild(&old.object.table) && !ours.contains_key(&old.object));
-    // Strip any trailing comment from a stored definition, because it would swallow the semicolon.
-    script.extend(
-        attached
-            .into_iter()
-            .chain(theirs)
-            .map(|one| sql_text::source(&one.sql, &sql_text::tokens(&one.sql)).to_owned()),
-    );
+    for Definition { sql, .. } in attached.into_iter().chain(theirs) {
+        // Strip any trailing comment, because it would swallow the semicolon.
+        script.push(sql_text::source(&sql, &sql_text::tokens(&sql)).to_owned());
+    }
+
     Ok(script.join(";\n") + ";\n")
+}
+
+/// Every object that some format version has. All others belong to the application.
+fn objects_of_all_versions(file: &OutboxFile) -> Result<Shape> {
+    let mut ours = Shape::new();
+    for version in 1..=OUTBOX.migrations.latest() {
+        ours.extend(shape::of(&shape::reference(file.table(), version)?)?);
+    }
+    Ok(ours)
 }
 
 fn drop_statement(object: &Object) -> Option<String> {
@@ -86,6 +100,7 @@ fn drop_statement(object: &Object) -> Option<String> {
     }
 }
 
+/// The SQL that recreates a table as `new`, which has these `columns`, and keeps its rows.
 fn rebuild(
     file: &OutboxFile,
     old: &Definition,
@@ -95,30 +110,34 @@ fn rebuild(
     let table = &new.object.name;
     let old_columns = shape::columns(file, table)?;
     let has = |columns: &[Column], name: &str| columns.iter().any(|column| column.name == name);
-    if 2 * old_columns
-        .iter()
-        .filter(|old| has(columns, &old.name))
-        .count()
-        <= old_columns.len()
-    {
+
+    let ours = old_columns.iter().filter(|old| has(columns, &old.name));
+    let is_mostly_ours = 2 * ours.count() > old_columns.len();
+    if !is_mostly_ours {
         return Err(crate::store::db::other(format!(
             "the table {table} seems to belong to the application. Rename it, and try again"
         )));
     }
-    let mut names: Vec<String> = columns.iter().map(|column| column.name.clone()).collect();
-    let mut values: Vec<String> = columns
-        .iter()
-        .map(|column| copied_value(column, has(&old_columns, &column.name)))
-        .collect();
-    for theirs in old_columns
-        .iter()
-        .filter(|column| !has(columns, &column.name))
-    {
-        names.push(quote_identifier(&theirs.name));
-        values.push(quote_identifier(&theirs.name));
+
+    let mut names = Vec::new();
+    let mut values = Vec::new();
+    for column in columns {
+        names.push(column.name.clone());
+        values.push(if has(&old_columns, &column.name) {
+            copied_value(column)
+        } else {
+            value_of_lost_column(column)
+        });
+    }
+    for old in &old_columns {
+        if !has(columns, &old.name) {
+            names.push(quote_identifier(&old.name));
+            values.push(quote_identifier(&old.name));
+        }
     }
     let names = names.join(", ");
     let values = values.join(", ");
+
     let mut script = vec![
         format!("CREATE TABLE {COPY} AS SELECT {values} FROM {table}"),
         format!("DROP TABLE {table}"),
@@ -134,7 +153,9 @@ fn rebuild(
             ));
         }
     }
+
     if columns.iter().any(Column::is_rowid) {
+        // A row whose id is invalid or repeated gets a new one, after all rows that keep theirs.
         script.push(format!(
             "UPDATE {COPY} SET id = NULL WHERE CAST(id AS INTEGER) <> id OR rowid NOT IN (SELECT min(rowid) FROM {COPY} GROUP BY id)"
         ));
@@ -148,23 +169,36 @@ fn rebuild(
             "INSERT OR REPLACE INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY rowid"
         ));
     }
+
     script.push(format!("DROP TABLE {COPY}"));
     Ok(script)
 }
 
-/// The SQL expression that copies a column. A missing required value gets the default, or else
-/// empty text, which parks the message.
-fn copied_value(column: &Column, exists: bool) -> String {
+/// The SQL expression that copies an existing column.
+fn copied_value(column: &Column) -> String {
     let name = &column.name;
-    let default =
-        column
-            .default
-            .as_deref()
-            .unwrap_or(if column.is_required { "''" } else { "NULL" });
-    match (exists, column.is_required) {
-        (false, _) => format!("{default} AS {name}"),
-        (true, true) => format!("ifnull({name}, {default}) AS {name}"),
-        (true, false) => name.clone(),
+    if !column.is_required {
+        return name.clone();
+    }
+
+    let default = replacement(column);
+    format!("ifnull({name}, {default}) AS {name}")
+}
+
+/// The SQL expression that fills a column which the old table lacks.
+fn value_of_lost_column(column: &Column) -> String {
+    let name = &column.name;
+    let default = replacement(column);
+    format!("{default} AS {name}")
+}
+
+/// The SQL for a missing value: the column's default. A required column without one gets empty
+/// text, which parks the message.
+fn replacement(column: &Column) -> &str {
+    match &column.default {
+        Some(default) => default,
+        None if column.is_required => "''",
+        None => "NULL",
     }
 }
 
@@ -181,6 +215,7 @@ fn with_their_columns(new: &Definition, old: &Definition, columns: &[Column]) ->
         .filter(is_theirs)
         .map(|item| format!(", {}\n", sql_text::source(&old.sql, item)))
         .collect();
+
     let (list, end) = new.sql.split_at(new.sql.rfind(')').unwrap_or(0));
     format!("{list}{theirs}{end}")
 }
@@ -193,6 +228,7 @@ fn separate_duplicates(table: &str) -> [String; 3] {
         "rowid IN (SELECT at FROM (
     SELECT rowid AS at, row_number() OVER (PARTITION BY dedup_key ORDER BY status = 'PENDING', rowid) AS nth FROM {COPY}) WHERE nth > 1)"
     );
+
     [
         format!(
             "UPDATE {COPY} SET dedup_key = dedup_key || '#duplicate:' || lower(hex(randomblob(8)))
@@ -217,8 +253,11 @@ fn restore_defaults(file: &OutboxFile, fresh: &OutboxFile) -> Result<[String; 4]
             .and_then(|column| column.default)
             .unwrap_or_else(|| "NULL".into()))
     };
+
     let new_id = default(fresh, "message_id")?;
     let now_ms = default(fresh, "created_at_ms")?;
+
+    // A schema dump may have turned the default into a constant, which many rows then share.
     let constant_id = Some(default(file, "message_id")?)
         .filter(|id| id.starts_with('\''))
         .unwrap_or_else(|| "''".into());
@@ -226,6 +265,7 @@ fn restore_defaults(file: &OutboxFile, fresh: &OutboxFile) -> Result<[String; 4]
         "status = 'PENDING' AND (length(message_id) NOT BETWEEN 1 AND 32 OR message_id GLOB '*[^!-~]*' OR message_id = {constant_id}
      OR message_id IN (SELECT message_id FROM {table} GROUP BY message_id HAVING count(*) > 1))"
     );
+
     Ok([
         format!("UPDATE {table} SET status = 'PENDING' WHERE status IN ('', 'pending')"),
         format!(

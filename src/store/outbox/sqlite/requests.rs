@@ -1,14 +1,22 @@
-//! The table `outbox_request` in SQLite.
+//! The table `outbox_request` in SQLite, through which applications cancel and reschedule messages.
+//!
+//! # Invariants
+//!
+//! - **A request is synced before the agent acts on it,** so that a power cut cannot take back a
+//!   request that was applied.
+//! - **An answer commits together with the change of its row** (`revise.rs`).
 
-use rusqlite::{Row, TransactionBehavior, params};
+use rusqlite::types::Value;
+use rusqlite::{Row, params};
 
+use super::adopt::Position;
+use super::exchange::{Durability, begin_write};
 use super::put::force_sync_on_commit;
-use super::{OutboxFile, SqliteOutbox, key, meta, notes};
+use super::revise::revise;
+use super::{OutboxFile, SqliteOutbox, key, owner};
 use crate::base::clock::wall_ms;
 use crate::store::db::{self, DbError, Lossy};
-use crate::store::inbox::actions::requests::{
-    Answer, Content, OutboxRequest, RequestedAction, Revised,
-};
+use crate::store::inbox::actions::requests::{Answer, OutboxRequest, RequestedAction, Revised};
 use crate::store::outbox::requests::{RequestTable, Selection, time_of_log_row};
 
 const SELECT: &str = "
@@ -24,28 +32,23 @@ const ASSIGN_IDS: &str = "
                               message_id = (SELECT message_id FROM outbox WHERE dedup_key = outbox_request.dedup_key)
      WHERE result IS NULL AND coalesce(request_id, '') = ''";
 
+const ANSWER: &str = "UPDATE outbox_request SET result = ?3, reason = ?4, answered_at_ms = ?5 WHERE id = ?1 AND request_id = ?2";
+
 impl RequestTable for SqliteOutbox {
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError> {
         let requests = self.with(|file| select(file, selection))?;
-        if requests
-            .iter()
-            .all(|request| self.synced_requests.contains(&request.request_id))
-        {
+        let is_synced =
+            |request: &OutboxRequest| self.synced_requests.contains(&request.request_id);
+        if requests.iter().all(is_synced) {
             return Ok(requests);
         }
-        // Sync first, so that a power cut cannot undo a request after the agent has acted on it.
+
+        // Read them again under the write lock, so that the sync covers all that are returned.
         let requests = self.in_synced_transaction(|tx| {
             force_sync_on_commit(tx.connection())?;
-            let requests = select(tx, selection)?;
-            if requests
-                .iter()
-                .all(|request| !request.request_id.is_empty())
-            {
-                return Ok(requests);
-            }
-            tx.execute(ASSIGN_IDS, [])?;
-            select(tx, selection)
+            select_with_ids(tx, selection)
         })?;
+
         self.synced_requests = requests
             .iter()
             .map(|request| request.request_id.clone())
@@ -55,49 +58,52 @@ impl RequestTable for SqliteOutbox {
 
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError> {
         self.in_synced_transaction(|tx| {
-            tx.as_agent(|| revisions.iter().try_for_each(|revision| revise(tx, revision)))?;
-            let write = |Answer { request, decision }: &Answer| {
-                tx.prepare_cached(
-                    "UPDATE outbox_request SET result = ?3, reason = ?4, answered_at_ms = ?5 WHERE id = ?1 AND request_id = ?2",
-                )?
-                .execute(params![request.row, request.request_id, decision.result(), decision.reason(), wall_ms()])
-            };
-            answers.iter().map(write).sum()
+            tx.as_agent(|| {
+                for revised in revisions {
+                    revise(tx, revised)?;
+                }
+                Ok(())
+            })?;
+
+            let mut written = 0;
+            for answer in answers {
+                written += write_answer(tx, answer)?;
+            }
+            Ok(written)
         })
     }
 
     fn delete_answered(&mut self, before_ms: i64) -> Result<bool, DbError> {
         const OLD: &str = "SELECT id FROM (SELECT id, answered_at_ms FROM outbox_request ORDER BY id LIMIT 500) WHERE answered_at_ms < ?1";
+
         self.with(|file| {
             // Reading first avoids taking the write lock for nothing.
-            Ok(has_table(file)?
-                && file.prepare(OLD)?.exists([before_ms])?
-                && file.execute(
-                    &format!("DELETE FROM outbox_request WHERE id IN ({OLD})"),
-                    [before_ms],
-                )? > 0)
+            if !has_table(file)? || !file.prepare(OLD)?.exists([before_ms])? {
+                return Ok(false);
+            }
+
+            let delete = format!("DELETE FROM outbox_request WHERE id IN ({OLD})");
+            Ok(file.execute(&delete, [before_ms])? > 0)
         })
     }
 }
 
 impl SqliteOutbox {
+    /// Runs `work` under the write lock, as the file's owner, and syncs the commit.
     fn in_synced_transaction<T>(
         &mut self,
         work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
     ) -> Result<T, DbError> {
-        let is_ours = self.is_ours();
+        let role = self.role;
         let agent = self.agent.clone();
+
         self.with(|file| {
-            if is_ours {
-                file.execute_batch("PRAGMA synchronous = FULL")?;
-            }
-            let tx = file.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            if meta(&tx, "served_by")? != Some(agent) {
-                return Err(db::other("another agent has just adopted this outbox"));
-            }
-            let done = work(&tx)?;
+            let tx = begin_write(file, role, Durability::Synced)?;
+            owner::require(&tx, &agent)?;
+
+            let result = work(&tx)?;
             tx.commit()?;
-            Ok(done)
+            Ok(result)
         })
     }
 }
@@ -111,23 +117,43 @@ pub(super) fn has_table(file: &OutboxFile) -> rusqlite::Result<bool> {
     .exists([])
 }
 
+/// Whether any request has no result yet. False if the file lacks our table.
 pub(super) fn has_unanswered(file: &OutboxFile) -> rusqlite::Result<bool> {
-    file.prepare_cached("SELECT answered_at_ms FROM outbox_request WHERE result IS NULL")
-        .and_then(|mut statement| statement.exists([]))
-        .or_else(|error| {
-            if db::is_busy(&error) || has_table(file)? {
-                Err(error)
-            } else {
-                Ok(false)
-            }
-        })
+    // The table nearly always exists, so check for it only after an error.
+    let found = file
+        .prepare_cached("SELECT answered_at_ms FROM outbox_request WHERE result IS NULL")
+        .and_then(|mut statement| statement.exists([]));
+
+    match found {
+        Err(error) if !db::is_busy(&error) && !has_table(file)? => Ok(false),
+        found => found,
+    }
 }
 
+/// Like [`select`], but first gives an id to any request that lacks one.
+fn select_with_ids(
+    tx: &OutboxFile,
+    selection: Selection<'_>,
+) -> rusqlite::Result<Vec<OutboxRequest>> {
+    let requests = select(tx, selection)?;
+    if requests
+        .iter()
+        .all(|request| !request.request_id.is_empty())
+    {
+        return Ok(requests);
+    }
+
+    tx.execute(ASSIGN_IDS, [])?;
+    select(tx, selection)
+}
+
+/// The selected unanswered requests, in commit order.
 fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<OutboxRequest>> {
     if !has_unanswered(file)? {
         return Ok(Vec::new());
     }
-    let (keys, value): (_, rusqlite::types::Value) = match selection {
+
+    let (keys, value): (_, Value) = match selection {
         Selection::Oldest(limit) => (
             "SELECT dedup_key FROM outbox_request WHERE result IS NULL ORDER BY id LIMIT ?1",
             limit.into(),
@@ -137,20 +163,23 @@ fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<O
             serde_json::Value::from(keys).to_string().into(),
         ),
     };
+
     // `+id` keeps SQLite from scanning the whole table in id order to avoid a sort.
     file.prepare_cached(&format!("{SELECT} AND dedup_key IN ({keys}) ORDER BY +id"))?
         .query_map([value], |row| read(file, row))?
         .collect()
 }
 
-/// The next unanswered requests. `had_message` selects them by whether their key had a row when
-/// they were made.
+/// Up to `limit` unanswered requests with `id > after`, and with this position relative to their
+/// message.
 pub(super) fn unanswered_after(
     file: &OutboxFile,
     after: i64,
-    had_message: bool,
+    position: Position,
     limit: u32,
 ) -> rusqlite::Result<Vec<OutboxRequest>> {
+    let had_message = position == Position::AfterItsMessage;
+
     file.prepare(&format!(
         "{SELECT} AND id > ?1 AND (message_id IS NOT NULL) = ?2 ORDER BY id LIMIT ?3"
     ))?
@@ -165,6 +194,7 @@ fn read(file: &OutboxFile, row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
     };
     let request_id = text("request_id")?;
     let is_replay = file.is_mirror() && !text("reason")?.is_empty();
+
     Ok(OutboxRequest {
         row: row.get("id")?,
         replay_at_ms: is_replay.then(|| time_of_log_row(&request_id)),
@@ -176,53 +206,14 @@ fn read(file: &OutboxFile, row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
     })
 }
 
-fn revise(tx: &OutboxFile, revised: &Revised) -> rusqlite::Result<()> {
-    let Revised {
-        dedup_key,
-        message_id,
-        revision,
-        not_before_ms,
-        cancel_reason,
-        updated_at_ms,
-        content,
-    } = revised;
-    if revision.has_changed_row() {
-        notes::set_revision(tx, dedup_key, message_id, revision)?;
-    }
-    if let Some(not_before_ms) = not_before_ms {
-        notes::reschedule_correction(tx, message_id, *not_before_ms)?;
-    }
-    let outdated: Vec<(i64, String)> = tx
-        .prepare_cached(
-            "SELECT id, status FROM outbox WHERE dedup_key = ?1 AND message_id = ?2 AND (coalesce(not_before_ms, 0) <> ?3 OR ?4)",
-        )?
-        .query_map(params![dedup_key, message_id, not_before_ms, content.is_some()], |row| Ok((row.get("id")?, row.get("status")?)))?
-        .collect::<rusqlite::Result<_>>()?;
-    for (id, status) in outdated {
-        // In every format version, a trigger refuses to change a claimed row's send time. So make
-        // the row PENDING within this transaction.
-        tx.prepare_cached("UPDATE outbox SET status = 'PENDING' WHERE id = ?1")?
-            .execute([id])?;
-        if let Some(Content {
-            class,
-            payload,
-            expires_at_ms,
-        }) = content
-        {
-            tx.prepare_cached("UPDATE outbox SET class = ?2, payload = ?3, expires_at_ms = ?4 WHERE id = ?1 AND recipient <> ''")?
-                .execute(params![id, class, payload, expires_at_ms])?;
-        }
-        tx.prepare_cached(
-            "UPDATE outbox SET status = ?2, not_before_ms = ?3, updated_at_ms = ?4 WHERE id = ?1",
-        )?
-        .execute(params![id, status, not_before_ms, updated_at_ms])?;
-    }
-    if cancel_reason.is_some() {
-        tx.prepare_cached(
-            "UPDATE outbox SET status = 'CANCELLED', reason = ?3, updated_at_ms = ?4
-              WHERE dedup_key = ?1 AND message_id = ?2 AND status = 'PUBLISHED'",
-        )?
-        .execute(params![dedup_key, message_id, cancel_reason, updated_at_ms])?;
-    }
-    Ok(())
+/// Stores a request's result, and returns the number of changed rows. That is 0 if the row id now
+/// belongs to another request, as it can after a restore.
+fn write_answer(tx: &OutboxFile, Answer { request, decision }: &Answer) -> rusqlite::Result<usize> {
+    tx.prepare_cached(ANSWER)?.execute(params![
+        request.row,
+        request.request_id,
+        decision.result(),
+        decision.reason(),
+        wall_ms()
+    ])
 }

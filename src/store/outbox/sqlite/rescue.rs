@@ -1,4 +1,4 @@
-//! Takes back what was committed to a deleted WAL of `outbox.db`, from the copy that [`guard`] has
+//! Recovers what was committed to a deleted WAL of `outbox.db`, from the copy that [`guard`] has
 //! made.
 
 use std::path::Path;
@@ -10,25 +10,24 @@ use crate::store::db::{self, DbError, Use, guard};
 use crate::store::outbox::suppress;
 
 /// Adds the copy's opt-outs, and its messages and requests that were not ingested. The inbox has
-/// the others. Can be repeated.
+/// the others. Then deletes the copy. An interrupted merge can be repeated.
 pub(crate) fn merge(outbox: &mut Connection, path: &Path) -> Result<(), DbError> {
     let rescued = guard::rescued_path(path);
     if !rescued.exists() {
         return Ok(());
     }
+
     let unusable = |why: &dyn std::fmt::Display| {
-        DbError::unusable(
-            &rescued,
-            format!(
-                "has opt-outs and messages from a deleted WAL, but cannot be merged: {why}. Move it away to continue without them"
-            ),
-        )
+        let reason = format!(
+            "has opt-outs and messages from a deleted WAL, but cannot be merged: {why}. Move it away to continue without them"
+        );
+        DbError::unusable(&rescued, reason)
     };
     let copy = db::open(&rescued, Use::Reading).map_err(|error| unusable(&error))?;
-    suppress::copy(&copy, outbox)
-        .and_then(|_| merge_rows(outbox, &rescued))
-        .map_err(|error| unusable(&error))?;
+    suppress::copy(&copy, outbox).map_err(|error| unusable(&error))?;
+    merge_rows(outbox, &rescued).map_err(|error| unusable(&error))?;
     drop(copy);
+
     log::warn!(
         "{}: merged the commits that its deleted WAL had",
         path.display()
@@ -36,8 +35,9 @@ pub(crate) fn merge(outbox: &mut Connection, path: &Path) -> Result<(), DbError>
     std::fs::remove_file(&rescued).map_err(|error| unusable(&error))
 }
 
-/// The triggers ignore a message that is known, and make other content under its key a conflict. A
-/// reschedule yields to one that was made through the new WAL.
+/// Inserts the copy's waiting messages and unanswered requests. The triggers ignore a known
+/// message, and make other content under its key a conflict. A reschedule is dropped if its key has
+/// an unanswered request that was made through the new WAL.
 fn merge_rows(outbox: &Connection, rescued: &Path) -> rusqlite::Result<()> {
     outbox.execute("ATTACH ?1 AS rescued", [rescued.to_string_lossy()])?;
     outbox.execute_batch(&format!(

@@ -6,14 +6,12 @@ use rusqlite::Connection;
 const TABLES: [&str; 4] = ["outbox", "outbox_conflict", "outbox_request", "suppress"];
 const CHANGES: [&str; 3] = ["INSERT", "UPDATE", "DELETE"];
 
+/// The name of each trigger, with the table and the change that it refuses.
 fn triggers() -> impl Iterator<Item = (String, &'static str, &'static str)> {
     TABLES.into_iter().flat_map(|table| {
         CHANGES.map(|change| {
-            (
-                format!("retired_{table}_{}", change.to_lowercase()),
-                table,
-                change,
-            )
+            let name = format!("retired_{table}_{}", change.to_lowercase());
+            (name, table, change)
         })
     })
 }
@@ -30,7 +28,10 @@ pub(crate) fn impose(outbox: &mut Connection) -> rusqlite::Result<()> {
     tx.commit()
 }
 
+/// Drops those triggers, so that the file accepts changes again.
 pub(crate) fn lift(outbox: &Connection) -> rusqlite::Result<()> {
-    triggers()
-        .try_for_each(|(name, ..)| outbox.execute_batch(&format!("DROP TRIGGER IF EXISTS {name}")))
+    for (name, ..) in triggers() {
+        outbox.execute_batch(&format!("DROP TRIGGER IF EXISTS {name}"))?;
+    }
+    Ok(())
 }

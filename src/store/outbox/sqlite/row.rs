@@ -1,4 +1,7 @@
-//! Reads a row of `outbox` or `outbox_conflict`.
+//! Reads a row of `outbox` or `outbox_conflict`. `src/ingest/` validates its values, without
+//! relying on the outbox's triggers.
+
+use std::cell::Cell;
 
 use rusqlite::Row as SqlRow;
 
@@ -9,7 +12,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{Holds, damage};
 use crate::store::db::{self, Lossy};
-use crate::store::inbox::InitialStatus;
+use crate::store::inbox::{InitialStatus, new_message_id};
 use crate::store::outbox::{Place, Row};
 
 /// The columns of a message, which `outbox` and `outbox_conflict` share.
@@ -17,11 +20,12 @@ pub(in crate::store::outbox) const MESSAGE: &str =
     "dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
                        expires_at_ms, traceparent, created_at_ms";
 
-/// A value of the wrong type, from corruption or a manual edit, parks the message instead of
-/// failing the read.
+/// Reads a message. A value of the wrong type, from corruption or a manual edit, parks the message
+/// instead of failing the read.
 pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     let row = db::NamedRow::new(row)?;
-    let unreadable = std::cell::Cell::new(None);
+
+    let unreadable = Cell::new(None);
     let note = |name: &str, problem: &str| unreadable.set(Some(FieldError::new(name, problem)));
     let text = |name: &str| {
         row.get::<Option<String>>(name)
@@ -33,17 +37,20 @@ pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
             .inspect_err(|_| note(name, "is not a whole number"))
             .ok()?
     };
-    let message_id =
-        text("message_id").map_or_else(crate::store::inbox::new_message_id, MessageId::new);
+
+    // A row of `outbox_conflict` has no id yet.
+    let message_id = text("message_id").map_or_else(new_message_id, MessageId::new);
     let raw_key = row.get_ref("dedup_key")?;
     let key = key::read(raw_key).unwrap_or_else(|| message_id.to_string());
+    let dedup_key = if raw_key.as_str().is_ok() {
+        Key::Text(key)
+    } else {
+        Key::Encoded(key)
+    };
+
     let raw = RawRow {
         message_id,
-        dedup_key: if raw_key.as_str().is_ok() {
-            Key::Text(key)
-        } else {
-            Key::Encoded(key)
-        },
+        dedup_key,
         kind: text("kind"),
         recipient: text("recipient"),
         payload: text("payload"),
@@ -57,6 +64,7 @@ pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
         created_at_ms: number("created_at_ms"),
         unreadable: unreadable.take(),
     };
+
     let ParsedRow { message, damage } = raw.parse();
     Ok(Row {
         place,
@@ -68,21 +76,16 @@ pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
 /// Like [`read`], for a new row of a mirror. Its `reason` has the holds and the fault that were
 /// found when it was copied.
 pub(super) fn read_copied(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
-    let read = read(row, place)?;
+    let mut copied = read(row, place)?;
     let Some(stored) = row.lossy::<Option<String>>("reason")? else {
-        return Ok(read);
+        return Ok(copied);
     };
-    let holds = damage::carry_over(
-        &stored,
-        read.initial.as_ref().and_then(InitialStatus::reason),
-    );
-    let is_held = Holds::parse(Some(&holds)).status() == Status::Held;
-    Ok(Row {
-        initial: Some(if is_held {
-            InitialStatus::Hold(holds)
-        } else {
-            InitialStatus::Park(holds)
-        }),
-        ..read
-    })
+
+    let invalid_column = copied.initial.as_ref().and_then(InitialStatus::reason);
+    let holds = damage::carry_over(&stored, invalid_column);
+    copied.initial = Some(match Holds::parse(Some(&holds)).status() {
+        Status::Held => InitialStatus::Hold(holds),
+        _ => InitialStatus::Park(holds),
+    });
+    Ok(copied)
 }

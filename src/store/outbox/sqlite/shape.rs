@@ -9,11 +9,13 @@ use crate::store::db::migrate::{OUTBOX, OUTBOX_INITIAL};
 use crate::store::db::{Lossy, sql_text};
 use crate::store::outbox::drift::{Kind, Object, Shape};
 
+/// A table, index or trigger, with the statement that created it.
 pub(super) struct Definition {
     pub(super) object: Object,
     pub(super) sql: String,
 }
 
+/// A column, with its name and type in lower case.
 pub(super) struct Column {
     pub(super) name: String,
     pub(super) declared_type: String,
@@ -25,11 +27,13 @@ pub(super) struct Column {
 /// An empty outbox of this format version.
 pub(super) fn reference(table: &TableName, version: u32) -> Result<OutboxFile> {
     let file = OutboxFile::new(Connection::open_in_memory()?, table.clone());
+
     if version == OUTBOX.migrations.latest() {
         file.connection().execute_batch(&table.schema())?;
     } else {
         file.execute_batch(OUTBOX_INITIAL)?;
-        file.execute_batch(&OUTBOX.statements_between(1, version, false))?;
+        let has_opt_outs = false;
+        file.execute_batch(&OUTBOX.statements_between(1, version, has_opt_outs))?;
     }
     Ok(file)
 }
@@ -37,20 +41,24 @@ pub(super) fn reference(table: &TableName, version: u32) -> Result<OutboxFile> {
 /// The outbox's tables, indexes and triggers, in creation order. Includes the application's tables
 /// whose names begin like ours.
 pub(super) fn definitions(file: &OutboxFile) -> Result<Vec<Definition>> {
-    file.prepare(
-        "SELECT type, lower(tbl_name) AS owner, lower(name) AS name, sql FROM sqlite_schema
-          WHERE tbl_name LIKE 'outbox%' AND type <> 'view' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY rowid",
-    )?
-    .query_map([], |row| {
+    const SELECT: &str = "SELECT type, lower(tbl_name) AS owner, lower(name) AS name, sql FROM sqlite_schema
+          WHERE tbl_name LIKE 'outbox%' AND type <> 'view' AND sql NOT LIKE 'CREATE VIRTUAL%' ORDER BY rowid";
+
+    let read = |row: &rusqlite::Row<'_>| {
         let kind = match row.get_ref("type")?.as_str()? {
             "table" => Kind::Table,
             "index" => Kind::Index,
             _ => Kind::Trigger,
         };
-        let object = Object { kind, table: row.lossy("owner")?, name: row.lossy("name")? };
-        Ok(Definition { object, sql: row.lossy("sql")? })
-    })?
-    .collect()
+        let object = Object {
+            kind,
+            table: row.lossy("owner")?,
+            name: row.lossy("name")?,
+        };
+        let sql = row.lossy("sql")?;
+        Ok(Definition { object, sql })
+    };
+    file.prepare(SELECT)?.query_map([], read)?.collect()
 }
 
 /// The table's columns, except generated ones. Empty if the table does not exist.
@@ -68,33 +76,44 @@ pub(super) fn columns(file: &OutboxFile, table: &str) -> Result<Vec<Column>> {
         .collect()
 }
 
+/// Describes the file's schema so that only differences of meaning remain.
 pub(super) fn of(file: &OutboxFile) -> Result<Shape> {
     let mut shape = Shape::new();
+
     for Definition { object, sql } in definitions(file)? {
-        let table = &object.table;
         let definition = match object.kind {
             Kind::Table => {
-                for column in columns(file, table)? {
-                    shape.insert(
-                        Object::new(Kind::Column, table, &column.name),
-                        column.definition(),
-                    );
-                }
-                for key in unique_keys(file, table)? {
-                    shape.insert(Object::new(Kind::Unique, table, &key), String::new());
-                }
+                // A table is compared by its parts, because frameworks rewrite its statement.
+                add_parts_of_table(file, &object.table, &mut shape)?;
                 String::new()
             }
-            Kind::Index => [" (", " )", " asc", &format!(" {table} .")]
-                .iter()
-                .fold(sql_text::normalize(&sql), |text, noise| {
-                    text.replace(noise, "")
-                }),
+            Kind::Index => normalize_index(&sql, &object.table),
             _ => sql_text::normalize(&sql).replace(" for each row", ""),
         };
         shape.insert(object, definition);
     }
     Ok(shape)
+}
+
+/// Adds a table's columns and UNIQUE constraints.
+fn add_parts_of_table(file: &OutboxFile, table: &str, shape: &mut Shape) -> Result<()> {
+    for column in columns(file, table)? {
+        let object = Object::new(Kind::Column, table, &column.name);
+        shape.insert(object, column.definition());
+    }
+    for key in unique_keys(file, table)? {
+        shape.insert(Object::new(Kind::Unique, table, &key), String::new());
+    }
+    Ok(())
+}
+
+/// An index's statement without parentheses, `ASC` and the table name before a column.
+fn normalize_index(sql: &str, table: &str) -> String {
+    let mut text = sql_text::normalize(sql);
+    for noise in [" (", " )", " asc", &format!(" {table} .")] {
+        text = text.replace(noise, "");
+    }
+    text
 }
 
 /// The columns of each UNIQUE constraint or index. Omits partial indexes, and those with a
@@ -115,21 +134,21 @@ impl Column {
         self.is_primary_key && self.declared_type == "integer"
     }
 
+    /// The text by which the column is compared: its affinity, NOT NULL and default.
     fn definition(&self) -> String {
         if self.is_rowid() {
             return "rowid".into();
         }
+
         let default = sql_text::normalize(self.default.as_deref().unwrap_or("NULL"));
         let default = default.trim_matches(['(', ')', ' ']);
-        let default = default
-            .trim_matches('\'')
-            .parse::<i64>()
-            .map_or(default.to_owned(), |number| number.to_string());
-        format!(
-            "{} {} {default}",
-            self.affinity(),
-            self.is_required || self.is_primary_key
-        )
+        let default = match default.trim_matches('\'').parse::<i64>() {
+            Ok(number) => number.to_string(),
+            Err(_) => default.to_owned(),
+        };
+
+        let is_not_null = self.is_required || self.is_primary_key;
+        format!("{} {} {default}", self.affinity(), is_not_null)
     }
 
     /// The column's type affinity. INTEGER and NUMERIC count as one affinity, because they store

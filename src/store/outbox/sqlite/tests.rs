@@ -1,5 +1,6 @@
 use super::*;
 use crate::model::message::MessageId;
+use crate::store::db;
 use crate::store::inbox::{self, Arrival, Inbox, InitialStatus};
 
 const AGENT: &str = "agent-1";

@@ -1,4 +1,4 @@
-//! Read-only operator queries about rows that are not ingested yet.
+//! Read-only queries for operators, mostly about rows that are not ingested yet.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use rusqlite::types::Value;
 use super::claim::PRIORITY_VERSION;
 use super::{MESSAGE, OutboxFile, key, read};
 use crate::model::recipient::Region;
-use crate::store::db::{DbError, Lossy, Use};
+use crate::store::db::{DbError, Lossy};
 use crate::store::inbox::Selection;
 use crate::store::outbox::{Place, Row};
 
@@ -22,19 +22,21 @@ pub fn count(
     path: &Path,
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
 ) -> Result<(u32, Option<i64>), DbError> {
-    with_file(path, |outbox| {
+    OutboxFile::with(path, |outbox| {
         let outbox = outbox.snapshot()?;
         let mut count: u32 = outbox.query_row(
             "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
             [],
             |row| row.get(0),
         )?;
-        let mut oldest_ms = None;
+
         let mut front = outbox.prepare(&format!(
             "SELECT dedup_key, created_at_ms, status = 'PUBLISHING' AS is_claimed FROM outbox WHERE id IN ({}) ORDER BY id",
             front_of_queue(outbox.version()?)
         ))?;
         let mut rows = front.query([CLAIMED_MAX])?;
+
+        let mut oldest_ms = None;
         while let Some(row) = rows.next()? {
             if row.get("is_claimed")?
                 && is_taken(&key::read(row.get_ref("dedup_key")?).unwrap_or_default())?
@@ -56,6 +58,7 @@ fn front_of_queue(version: u32) -> String {
             "SELECT id FROM (SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY {order} LIMIT ?1)"
         )
     };
+
     if version < PRIORITY_VERSION {
         first("id")
     } else {
@@ -72,7 +75,7 @@ pub(crate) fn list_before(
     before: i64,
     limit: u32,
 ) -> Result<Vec<Row>, DbError> {
-    with_file(path, |outbox| {
+    OutboxFile::with(path, |outbox| {
         matching(outbox, region, filter, before, limit)
     })
 }
@@ -91,39 +94,33 @@ fn matching(
         conditions.push_str(&format!(" AND created_at_ms >= ?{}", values.len()));
     }
     filter.prepare(outbox.connection(), region)?;
+
     // The plus signs keep SQLite from reading every finished row in the order of `id`.
-    find(
-        outbox,
-        &format!("AND +id < ?2 {conditions} ORDER BY +id DESC LIMIT ?1"),
-        values,
-    )
+    let and = format!("AND +id < ?2 {conditions} ORDER BY +id DESC LIMIT ?1");
+    find(outbox, &and, values)
 }
 
 /// The waiting row with this message id or key.
 pub fn named(path: &Path, name: &str) -> Result<Option<Row>, DbError> {
     let sql = "AND (message_id = ?1 OR dedup_key = ?1) ORDER BY message_id = ?1 DESC LIMIT 1";
-    Ok(with_file(path, |outbox| {
-        find(outbox, sql, vec![name.to_owned().into()])
-    })?
-    .pop())
+    let values = vec![name.to_owned().into()];
+
+    let mut found = OutboxFile::with(path, |outbox| find(outbox, sql, values))?;
+    Ok(found.pop())
 }
 
+/// The waiting rows that satisfy `and`, which continues the WHERE clause.
 fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<Vec<Row>> {
-    outbox
-        .prepare(&format!(
-            "SELECT id, message_id, {MESSAGE} FROM outbox WHERE (status = 'PENDING' OR status = 'PUBLISHING') {and}"
-        ))?
-        .query_map(params_from_iter(values), |row| read(row, Place::Outbox(row.get("id")?)))?
-        .collect()
-}
+    let select = format!(
+        "SELECT id, message_id, {MESSAGE} FROM outbox WHERE (status = 'PENDING' OR status = 'PUBLISHING') {and}"
+    );
 
-fn with_file<T>(
-    path: &Path,
-    work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
-) -> Result<T, DbError> {
-    // Read-write, so that SQLite can roll back the journal of a crashed application.
-    let outbox = OutboxFile::open(path, Use::Application)?;
-    work(&outbox).map_err(|error| DbError::new(path, error))
+    outbox
+        .prepare(&select)?
+        .query_map(params_from_iter(values), |row| {
+            read(row, Place::Outbox(row.get("id")?))
+        })?
+        .collect()
 }
 
 /// A page of outbox rows, for comparison with the inbox.
@@ -136,17 +133,19 @@ pub struct OutboxPage {
 
 /// The rows with an id above `after`, in any status.
 pub fn page(path: &Path, after: i64, limit: u32) -> Result<OutboxPage, DbError> {
-    with_file(path, |outbox| {
+    const SELECT: &str =
+        "SELECT id, dedup_key, message_id, status FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2";
+
+    OutboxFile::with(path, |outbox| {
         let snapshot = outbox.snapshot()?;
         let last_change = snapshot.query_row(
             "SELECT value FROM outbox_meta WHERE key = 'told'",
             [],
             |row| row.get(0),
         )?;
+
         let rows = snapshot
-            .prepare(
-                "SELECT id, dedup_key, message_id, status FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2",
-            )?
+            .prepare(SELECT)?
             .query_map((after, limit), |row| {
                 Ok((
                     row.get("id")?,

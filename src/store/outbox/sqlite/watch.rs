@@ -47,23 +47,27 @@ enum Ending {
     Timeout,
 }
 
+/// Waits for commits to one file, and decides when the relay looks next.
 #[derive(Debug)]
 pub(super) struct Watch {
     path: PathBuf,
+    /// The file's name, with which the names of its side files begin.
     name: Vec<u8>,
     /// `None` if inotify is unavailable, in which case the relay polls.
     events: Option<OwnedFd>,
     waker: Waker,
+    /// The file's device and inode at the last call of [`Self::was_replaced`].
     place: Option<(u64, u64)>,
     /// After a hint: the pause before the next look.
     next_look: Option<Duration>,
+    /// The current pause between a hint and the first look, within [`FIRST_PAUSE`].
     first_pause: Duration,
     /// Whether the last wait ended with a hint, so that this look is the first after it.
     is_first_look: bool,
-    /// The last wait has just shown that no event is queued. One that has arrived since ends the
-    /// next wait.
+    /// Whether the last wait has just shown that no event is queued, so that the look need not read
+    /// the queue. An event that has arrived since ends the next wait.
     was_quiet: bool,
-    /// The file is a followed one, so none of its events is the relay's own.
+    /// Whether the file is a followed one, so that none of its events is the relay's own.
     is_followed: bool,
 }
 
@@ -74,6 +78,7 @@ impl Watch {
             .unwrap_or_default()
             .as_encoded_bytes()
             .to_vec();
+
         Self {
             path: path.to_owned(),
             name,
@@ -100,6 +105,7 @@ impl Watch {
         if self.events.is_none() {
             self.events = self.watch_folder().ok();
         }
+
         if !std::mem::take(&mut self.was_quiet) && self.has_hint() {
             self.look_soon();
         }
@@ -114,13 +120,15 @@ impl Watch {
             };
         }
         self.before_look();
-        // Without a WAL, this read waits for a commit that has begun. Each further one could make a
-        // writer wait.
+
+        // Without a WAL, this read waits for a commit that has begun, so no further look is needed.
+        // Each one could make a writer wait.
         if !db::beside(followed, "-wal").exists() {
             self.next_look = None;
         }
     }
 
+    /// Schedules a look after the shortest pause, as if a hint had arrived.
     pub(super) fn look_soon(&mut self) {
         self.next_look = Some(self.first_pause);
     }
@@ -130,12 +138,13 @@ impl Watch {
         self.next_look.is_some_and(|pause| pause <= FIRST_PAUSE.1)
     }
 
-    /// Discards the events of the relay's own commit.
+    /// Discards the events of the relay's own commit, and adjusts the first pause.
     pub(super) fn after_commit(&mut self, found_rows: bool) {
         if !self.is_followed {
             self.has_hint();
             self.next_look = Some(PAUSE_AFTER_COMMIT);
         }
+
         if found_rows {
             // Adjust the pause so that, over time, about four in five first looks after a hint find
             // the new rows.
@@ -211,7 +220,7 @@ impl Watch {
         }
     }
 
-    /// Reads the folder's events; true if one was about our database.
+    /// Consumes the folder's events, and returns whether one of them may be a commit to our file.
     fn has_hint(&self) -> bool {
         let Some(events) = &self.events else {
             return false;

@@ -1,74 +1,114 @@
-//! Writes statuses to the outbox rows.
+//! Writes the state of the inbox's messages to their outbox rows.
+//!
+//! `inbox.change` numbers each status change. The outbox's *cursor*, `told` in `outbox_meta`, is
+//! the last number that was written back to it. The relay reads the changes after the cursor from
+//! the inbox, and this module stores them.
+//!
+//! # Invariants
+//!
+//! - **The cursor commits with the statuses that it covers.** If a power cut or a restore takes
+//!   statuses back, it takes the cursor back too, and the relay writes them again.
+//! - **A status goes only to a row that was ingested as that message.** After a restore of the
+//!   application's file, a row that is not ingested yet may be another event under a reused key.
 
-use rusqlite::params;
+use rusqlite::{Result, params};
 
 use super::{OutboxFile, key, notes};
 use crate::base::clock::wall_ms;
 use crate::store::inbox::StatusChange;
 use crate::store::outbox::{Place, Taken};
 
-/// Writes statuses back, and advances the cursor. Skips rows that are not ingested yet: after a
-/// restore of the application's file, they may be other events under a reused key.
-pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqlite::Result<()> {
-    let Some(last) = changes.last() else {
+/// A mirror's new row loses its reason. It gets the reason of its message, which may be an earlier
+/// message with the same key.
+const MARK_PUBLISHED: &str = "UPDATE outbox SET status = 'PUBLISHED', message_id = ?2, updated_at_ms = ?3, reason = iif(?4, NULL, reason)
+                      WHERE id = ?1 AND status = 'PUBLISHING'";
+const DELETE_CONFLICT: &str = "DELETE FROM outbox_conflict WHERE id = ?1";
+
+const SET_STATUS_BY_KEY: &str = "UPDATE outbox SET status = ?3, reason = ?4, updated_at_ms = ?5
+          WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'";
+const SET_STATUS_BY_ID: &str =
+    "UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1";
+const WIPE: &str =
+    "UPDATE outbox SET recipient = '', payload = ?2, ordering_key = NULL WHERE id = ?1";
+const ADVANCE_CURSOR: &str = "UPDATE outbox_meta SET value = max(value, ?1) WHERE key = 'told'";
+
+/// Marks the `taken` rows PUBLISHED, and then writes the `changes`, some of which may be for those
+/// rows.
+pub(super) fn write_back(tx: &OutboxFile, taken: &[Taken], changes: &[StatusChange]) -> Result<()> {
+    if taken.is_empty() && changes.is_empty() {
         return Ok(());
-    };
-    let mut update = tx.prepare_cached(
-        "UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1",
-    )?;
-    // Run this after the status update, because a trigger refuses to change the content of an
-    // unfinished row.
-    let mut wipe = tx.prepare_cached(
-        "UPDATE outbox SET recipient = '', payload = ?2, ordering_key = NULL WHERE id = ?1",
-    )?;
-    let mut update_by_key = tx.prepare_cached(
-        "UPDATE outbox SET status = ?3, reason = ?4, updated_at_ms = ?5
-          WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'",
-    )?;
-    for one in changes {
-        let is_plain = one.fingerprint.is_none() && key::is_verbatim(&one.dedup_key);
-        let values = params![
-            one.dedup_key,
-            one.message_id,
-            one.status.in_outbox(),
-            one.reason,
-            one.at_ms
-        ];
-        if is_plain && update_by_key.execute(values)? > 0 {
-            continue;
-        }
-        if one.status.is_finished() {
-            notes::delete_correction(tx, &one.message_id)?;
-        }
-        for id in key::rows_of(tx, &one.dedup_key, &one.message_id)? {
-            update.execute(params![id, one.status.in_outbox(), one.reason, one.at_ms])?;
-            if one.fingerprint.is_some() && one.status.is_finished() {
-                wipe.execute(params![id, one.fingerprint])?;
+    }
+
+    tx.as_agent(|| {
+        mark_published(tx, taken)?;
+        write_changes(tx, changes)
+    })
+}
+
+/// Records that the inbox has these rows, so that they are not claimed again. A row of
+/// `outbox_conflict` has no status, and is deleted instead.
+fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> Result<()> {
+    let now_ms = wall_ms();
+
+    for Taken { place, message_id } in taken {
+        match *place {
+            Place::Outbox(id) => {
+                let mut mark = tx.prepare_cached(MARK_PUBLISHED)?;
+                mark.execute(params![id, message_id, now_ms, tx.is_mirror()])?;
+            }
+            Place::Conflict(id) => {
+                notes::keep_correction(tx, id, message_id)?;
+                tx.prepare_cached(DELETE_CONFLICT)?.execute([id])?;
             }
         }
     }
-    tx.prepare_cached("UPDATE outbox_meta SET value = max(value, ?1) WHERE key = 'told'")?
-        .execute([last.change])?;
     Ok(())
 }
 
-/// The reason of a mirror's new row is replaced by that of its message, which may be an earlier one
-/// with the same key.
-pub(super) fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Result<()> {
-    let now_ms = wall_ms();
-    for Taken { place, message_id } in taken {
-        match place {
-            Place::Outbox(id) => tx
-                .prepare_cached(
-                    "UPDATE outbox SET status = 'PUBLISHED', message_id = ?2, updated_at_ms = ?3, reason = iif(?4, NULL, reason)
-                      WHERE id = ?1 AND status = 'PUBLISHING'",
-                )?
-                .execute(params![id, message_id, now_ms, tx.is_mirror()])?,
-            Place::Conflict(id) => {
-                notes::keep_correction(tx, *id, message_id)?;
-                tx.prepare_cached("DELETE FROM outbox_conflict WHERE id = ?1")?.execute([id])?
+/// Writes statuses back, and advances the cursor.
+fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> Result<()> {
+    let Some(last) = changes.last() else {
+        return Ok(());
+    };
+
+    let mut set_by_id = tx.prepare_cached(SET_STATUS_BY_ID)?;
+    let mut wipe = tx.prepare_cached(WIPE)?;
+    let mut set_by_key = tx.prepare_cached(SET_STATUS_BY_KEY)?;
+
+    for change in changes {
+        let StatusChange {
+            dedup_key,
+            message_id,
+            reason,
+            at_ms,
+            fingerprint,
+            ..
+        } = change;
+        let status = change.status.in_outbox();
+        let is_finished = change.status.is_finished();
+        let is_wiped = fingerprint.is_some();
+
+        // The usual case takes one statement.
+        if !is_wiped
+            && key::is_verbatim(dedup_key)
+            && set_by_key.execute(params![dedup_key, message_id, status, reason, at_ms])? > 0
+        {
+            continue;
+        }
+
+        // The message is wiped, is a key conflict, has an encoded key, or has no ingested row.
+        if is_finished {
+            notes::delete_correction(tx, message_id)?;
+        }
+        for id in key::rows_of(tx, dedup_key, message_id)? {
+            // The status comes first, because a trigger refuses to wipe an unfinished row.
+            set_by_id.execute(params![id, status, reason, at_ms])?;
+            if is_wiped && is_finished {
+                wipe.execute(params![id, fingerprint])?;
             }
-        };
+        }
     }
+
+    tx.prepare_cached(ADVANCE_CURSOR)?.execute([last.change])?;
     Ok(())
 }
