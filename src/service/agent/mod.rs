@@ -1,8 +1,29 @@
 //! Builds, starts, reloads and stops the agent's components.
+//!
+//! | Thread | How many | Started by |
+//! |---|---|---|
+//! | dispatcher, the only writer of `inbox.db` | one | [`Agent::start`] |
+//! | relay | one per outbox | `relays.rs` |
+//! | worker | `threads` per destination | `parts.rs` |
+//! | maintenance, secrets, alerts, event webhook | in the background | [`Agent::start`] |
+//!
+//! While the agent is stopped, a command that changes data starts an agent of its own: it locks the
+//! state directory, and runs the relays and the dispatcher without workers.
+//!
+//! # Invariants
+//!
+//! - **The state directory is locked before a database is opened, and until the last thread has
+//!   ended.** So two dispatchers never claim from one inbox.
+//! - **Whatever forbids sending is recorded before the first turn:** that the state is a copy or
+//!   was restored, that an outbox has drifted, or that a reachable shared outbox pauses all
+//!   servers.
+//! - **A stop follows the path of a message.** The workers finish their requests, the dispatcher
+//!   commits the outcomes, the relays write them back, and the dispatcher ends last.
 
 mod parts;
 mod relays;
 mod reload;
+mod services;
 mod shared;
 
 use std::path::Path;
@@ -13,8 +34,8 @@ use crossbeam_channel::{Receiver, Sender, bounded};
 
 use self::parts::Parts;
 use self::relays::Relays;
-use self::reload::Services;
 pub(crate) use self::reload::{ReloadError, Reloader};
+use self::services::Services;
 use crate::base::current::Current;
 use crate::config::Settings;
 use crate::engine::dispatcher::{Dispatcher, Event, Rules, ToDispatcher};
@@ -41,6 +62,7 @@ pub struct Agent {
     /// Dropping it stops the `background` threads.
     background_runs: Option<Sender<()>>,
     reloader: Reloader,
+    /// Read-only connections to `inbox.db`. `None` once the stop has closed them.
     readers: Option<Arc<Pool>>,
     guards: Vec<Arc<Guard>>,
     /// Declared last, so that it is released last.
@@ -64,6 +86,14 @@ pub enum StartError {
     Io(#[from] std::io::Error),
 }
 
+/// What an agent is started for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Send,
+    /// For a command: no workers, alerts or event webhook.
+    IngestOnly,
+}
+
 impl Agent {
     /// Starts all threads. Without `sends` there are no workers: messages are ingested but not
     /// sent.
@@ -73,32 +103,27 @@ impl Agent {
                 "the settings were loaded without their secrets".into(),
             ));
         }
-        let mut parts = Parts::new(settings, sends).map_err(StartError::Settings)?;
+        let mode = if sends { Mode::Send } else { Mode::IngestOnly };
+        let mut parts = Parts::new(settings, mode).map_err(StartError::Settings)?;
+
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
-        if inbox.is_retired()? {
-            return Err(StartError::Settings(Retirement::EXPLANATION.into()));
-        }
-        inbox.compare_with(Witness::open(state_dir)?)?;
-        if sends {
-            suspend_drifted_sources(&inbox, state_dir)?;
-            shared::prepare(&mut inbox, settings)?;
-        }
+        check_right_to_send(&mut inbox, settings, mode)?;
+
         let guards = vec![
             Guard::start(&inbox::path(state_dir), Writers::Agent)?,
             Guard::start(&sqlite::own_path(state_dir), Writers::Applications)?,
         ];
         let readers = Arc::new(Pool::new(&inbox::path(state_dir)));
         readers.get()?; // from now on it notices a replaced file
+
         let files = OwnFiles::new(state_dir);
-        if let Err(error) = files.erase_inherited(&mut inbox) {
-            log::warn!(
-                "text that release 0.1.0 deleted is not erased yet: {error}. Run `onceward purge` once that is fixed"
-            );
-        }
+        erase_inherited_text(&files, &mut inbox);
+
         let opt_outs = Arc::new(OptOutList::new(&sqlite::own_path(state_dir)));
-        opt_outs.head()?;
+        opt_outs.head()?; // likewise notices a replaced file from now on
+
         let wakers = Wakers::default();
         let rules = Rules {
             policy: parts.policy.clone(),
@@ -108,31 +133,21 @@ impl Agent {
         let queues = std::mem::take(&mut parts.queues);
         let (dispatcher, to_dispatcher) =
             Dispatcher::start(inbox, settings, rules, queues, sends, wakers.clone())?;
+
         let relay_context = Current::new(parts.relay_context(&to_dispatcher, &opt_outs));
         let relays = Relays::new(settings, relay_context.clone(), wakers)?;
         let maintenance = Maintenance::new(files, to_dispatcher.clone())?;
-        let services = Services {
-            settings: Arc::new(settings.clone()),
-            workers: Vec::new(),
-            alerts: None,
-            event_webhook: None,
-        };
         let reloader = Reloader {
             dispatcher: to_dispatcher.clone(),
             relay_context,
-            services: Arc::new(Mutex::new(services)),
+            services: Arc::new(Mutex::new(Services::new(settings))),
         };
 
         // The agent owns each thread from its start, so an error below stops them all before the
         // lock is released.
-        let gate = to_dispatcher.requests.clone();
-        let outbox_files = relays.files();
         let (background_runs, stop) = bounded(0);
         let mut agent = Self {
-            dispatcher: Some(spawn("dispatcher", move || {
-                gate.wait_for_first_reports(&outbox_files);
-                dispatcher.run();
-            })?),
+            dispatcher: Some(spawn_dispatcher(dispatcher, &to_dispatcher, &relays)?),
             to_dispatcher,
             background: Vec::new(),
             background_runs: Some(background_runs),
@@ -141,24 +156,20 @@ impl Agent {
             guards,
             _lock: lock,
         };
+
         if sends {
             agent.start_services(parts, &opt_outs, stop.clone())?;
         }
         let stop_relays = stop.clone();
-        agent
-            .background
-            .push(spawn("maintenance", move || maintenance.run(&stop))?);
-        agent
-            .background
-            .push(spawn("relays", move || relays.run(&stop_relays))?);
+        agent.spawn_background("maintenance", move || maintenance.run(&stop))?;
+        agent.spawn_background("relays", move || relays.run(&stop_relays))?;
         if sends {
-            let alerts =
-                Alerts::start(settings, &agent.to_dispatcher).map_err(StartError::Settings)?;
-            agent.reloader.services().alerts = Some(alerts);
+            agent.start_alerts(settings)?;
         }
         Ok(agent)
     }
 
+    /// Starts the workers, the event webhook, and the thread that watches the secrets.
     fn start_services(
         &mut self,
         mut parts: Parts,
@@ -171,10 +182,24 @@ impl Agent {
 
         if let Some(readers) = self.readers.clone() {
             let reloader = self.reloader.clone();
-            self.background.push(spawn("secrets", move || {
-                reloader.watch_secrets(&readers, &stop)
-            })?);
+            let thread = spawn("secrets", move || reloader.watch_secrets(&readers, &stop))?;
+            self.background.push(thread);
         }
+        Ok(())
+    }
+
+    fn start_alerts(&self, settings: &Settings) -> Result<(), StartError> {
+        let alerts = Alerts::start(settings, &self.to_dispatcher).map_err(StartError::Settings)?;
+        self.reloader.services().alerts = Some(alerts);
+        Ok(())
+    }
+
+    fn spawn_background(
+        &mut self,
+        name: &str,
+        work: impl FnOnce() + Send + 'static,
+    ) -> std::io::Result<()> {
+        self.background.push(spawn(name, work)?);
         Ok(())
     }
 
@@ -208,14 +233,17 @@ impl Drop for Agent {
         let mut alerts = services.alerts.take();
         let event_webhook = services.event_webhook.take();
         drop(services);
-        alerts.iter_mut().for_each(Alerts::stop);
-        workers.into_iter().for_each(|worker| drop(worker.join()));
-        // Commits the last outcomes before the relays' final write-back.
-        let _ = self.to_dispatcher.write(|_| Ok(()));
+
+        if let Some(alerts) = &mut alerts {
+            alerts.stop();
+        }
+
+        // The last outcomes are committed before the relays' final write-back.
+        join_all(workers);
+        wait_for_commit(&self.to_dispatcher);
         self.background_runs = None;
-        self.background
-            .drain(..)
-            .for_each(|thread| drop(thread.join()));
+        join_all(self.background.drain(..));
+
         drop(alerts);
         if let Some(webhook) = event_webhook {
             webhook.stop();
@@ -225,11 +253,17 @@ impl Drop for Agent {
         {
             log::debug!("v_problem is not up to date: {error}");
         }
+
+        // The dispatcher's connection must close last, to checkpoint the WAL. Only a guard that
+        // must prevent the checkpoint stays open.
         self.guards.retain(|guard| guard.must_close_last());
-        self.readers = None; // the dispatcher's connection must close last, to checkpoint the WAL
+        self.readers = None;
+
         self.to_dispatcher.feed.close();
         self.to_dispatcher.send(Event::End);
-        let _ = self.dispatcher.take().map(JoinHandle::join);
+        if let Some(dispatcher) = self.dispatcher.take() {
+            let _ = dispatcher.join();
+        }
     }
 }
 
@@ -239,34 +273,99 @@ fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     let mut outbox = OUTBOX.open(&outbox_path, Use::Application)?;
     let inbox = Inbox::open(&inbox::path(state_dir))
         .inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
+
     // The relay repeats this and reports errors. Litestream starts after us, and makes a full copy
     // if it finds the WAL truncated.
     let _ = db::wal::try_make_durable(&mut outbox);
+
     match OUTBOX.migrate(&mut outbox, &outbox_path) {
+        Ok(_) => {}
         // The relay works with every version, so a producer's long transaction need not keep the
         // agent down.
         Err(error @ DbError::Locked { .. }) => {
             log::warn!("{error}. It is migrated when the lock is released")
         }
-        migrated => drop(migrated?),
+        Err(error) => return Err(error.into()),
     }
+
     sqlite::rescue::merge(&mut outbox, &outbox_path)?;
     Ok(inbox)
 }
 
-/// The dispatcher would otherwise send queued messages before a relay has seen the drift. Shared
-/// outboxes wait for their relay anyway.
+/// Refuses a retired state directory, and records in the inbox whatever else forbids sending.
+fn check_right_to_send(
+    inbox: &mut Inbox,
+    settings: &Settings,
+    mode: Mode,
+) -> Result<(), StartError> {
+    if inbox.is_retired()? {
+        return Err(StartError::Settings(Retirement::EXPLANATION.into()));
+    }
+
+    // A copied or restored inbox may lack sends that have happened, so it waits for `adopt`.
+    let state_dir = &settings.agent.state_dir;
+    inbox.compare_with(Witness::open(state_dir)?)?;
+
+    if mode == Mode::Send {
+        suspend_drifted_sources(inbox, state_dir)?;
+        shared::prepare(inbox, settings)?;
+    }
+    Ok(())
+}
+
+/// Suspends the sources whose files have drifted, or were just repaired. The dispatcher would
+/// otherwise send queued messages before a relay has seen the drift. Shared outboxes wait for their
+/// relay anyway.
 fn suspend_drifted_sources(inbox: &Inbox, state_dir: &Path) -> Result<(), DbError> {
     let has_drifted = |path: &str| {
         SourceKind::of(path) == SourceKind::File
             && sqlite::drift::inspect(&state_dir.join(path))
                 .is_ok_and(|drift| drift.stops_sending() || drift.was_repaired)
     };
+
     inbox
         .suspend_drifted(has_drifted)
         .map_err(|error| DbError::new(inbox.path(), error))
 }
 
+/// Erases the text that release 0.1.0 has left in free pages. A failure does not prevent the start.
+fn erase_inherited_text(files: &OwnFiles, inbox: &mut Inbox) {
+    if let Err(error) = files.erase_inherited(inbox) {
+        log::warn!(
+            "text that release 0.1.0 deleted is not erased yet: {error}. Run `onceward purge` once that is fixed"
+        );
+    }
+}
+
+/// Starts the dispatcher's thread. Before its first turn, it waits briefly for the relays to report
+/// whether messages were cancelled or rescheduled while the agent was down.
+fn spawn_dispatcher(
+    dispatcher: Dispatcher,
+    to_dispatcher: &ToDispatcher,
+    relays: &Relays,
+) -> std::io::Result<JoinHandle<()>> {
+    let gate = to_dispatcher.requests.clone();
+    let outbox_files = relays.files();
+
+    spawn("dispatcher", move || {
+        gate.wait_for_first_reports(&outbox_files);
+        dispatcher.run();
+    })
+}
+
+/// Waits for the dispatcher's next turn, which also commits every event that it has received.
+fn wait_for_commit(dispatcher: &ToDispatcher) {
+    let _ = dispatcher.write(|_| Ok(()));
+}
+
+/// Waits for the threads to end, and ignores their panics.
+fn join_all(threads: impl IntoIterator<Item = JoinHandle<()>>) {
+    for thread in threads {
+        let _ = thread.join();
+    }
+}
+
+/// Starts a thread, with its name cut to the length that Linux shows.
 fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {
     std::thread::Builder::new()
         .name(name.chars().take(15).collect())

@@ -6,7 +6,7 @@ use std::thread::JoinHandle;
 
 use crossbeam_channel::{Receiver, unbounded};
 
-use super::{StartError, spawn};
+use super::{Mode, StartError, spawn};
 use crate::adapters::{self, Vendor};
 use crate::config::Settings;
 use crate::engine::dispatcher::{Job, ToDispatcher, Workers};
@@ -18,15 +18,18 @@ use crate::service::event_webhook::Endpoint;
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::shared::ReportExchange;
 
+/// The components that one version of the settings defines. No thread runs yet.
 pub(super) struct Parts {
     pub(super) policy: Arc<Policy>,
     /// For the dispatcher: each destination's adapter and job queue.
     pub(super) queues: Vec<Workers>,
     /// `None` without an event webhook, or in a command that sends nothing.
     pub(super) endpoint: Option<Endpoint>,
+    /// For the workers, in the order of the settings.
     destinations: Vec<DestinationParts>,
 }
 
+/// What the workers of one destination share.
 struct DestinationParts {
     vendor: Arc<dyn Vendor>,
     fetcher: Arc<Fetcher>,
@@ -34,39 +37,40 @@ struct DestinationParts {
 }
 
 impl Parts {
-    /// Opens no connection. An error means that the settings cannot be used.
-    pub(super) fn new(settings: &Settings, sends: bool) -> Result<Self, String> {
+    /// Builds the components without opening a connection. An error means that the settings cannot
+    /// be used.
+    pub(super) fn new(settings: &Settings, mode: Mode) -> Result<Self, String> {
         let exchange =
-            Arc::new(ReportExchange::new(settings).map_err(|error| format!("[[source]] {error}"))?);
+            ReportExchange::new(settings).map_err(|error| format!("[[source]] {error}"))?;
+        let exchange = Arc::new(exchange);
+
         let mut queues = Vec::new();
         let mut destinations = Vec::new();
         for destination in &settings.destinations {
-            let queries = adapters::build(destination)
+            let vendor = adapters::build(destination)
                 .map_err(|why| format!("[[destination]] {}: {why}", destination.name))?;
-            let fetcher = Arc::new(Fetcher::with_queries(
-                destination,
-                queries.clone(),
-                exchange.clone(),
-            ));
+            let fetcher = Fetcher::with_queries(destination, vendor.clone(), exchange.clone());
             let (sender, jobs) = unbounded();
+
             queues.push(Workers {
-                vendor: queries.clone(),
+                vendor: vendor.clone(),
                 jobs: Some(sender),
             });
             destinations.push(DestinationParts {
-                vendor: queries,
-                fetcher,
+                vendor,
+                fetcher: Arc::new(fetcher),
                 jobs,
             });
         }
-        if sends {
+
+        let mut endpoint = None;
+        if mode == Mode::Send {
             Alerts::validate(&settings.alert)?;
+            if let Some(webhook) = &settings.events.webhook {
+                endpoint = Some(Endpoint::new(webhook).map_err(|why| format!("[events]: {why}"))?);
+            }
         }
-        let webhook = settings.events.webhook.as_ref().filter(|_| sends);
-        let endpoint = webhook
-            .map(Endpoint::new)
-            .transpose()
-            .map_err(|why| format!("[events]: {why}"))?;
+
         Ok(Self {
             policy: Arc::new(Policy::new(settings)),
             queues,
@@ -75,25 +79,20 @@ impl Parts {
         })
     }
 
-    /// The workers run until their queue is dropped. Those that have started are in `threads` even
-    /// after an error.
+    /// Starts the workers, which run until their queue is dropped. Those that have started are in
+    /// `threads` even after an error.
     pub(super) fn start_workers(
         &self,
         dispatcher: &ToDispatcher,
         opt_outs: &Arc<OptOutList>,
         threads: &mut Vec<JoinHandle<()>>,
     ) -> Result<(), StartError> {
-        for (at, (settings, parts)) in self
-            .policy
-            .settings()
-            .destinations
-            .iter()
-            .zip(&self.destinations)
-            .enumerate()
-        {
+        let destinations = &self.policy.settings().destinations;
+
+        for (index, (settings, parts)) in destinations.iter().zip(&self.destinations).enumerate() {
             for _ in 0..settings.threads {
                 let worker = Worker {
-                    destination: at,
+                    destination: index,
                     vendor: parts.vendor.clone(),
                     jobs: parts.jobs.clone(),
                     dispatcher: dispatcher.clone(),
@@ -107,16 +106,25 @@ impl Parts {
         Ok(())
     }
 
+    /// What the relays need to ingest rows under these settings.
     pub(super) fn relay_context(
         &self,
         dispatcher: &ToDispatcher,
         opt_outs: &Arc<OptOutList>,
     ) -> Arc<RelayContext> {
         let settings = self.policy.settings();
-        let named = settings.destinations.iter().zip(&self.destinations);
-        let vendors = named
-            .map(|(settings, parts)| (settings.name.clone(), parts.vendor.clone()))
+        let vendors = settings
+            .destinations
+            .iter()
+            .zip(&self.destinations)
+            .map(|(destination, parts)| (destination.name.clone(), parts.vendor.clone()))
             .collect();
+        let enough = settings
+            .destinations
+            .iter()
+            .map(|destination| (destination.name.clone(), destination.soon()))
+            .collect();
+
         Arc::new(RelayContext {
             intake: Intake {
                 routes: settings.routes.clone(),
@@ -128,11 +136,7 @@ impl Parts {
             state_dir: settings.agent.state_dir.clone(),
             wiped_after: settings.retention.bodies,
             poll: settings.relay.poll,
-            enough: settings
-                .destinations
-                .iter()
-                .map(|one| (one.name.clone(), one.soon()))
-                .collect(),
+            enough,
         })
     }
 }

@@ -1,15 +1,19 @@
 //! Applies new settings to a running agent. The lock, the dispatcher, the relays and the listeners
 //! stay; workers and alerts are replaced.
+//!
+//! A reload first builds the new parts and starts their workers, which get no job yet. Up to here,
+//! a failure changes nothing. The dispatcher then switches between two turns, with every old worker
+//! idle (`src/engine/dispatcher/reload.rs`). Last, the alerts and the event webhook follow.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crossbeam_channel::Receiver;
 use rusqlite::Connection;
 
-use super::StartError;
 use super::parts::Parts;
+use super::services::Services;
+use super::{Mode, StartError, join_all, wait_for_commit};
 use crate::base::channel;
 use crate::base::current::Current;
 use crate::base::health::Thread;
@@ -17,47 +21,11 @@ use crate::config::{Settings, SettingsError};
 use crate::engine::dispatcher::{Reload, ToDispatcher};
 use crate::engine::relay::RelayContext;
 use crate::model::condition::DestinationCondition;
-use crate::service::alert::Alerts;
-use crate::service::event_webhook::{Endpoint, EventWebhook};
 use crate::service::last_start;
 use crate::store::db::pool::Pool;
-use crate::store::inbox::{self, Inbox};
+use crate::store::inbox;
 
 const REREAD_SECRETS_EVERY: Duration = Duration::from_secs(5);
-
-/// The threads that depend on the settings.
-pub(super) struct Services {
-    pub(super) settings: Arc<Settings>,
-    pub(super) workers: Vec<JoinHandle<()>>,
-    /// None in a command that sends nothing.
-    pub(super) alerts: Option<Alerts>,
-    pub(super) event_webhook: Option<EventWebhook>,
-}
-
-impl Services {
-    /// Starts, redirects or stops the event webhook. One that stays keeps its thread, so that it
-    /// repeats no event.
-    pub(super) fn set_event_endpoint(
-        &mut self,
-        endpoint: Option<Endpoint>,
-        dispatcher: &ToDispatcher,
-    ) -> Result<(), StartError> {
-        match (endpoint, &self.event_webhook) {
-            (Some(endpoint), Some(webhook)) => webhook.endpoint.set(Arc::new(endpoint)),
-            (Some(endpoint), None) => {
-                let inbox = Inbox::open_reader(&inbox::path(&self.settings.agent.state_dir))?;
-                self.event_webhook =
-                    Some(EventWebhook::start(endpoint, inbox, dispatcher.clone())?);
-            }
-            (None, _) => self
-                .event_webhook
-                .take()
-                .into_iter()
-                .for_each(EventWebhook::stop),
-        }
-        Ok(())
-    }
-}
 
 /// The handle through which a running agent is reloaded.
 #[derive(Clone)]
@@ -68,13 +36,16 @@ pub(crate) struct Reloader {
     pub(super) services: Arc<Mutex<Services>>,
 }
 
+/// Why a reload has failed. Except after [`Self::Incomplete`], the old settings stay in force.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReloadError {
-    /// The old settings stay in force, as in the next two cases.
+    /// The settings file or a secret is invalid.
     #[error(transparent)]
     Invalid(#[from] SettingsError),
+    /// A component cannot be built from the settings.
     #[error("{0}")]
     Unusable(String),
+    /// The agent cannot switch now, for example because it is stopping.
     #[error("{0}")]
     NotNow(String),
     /// The new settings are in force, but a background thread could not be started.
@@ -91,54 +62,54 @@ impl Reloader {
     /// need a restart.
     pub(crate) fn reload(&self) -> Result<Vec<&'static str>, ReloadError> {
         let mut services = self.services();
-        let running = services.settings.clone();
-        let result = Settings::load_with_secrets(&running.file_as_named)
-            .map_err(ReloadError::from)
-            .and_then(|mut settings| {
-                let need_restart = settings.keep_fixed_keys_of(&running);
-                self.apply(&mut services, settings).map(|()| need_restart)
-            });
+        let result = self.load_and_apply(&mut services);
+
+        let reloads = &self.dispatcher.reloads;
         match &result {
-            Err(ReloadError::Invalid(error)) => self
-                .dispatcher
-                .reloads
-                .set_settings_error(Some(error.outline())),
-            Err(ReloadError::Unusable(why)) => self
-                .dispatcher
-                .reloads
-                .set_settings_error(Some(why.clone())),
+            Err(ReloadError::Invalid(error)) => reloads.set_settings_error(Some(error.outline())),
+            Err(ReloadError::Unusable(why)) => reloads.set_settings_error(Some(why.clone())),
             Err(ReloadError::NotNow(_)) => {}
             Ok(_) | Err(ReloadError::Incomplete(_)) => {
-                self.dispatcher.reloads.set_settings_error(None);
+                reloads.set_settings_error(None);
                 last_start::record_success(&services.settings);
             }
         }
         result
     }
 
+    fn load_and_apply(&self, services: &mut Services) -> Result<Vec<&'static str>, ReloadError> {
+        let running = services.settings.clone();
+        let mut settings = Settings::load_with_secrets(&running.file_as_named)?;
+        let need_restart = settings.keep_fixed_keys_of(&running);
+
+        self.apply(services, settings)?;
+        Ok(need_restart)
+    }
+
     /// Applies the secrets of closed destinations if they have changed, as after a password was
     /// corrected.
     pub(crate) fn reread_secrets(&self, inbox: &Connection) {
-        let rows = inbox::destinations(inbox).unwrap_or_default().into_iter();
-        let closed: Vec<String> = rows
+        let closed: Vec<String> = inbox::destinations(inbox)
+            .unwrap_or_default()
+            .into_iter()
             .filter(|row| row.condition() == Some(DestinationCondition::Closed))
             .map(|row| row.name)
             .collect();
         if closed.is_empty() {
             return;
         }
+
         let mut services = self.services();
-        if let Some(settings) = services.settings.with_current_secrets(&closed) {
-            match self.apply(&mut services, settings) {
-                Ok(()) => {
-                    log::info!("a secret of a closed destination has changed, and is now in use")
-                }
-                Err(error) => log::debug!("a changed secret is not in use yet: {error}"),
-            }
+        let Some(settings) = services.settings.with_current_secrets(&closed) else {
+            return;
+        };
+        match self.apply(&mut services, settings) {
+            Ok(()) => log::info!("a secret of a closed destination has changed, and is now in use"),
+            Err(error) => log::debug!("a changed secret is not in use yet: {error}"),
         }
     }
 
-    /// Runs until the sender of `stop` is dropped.
+    /// Rereads the secrets regularly, until the sender of `stop` is dropped.
     pub(super) fn watch_secrets(&self, readers: &Pool, stop: &Receiver<()>) {
         while !channel::stops_within(stop, REREAD_SECRETS_EVERY) {
             self.dispatcher.health.guard(Thread::Maintenance, || {
@@ -147,15 +118,18 @@ impl Reloader {
         }
     }
 
+    /// Switches the agent to these settings.
     fn apply(&self, services: &mut Services, settings: Settings) -> Result<(), ReloadError> {
         let settings = Arc::new(settings);
         let dispatcher = &self.dispatcher;
-        let parts = Parts::new(&settings, true).map_err(ReloadError::Unusable)?;
+        let parts = Parts::new(&settings, Mode::Send).map_err(ReloadError::Unusable)?;
+
         let opt_outs = self.relay_context.get().intake.opt_outs.clone();
         let mut workers = Vec::new();
         parts
             .start_workers(dispatcher, &opt_outs, &mut workers)
             .map_err(|error| ReloadError::NotNow(error.to_string()))?;
+
         let current = self.relay_context.clone();
         let context = parts.relay_context(dispatcher, &opt_outs);
         let on_switch = Box::new(move || current.set(context));
@@ -169,17 +143,14 @@ impl Reloader {
             .reload(reload)
             .map_err(|why| ReloadError::NotNow(why.to_string()))?;
 
+        // The new settings are in force, and the old workers have lost their queues.
         services.settings = settings;
-        std::mem::replace(&mut services.workers, workers)
-            .into_iter()
-            .for_each(|worker| drop(worker.join()));
-        // Waits for the turn that records the new settings, which the alerts and the event webhook
-        // read.
-        let _ = dispatcher.write(|_| Ok(()));
-        services.alerts = None; // first, so that the new threads load the final history
-        let alerts = Alerts::start(&services.settings, dispatcher).map_err(StartError::Settings);
-        let webhook = services.set_event_endpoint(parts.endpoint, dispatcher);
-        services.alerts = Some(alerts.map_err(ReloadError::Incomplete)?);
-        webhook.map_err(ReloadError::Incomplete)
+        join_all(std::mem::replace(&mut services.workers, workers));
+
+        // The next turn records the new settings, which the alerts and the event webhook read.
+        wait_for_commit(dispatcher);
+        services
+            .restart_notifications(parts.endpoint, dispatcher)
+            .map_err(ReloadError::Incomplete)
     }
 }

@@ -9,9 +9,11 @@ use crate::store::inbox::Inbox;
 use crate::store::outbox::shared;
 use crate::store::outbox::sqlite::own_path;
 
-/// An unreachable database must not keep the local outboxes waiting for longer.
+/// How long the start waits for a shared outbox. An unreachable database must not keep the local
+/// outboxes waiting for longer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Prepares `outbox.db` for sharing its opt-outs, and applies the pauses that other agents ordered.
 pub(super) fn prepare(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbError> {
     // A locked file must not prevent the start. The relays try again when they apply an opt-out.
     if !settings.sources.is_empty()
@@ -19,6 +21,7 @@ pub(super) fn prepare(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbEr
     {
         log::warn!("cannot prepare for sharing opt-outs: {error}");
     }
+
     apply_pauses(inbox, settings)
 }
 
@@ -26,21 +29,22 @@ pub(super) fn prepare(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbEr
 /// before a relay has read the pause.
 fn apply_pauses(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbError> {
     for source in &settings.sources {
-        // The relay reports a failure, and tries again.
-        let Ok(Some(found)) = shared::connect(source)?
+        let read = shared::connect(source)?
             .with_patience(TIMEOUT)
-            .pause_orders("")
-        else {
+            .pause_orders("");
+        // The relay reports a failure, and tries again.
+        let Ok(Some(found)) = read else { continue };
+        if !found.orders.iter().any(|order| order.is_paused) {
             continue;
-        };
-        if found.orders.iter().any(|order| order.is_paused) {
-            let applied = inbox.begin(clock::wall_ms(), "").and_then(|turn| {
-                turn.apply_pause_orders(&source.name, &found.orders, found.clock_offset_ms)?;
-                turn.commit()
-            });
-            applied
-                .inspect_err(|_| inbox.distrust_wal())
-                .map_err(|error| DbError::new(inbox.path(), error))?;
+        }
+
+        let applied = inbox.begin(clock::wall_ms(), "").and_then(|turn| {
+            turn.apply_pause_orders(&source.name, &found.orders, found.clock_offset_ms)?;
+            turn.commit()
+        });
+        if let Err(error) = applied {
+            inbox.distrust_wal();
+            return Err(DbError::new(inbox.path(), error));
         }
     }
     Ok(())

@@ -1,0 +1,72 @@
+//! The threads that depend on the settings, and that a reload therefore replaces or redirects.
+
+use std::sync::Arc;
+use std::thread::JoinHandle;
+
+use super::StartError;
+use crate::config::Settings;
+use crate::engine::dispatcher::ToDispatcher;
+use crate::service::alert::Alerts;
+use crate::service::event_webhook::{Endpoint, EventWebhook};
+use crate::store::inbox::{self, Inbox};
+
+/// The settings in force, and the threads that were started from them.
+pub(super) struct Services {
+    pub(super) settings: Arc<Settings>,
+    pub(super) workers: Vec<JoinHandle<()>>,
+    /// `None` in a command that sends nothing.
+    pub(super) alerts: Option<Alerts>,
+    pub(super) event_webhook: Option<EventWebhook>,
+}
+
+impl Services {
+    /// Creates the set without any thread.
+    pub(super) fn new(settings: &Settings) -> Self {
+        Self {
+            settings: Arc::new(settings.clone()),
+            workers: Vec::new(),
+            alerts: None,
+            event_webhook: None,
+        }
+    }
+
+    /// Restarts the alerts and updates the event webhook. It tries both even if one fails.
+    pub(super) fn restart_notifications(
+        &mut self,
+        endpoint: Option<Endpoint>,
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), StartError> {
+        // The old threads end first, so that the new ones load the final history.
+        self.alerts = None;
+
+        let alerts = Alerts::start(&self.settings, dispatcher).map_err(StartError::Settings);
+        let webhook = self.set_event_endpoint(endpoint, dispatcher);
+
+        self.alerts = Some(alerts?);
+        webhook
+    }
+
+    /// Starts, redirects or stops the event webhook. One that stays keeps its thread, so that it
+    /// repeats no event.
+    pub(super) fn set_event_endpoint(
+        &mut self,
+        endpoint: Option<Endpoint>,
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), StartError> {
+        let Some(endpoint) = endpoint else {
+            if let Some(webhook) = self.event_webhook.take() {
+                webhook.stop();
+            }
+            return Ok(());
+        };
+
+        if let Some(webhook) = &self.event_webhook {
+            webhook.endpoint.set(Arc::new(endpoint));
+            return Ok(());
+        }
+
+        let inbox = Inbox::open_reader(&inbox::path(&self.settings.agent.state_dir))?;
+        self.event_webhook = Some(EventWebhook::start(endpoint, inbox, dispatcher.clone())?);
+        Ok(())
+    }
+}
