@@ -1,14 +1,25 @@
 //! A circuit breaker with exponential backoff. Its states avoid the words "open" and "closed",
 //! which describe destinations.
+//!
+//! A failure *trips* the breaker, and no request passes for a while. Then a single request, the
+//! *trial*, tests for recovery. Its success resets the breaker, and its failure doubles the pause.
+//! Requests that were in flight when the breaker tripped do not lengthen the pause when they fail.
 
 use std::time::{Duration, Instant};
 
+/// The pause after a trial that has neither succeeded nor failed.
 const TRIAL_RETRY: Duration = Duration::from_secs(1);
 
-pub(super) type Backoff = (Duration, Duration);
+/// The bounds of a breaker's pause.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Backoff {
+    pub(super) first: Duration,
+    pub(super) max: Duration,
+}
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct CircuitBreaker {
+    /// `None` while requests pass.
     trip: Option<Trip>,
     /// The current backoff; zero after a success.
     pause: Duration,
@@ -18,6 +29,7 @@ pub(super) struct CircuitBreaker {
 #[derive(Clone, Debug)]
 struct Trip {
     reason: String,
+    /// When the breaker tripped. A failed trial does not change this.
     since: Instant,
     /// `None` while a trial is in flight.
     next_trial: Option<Instant>,
@@ -25,6 +37,7 @@ struct Trip {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum BreakerState {
+    /// Requests may start.
     Passing,
     /// One request may start, to test for recovery.
     Trial,
@@ -48,34 +61,40 @@ impl CircuitBreaker {
     }
 
     pub(super) fn state(&self, now: Instant) -> BreakerState {
-        match &self.trip {
-            None => BreakerState::Passing,
-            Some(Trip {
-                next_trial: Some(next_trial),
-                ..
-            }) if *next_trial <= now => BreakerState::Trial,
-            Some(trip) => BreakerState::Tripped(trip.next_trial),
+        let Some(trip) = &self.trip else {
+            return BreakerState::Passing;
+        };
+
+        match trip.next_trial {
+            Some(next_trial) if next_trial <= now => BreakerState::Trial,
+            next_trial => BreakerState::Tripped(next_trial),
         }
     }
 
+    /// The reason and the time of the next trial, if the breaker has tripped.
     pub(super) fn why_tripped(&self) -> Option<(&str, Option<Instant>)> {
         self.trip
             .as_ref()
             .map(|trip| (trip.reason.as_str(), trip.next_trial))
     }
 
+    /// Records the start of a request. If the breaker has tripped, that request is its trial.
     pub(super) fn start_trial(&mut self) {
         if let Some(trip) = &mut self.trip {
             trip.next_trial = None;
         }
     }
 
+    /// Trips the breaker or doubles its pause, after the failure of a request that started at
+    /// `began`.
     pub(super) fn fail(&mut self, began: Instant, backoff: Backoff, reason: &str, now: Instant) {
         if self.is_stale(began) {
             return;
         }
-        self.pause = (self.pause * 2).clamp(backoff.0, backoff.1);
+
+        self.pause = (self.pause * 2).clamp(backoff.first, backoff.max);
         self.last_failure = Some(now);
+
         let since = self.tripped_since().unwrap_or(now);
         self.trip = Some(Trip {
             reason: reason.to_owned(),
@@ -86,11 +105,9 @@ impl CircuitBreaker {
 
     /// Schedules another trial if the one in flight has neither succeeded nor failed.
     pub(super) fn inconclusive(&mut self, began: Instant, now: Instant) {
-        if let Some(trip) = &mut self.trip
+        if !self.is_stale(began)
+            && let Some(trip) = &mut self.trip
             && trip.next_trial.is_none()
-            && self
-                .last_failure
-                .is_none_or(|last_failure| last_failure <= began)
         {
             trip.next_trial = Some(now + TRIAL_RETRY);
         }
@@ -107,16 +124,16 @@ impl CircuitBreaker {
         self.pause = Duration::ZERO;
     }
 
+    /// Lets requests pass, and resets the backoff.
     pub(super) fn succeed(&mut self) {
         self.trip = None;
         self.pause = Duration::ZERO;
     }
 
+    /// Allows a trial at once, unless one is in flight.
     pub(super) fn try_now(&mut self, now: Instant) {
-        if let Some(Trip {
-            next_trial: Some(next_trial),
-            ..
-        }) = &mut self.trip
+        if let Some(trip) = &mut self.trip
+            && let Some(next_trial) = &mut trip.next_trial
         {
             *next_trial = now;
         }

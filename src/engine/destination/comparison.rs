@@ -7,10 +7,14 @@ use std::time::{Duration, Instant};
 const PAUSE_MIN: Duration = Duration::from_secs(15);
 const PAUSE_MAX: Duration = Duration::from_secs(6 * 3_600);
 
+/// The progress of the current round, or the time of the next.
 #[derive(Clone, Debug)]
 pub(crate) struct Comparison {
+    /// The inbox row that this round has reached. 0 at its start.
     last_row: i64,
+    /// The earliest start of a round. `None` if there is no need to wait.
     next_round: Option<Instant>,
+    /// The pause that follows the current round.
     pause: Duration,
 }
 
@@ -27,15 +31,15 @@ impl Default for Comparison {
 impl Comparison {
     /// The id of the inbox row after which the round continues. `None` between rounds.
     pub(crate) fn position(&self, now: Instant) -> Option<i64> {
-        self.next_round
-            .is_none_or(|next| next <= now)
-            .then_some(self.last_row)
+        let is_in_round = self.next_round.is_none_or(|next| next <= now);
+        is_in_round.then_some(self.last_row)
     }
 
     /// Moves the position to `next`, the next inbox row in doubt. `None` ends the round.
     pub(crate) fn advance(&mut self, next: Option<i64>, now: Instant) {
         *self = match next {
             Some(last_row) => Self { last_row, ..*self },
+            // The round has found no message in doubt.
             None if self.last_row == 0 => Self::default(),
             None => Self {
                 last_row: 0,

@@ -1,11 +1,30 @@
-//! The dispatcher's view of a destination: free workers, rate limit and circuit breakers. This is
-//! plain data: it uses no locks or threads, and callers pass in the time. A turn changes a copy,
-//! which takes effect after the commit.
+//! The dispatcher's view of a destination: free workers, rate limit and circuit breakers.
+//!
+//! Before it claims messages, the dispatcher asks [`Destination::permit`] which requests may start.
+//! It then records each start, and later each outcome. A request needs a free worker, room under
+//! the rate limit (`rate.rs`), and the consent of these circuit breakers (`breaker.rs`):
+//!
+//! | Breaker | Trips when | Its trial |
+//! |---|---|---|
+//! | link | connecting or logging in fails | a *probe*, which connects and logs in without a message |
+//! | account (`account.rs`) | the vendor denies the account | one message |
+//! | outcomes (`unknown.rs`) | consecutive outcomes are unknown | one message, of another kind if possible |
+//! | one per kind (`unknown.rs`) | only that kind has unknown outcomes | one message of that kind |
+//!
+//! Operators see the destination as CLOSED while one of the first three has tripped. Requests that
+//! send no message share the workers and the rate limit (`polls.rs`).
+//!
+//! # Invariants
+//!
+//! - **A destination is plain data.** It uses no locks or threads, and callers pass in the time. A
+//!   turn changes a copy, which takes effect after the commit.
+//! - **Every start takes one worker, and its finish frees it.**
 
 mod account;
 mod breaker;
 mod comparison;
 mod polls;
+mod rate;
 mod reload;
 mod unavailable;
 mod unknown;
@@ -15,25 +34,28 @@ use std::time::{Duration, Instant};
 
 use self::account::Account;
 use self::breaker::{Backoff, BreakerState, CircuitBreaker};
+use self::comparison::Comparison;
 use self::polls::Polls;
 pub(crate) use self::polls::UNNAMED;
+use self::rate::SLOW_DOWN;
 use self::unknown::Kind;
 use crate::base::clock;
-use crate::config::{DestinationSettings, Rate};
+use crate::config::DestinationSettings;
 use crate::model::message::{DestinationName, NotSentKind, Outcome};
 use crate::policy::idempotency::Receiver;
 use crate::store::inbox::AccountState;
 
-const UNREACHABLE: Backoff = (Duration::from_secs(1), Duration::from_secs(60));
+/// The backoff after a failure to connect.
+const UNREACHABLE: Backoff = Backoff {
+    first: Duration::from_secs(1),
+    max: Duration::from_secs(60),
+};
 /// The backoff after a denial of access. It is long, because repeated failed logins lock an
 /// account.
-const DENIED: Backoff = (Duration::from_secs(60), Duration::from_secs(600));
-/// How long to pause after a rate-limit response that does not say how long to wait.
-const SLOW_DOWN: Duration = Duration::from_secs(5);
-const SLOW_DOWN_MAX: Duration = Duration::from_secs(3_600);
-/// How much time a destination may make up after a late timer, by starting requests closer together
-/// than its rate allows.
-const CATCH_UP: Duration = Duration::from_millis(20);
+const DENIED: Backoff = Backoff {
+    first: Duration::from_secs(60),
+    max: Duration::from_secs(600),
+};
 
 /// The sending state of one destination.
 #[derive(Clone, Debug)]
@@ -44,12 +66,15 @@ pub struct Destination {
     pub free: usize,
     /// Paused by an operator.
     pub paused: bool,
+    /// Whether a probe is in flight.
     probing: bool,
     /// The number of agents that share the rate limit.
     pub agents: u32,
     /// Minimum interval between requests, across all agents.
     gap: Duration,
+    /// The earliest start of the next request under the rate limit.
     next_start: Instant,
+    /// The timeout of one request.
     timeout: Duration,
     /// The end of a pause that the vendor asked for, and the reason.
     slow_until: Option<(Instant, String)>,
@@ -61,11 +86,13 @@ pub struct Destination {
     /// Trips after consecutive unknown outcomes. Each trial is one message, of a different kind if
     /// such a message is due.
     outcomes: CircuitBreaker,
-    /// The link may have caused the trip of `outcomes`. Once a probe succeeds, the destination
-    /// counts as open, but still sends a trial first.
+    /// Whether the link may have caused the trip of `outcomes`. Once a probe succeeds, the
+    /// destination then counts as open, but still sends a trial first.
     blames_link: bool,
-    /// Whether it is on record that the last response to an accepted message was no HTML document.
+    /// Whether the inbox has recorded that the last response was a plain acceptance, not an HTML
+    /// document.
     pub(crate) has_answered_plainly: bool,
+    /// How many consecutive unknown outcomes trip `outcomes`. 0 disables that breaker.
     close_after_unknown: u32,
     unknown_in_a_row: u32,
     /// Kinds whose last outcome was unknown, least recently tried first. Usually empty.
@@ -105,16 +132,14 @@ impl Destination {
     /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with a
     /// probe, and then one trial message.
     pub fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
-        // Space requests 2% further apart than the rate requires, so that `CATCH_UP` cannot exceed
-        // the rate in any second.
-        let gap = settings.rate.map_or(Duration::ZERO, Rate::gap) * 51 / 50;
-        let outcomes = match was_closed && settings.close_after_unknown > 0 {
-            true => CircuitBreaker::tripped(
-                "the circuit breaker had tripped when the agent stopped",
-                now,
-            ),
-            false => CircuitBreaker::default(),
+        let gap = rate::gap(settings);
+        let outcomes = if was_closed && settings.close_after_unknown > 0 {
+            let reason = "the circuit breaker had tripped when the agent stopped";
+            CircuitBreaker::tripped(reason, now)
+        } else {
+            CircuitBreaker::default()
         };
+
         Self {
             name: DestinationName::new(&settings.name),
             free: settings.threads,
@@ -145,50 +170,40 @@ impl Destination {
         if self.paused || self.probing || self.free == 0 {
             return Permit::Nothing(None);
         }
-        if let Some((until, _)) = &self.slow_until
-            && now < *until
-        {
-            return Permit::Nothing(Some(*until));
+        if let Some(until) = self.slowed_down_until(now) {
+            return Permit::Nothing(Some(until));
         }
+
         match self.link.state(now) {
             BreakerState::Passing => {}
             BreakerState::Trial => return Permit::Probe,
-            BreakerState::Tripped(next_try) => return Permit::Nothing(next_try),
+            BreakerState::Tripped(next_trial) => return Permit::Nothing(next_trial),
         }
-        let earliest = self.earliest(now);
+
+        let earliest = self.earliest_start(now);
         if earliest > now {
             return Permit::Nothing(Some(earliest));
         }
+
         let account = self.account.breaker.state(now);
-        if let BreakerState::Tripped(next_try) = account {
-            return Permit::Nothing(next_try);
+        if let BreakerState::Tripped(next_trial) = account {
+            return Permit::Nothing(next_trial);
         }
+
         match self.outcomes.state(now) {
             BreakerState::Passing if account == BreakerState::Trial => Permit::Messages(1),
-            BreakerState::Passing if self.gap.is_zero() => Permit::Messages(self.free),
-            BreakerState::Passing => {
-                let ready = 1 + (now - earliest).as_nanos() / (self.gap * self.agents).as_nanos();
-                Permit::Messages(self.free.min(usize::try_from(ready).unwrap_or(usize::MAX)))
-            }
+            BreakerState::Passing => Permit::Messages(self.free.min(self.starts_allowed(now))),
             BreakerState::Trial => Permit::OneOfAnotherKind,
-            BreakerState::Tripped(next_try) => Permit::Nothing(next_try),
+            BreakerState::Tripped(next_trial) => Permit::Nothing(next_trial),
         }
-    }
-
-    fn earliest(&self, now: Instant) -> Instant {
-        self.next_start
-            .max(now.checked_sub(CATCH_UP).unwrap_or(now))
-    }
-
-    fn take_worker(&mut self, now: Instant) {
-        self.free -= 1;
-        self.next_start = self.earliest(now) + self.gap * self.agents;
     }
 
     /// Records the start of a request for a message of this kind.
     pub fn start_message(&mut self, kind: &str, now: Instant) {
         self.take_worker(now);
         self.polls.started_message();
+
+        // For each breaker that has tripped, this message is the trial.
         self.account.breaker.start_trial();
         self.outcomes.start_trial();
         if let Some(kind) = self.kind(kind) {
@@ -202,7 +217,8 @@ impl Destination {
         self.probing = true;
     }
 
-    /// Records a request's outcome and frees its worker.
+    /// Records a request's outcome and frees its worker. `slow_down` is a pause that the vendor has
+    /// asked for.
     pub fn finish_message(
         &mut self,
         kind: &str,
@@ -213,6 +229,7 @@ impl Destination {
     ) {
         self.free += 1;
         self.account.finish(began, outcome, now);
+
         let mut pause = slow_down;
         match outcome {
             Outcome::Accepted { .. } => {
@@ -224,10 +241,7 @@ impl Destination {
             Outcome::NotSent {
                 kind: why, reason, ..
             } => {
-                self.outcomes.inconclusive(began, now);
-                if let Some(kind) = self.kind(kind) {
-                    kind.breaker.inconclusive(began, now);
-                }
+                self.learn_not_sent(kind, began, now);
                 match why {
                     NotSentKind::Unreachable => self.link.fail(began, UNREACHABLE, reason, now),
                     NotSentKind::Throttled(asked) => pause = asked.or(pause).or(Some(SLOW_DOWN)),
@@ -240,6 +254,7 @@ impl Destination {
                 }
             }
         }
+
         if let Some(pause) = pause {
             self.slow_down(pause, "the vendor is rate limiting or overloaded", now);
         }
@@ -249,6 +264,7 @@ impl Destination {
     pub fn finish_probe(&mut self, outcome: Result<(), &Outcome>, now: Instant) {
         self.free += 1;
         self.probing = false;
+
         match outcome {
             Ok(()) | Err(Outcome::Accepted { .. }) => self.link.resume(),
             Err(Outcome::NotSent {
@@ -282,23 +298,25 @@ impl Destination {
     /// Ends every backoff, at an operator's request.
     pub fn try_now(&mut self, now: Instant) {
         self.slow_until = None;
-        *self.comparison() = Default::default();
-        let kinds = self.kinds.iter_mut().map(|kind| &mut kind.breaker);
-        kinds
-            .chain([
-                &mut self.link,
-                &mut self.account.breaker,
-                &mut self.outcomes,
-            ])
-            .for_each(|breaker| breaker.try_now(now));
+        *self.comparison() = Comparison::default();
+
+        for kind in &mut self.kinds {
+            kind.breaker.try_now(now);
+        }
+        self.link.try_now(now);
+        self.account.breaker.try_now(now);
+        self.outcomes.try_now(now);
     }
 
+    /// Gives the account the state that the inbox has stored for it.
     pub(crate) fn restore_account(&mut self, state: AccountState, has_reports: bool, now: Instant) {
         if state.trouble.is_some() && !self.account.is_restored {
-            // It was CLOSED because of account trouble.
+            // Account trouble is why it was CLOSED, so the breakers that `new` tripped are not
+            // needed.
             self.link.succeed();
             self.outcomes.succeed();
         }
+
         self.account.restore(state, has_reports, now);
     }
 
@@ -313,33 +331,31 @@ impl Destination {
 
     /// The current state.
     pub fn state(&self, now: Instant) -> State<'_> {
-        match (
-            self.breakers_that_close()
-                .find_map(CircuitBreaker::why_tripped),
-            &self.slow_until,
-        ) {
-            (Some((reason, next_try)), _) => State::Closed(reason, next_try),
-            (None, Some((until, reason))) if now < *until => State::Waiting(reason, *until),
+        let tripped = self
+            .breakers_that_close()
+            .find_map(CircuitBreaker::why_tripped);
+        if let Some((reason, next_trial)) = tripped {
+            return State::Closed(reason, next_trial);
+        }
+
+        match &self.slow_until {
+            Some((until, reason)) if now < *until => State::Waiting(reason, *until),
             _ => State::Open,
         }
     }
 
+    /// The breakers whose trip makes the destination CLOSED.
     fn breakers_that_close(&self) -> impl Iterator<Item = &CircuitBreaker> {
         let has_recovered = self.blames_link && self.link.why_tripped().is_none();
+        let outcomes = if has_recovered {
+            None
+        } else {
+            Some(&self.outcomes)
+        };
+
         [&self.link, &self.account.breaker]
             .into_iter()
-            .chain((!has_recovered).then_some(&self.outcomes))
-    }
-
-    fn slow_down(&mut self, pause: Duration, reason: &str, now: Instant) {
-        let until = now + pause.min(SLOW_DOWN_MAX);
-        if self
-            .slow_until
-            .as_ref()
-            .is_none_or(|(known, _)| *known < until)
-        {
-            self.slow_until = Some((until, reason.to_owned()));
-        }
+            .chain(outcomes)
     }
 }
 

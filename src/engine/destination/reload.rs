@@ -6,6 +6,7 @@ use super::Destination;
 use crate::config::{DestinationSettings, Settings};
 
 impl Destination {
+    /// Whether no request is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.free == self.settings.threads
     }
@@ -14,31 +15,46 @@ impl Destination {
     /// new name. All of `old` must be idle.
     pub(crate) fn reloaded(old: &[Self], settings: &Settings, now: Instant) -> Vec<Self> {
         let agents = old.iter().map(|one| one.agents).max().unwrap_or(1);
+
         let reload = |new: &DestinationSettings| {
-            let on_account = || {
-                old.iter()
-                    .filter(|one| one.settings.account() == new.account())
-            };
-            let earlier = on_account()
-                .find(|one| one.settings.name == new.name)
-                .or_else(|| {
-                    on_account().find(|one| settings.destination(&one.settings.name).is_none())
-                });
+            let was_closed = false;
             let fresh = Self {
                 agents,
-                ..Self::new(new, false, now)
+                ..Self::new(new, was_closed, now)
             };
-            earlier.map_or(fresh.clone(), |earlier| {
-                earlier.clone().with_settings_of(fresh, now)
-            })
+
+            match Self::predecessor(old, new, settings) {
+                Some(earlier) => earlier.clone().with_settings_of(fresh, now),
+                None => fresh,
+            }
         };
         settings.destinations.iter().map(reload).collect()
     }
 
+    /// The old destination that `new` continues. It has the same account, and either the same name
+    /// or one that the new settings no longer have.
+    fn predecessor<'a>(
+        old: &'a [Self],
+        new: &DestinationSettings,
+        settings: &Settings,
+    ) -> Option<&'a Self> {
+        let on_account = || {
+            old.iter()
+                .filter(|one| one.settings.account() == new.account())
+        };
+
+        if let Some(same_name) = on_account().find(|one| one.settings.name == new.name) {
+            return Some(same_name);
+        }
+        on_account().find(|one| settings.destination(&one.settings.name).is_none())
+    }
+
+    /// Takes from `fresh` all that derives from the settings, and keeps the breakers.
     fn with_settings_of(self, fresh: Self, now: Instant) -> Self {
         if self.settings == fresh.settings {
             return self;
         }
+
         let Self {
             name,
             free,
@@ -64,6 +80,7 @@ impl Destination {
             has_answered_plainly: false,
             ..self
         };
+
         // The change may be the fix. The breakers stay tripped until a trial succeeds, so a
         // failover goes on without a new delay.
         kept.try_now(now);

@@ -14,19 +14,22 @@ impl Destination {
         let Some(status) = reply.http_status else {
             return false;
         };
+
+        let was_unavailable = self.unavailable_since.is_some();
         let is_unavailable = status == 503 && matches!(reply.outcome, Outcome::NotSent { .. });
-        let since = self.unavailable_since;
-        self.unavailable_since = is_unavailable.then(|| since.unwrap_or(now));
-        is_unavailable && since.is_some()
+        if is_unavailable {
+            self.unavailable_since.get_or_insert(now);
+        } else {
+            self.unavailable_since = None;
+        }
+
+        was_unavailable && is_unavailable
     }
 
     /// Pauses requests briefly, because messages can fail over only while their destination is not
     /// allowed to start a request.
     pub(crate) fn pause_while_unavailable(&mut self, now: Instant) {
-        self.slow_down(
-            SLOW_DOWN,
-            &ReasonCode::VendorBusy.with("the vendor is unavailable (status 503)"),
-            now,
-        );
+        let reason = ReasonCode::VendorBusy.with("the vendor is unavailable (status 503)");
+        self.slow_down(SLOW_DOWN, &reason, now);
     }
 }

@@ -1,5 +1,11 @@
 //! The circuit breakers for unknown outcomes: one for the destination, and one for each message
 //! kind that fails while others succeed.
+//!
+//! A message with an unknown outcome is normally not retried, so a vendor that times out on every
+//! request would turn the whole queue into messages in doubt. After `close_after_unknown`
+//! consecutive unknown outcomes, the destination therefore sends only single trials. The cause may
+//! be just one kind of message, so a trial prefers another kind. If that succeeds, the destination
+//! opens, and a kind that keeps failing gets a breaker of its own.
 
 use std::time::{Duration, Instant};
 
@@ -7,7 +13,10 @@ use super::Destination;
 use super::breaker::{Backoff, BreakerState, CircuitBreaker};
 
 /// The backoff after unknown outcomes. It is long, because each trial may lose a message.
-const UNKNOWN: Backoff = (Duration::from_secs(60), Duration::from_secs(3_600));
+const UNKNOWN: Backoff = Backoff {
+    first: Duration::from_secs(60),
+    max: Duration::from_secs(3_600),
+};
 /// A kind's own breaker trips after this many consecutive unknown outcomes, provided that another
 /// kind has succeeded meanwhile.
 const KIND_UNKNOWN_MAX: u32 = 3;
@@ -15,12 +24,13 @@ const KIND_UNKNOWN_MAX: u32 = 3;
 /// example by including an order id.
 const KINDS_MAX: usize = 100;
 
+/// A message kind whose last outcome was unknown.
 #[derive(Clone, Debug)]
 pub(super) struct Kind {
     name: String,
     unknown_in_a_row: u32,
-    /// Another kind has succeeded since this kind began to fail, so the destination is not at
-    /// fault.
+    /// Whether another kind has succeeded since this kind began to fail, so that the destination is
+    /// not at fault.
     others_succeed: bool,
     pub(super) breaker: CircuitBreaker,
 }
@@ -33,15 +43,11 @@ impl Destination {
 
     /// How long this kind's own breaker delays its messages.
     pub fn kind_waits(&self, kind: &str, now: Instant) -> Option<Duration> {
-        match self
-            .kinds
-            .iter()
-            .find(|known| known.name == kind)?
-            .breaker
-            .state(now)
-        {
+        let known = self.kinds.iter().find(|known| known.name == kind)?;
+
+        match known.breaker.state(now) {
             BreakerState::Passing | BreakerState::Trial => None,
-            BreakerState::Tripped(Some(next_try)) => Some(next_try - now),
+            BreakerState::Tripped(Some(next_trial)) => Some(next_trial - now),
             // The trial in flight ends within the timeout.
             BreakerState::Tripped(None) => Some(self.timeout),
         }
@@ -64,10 +70,12 @@ impl Destination {
         self.kinds.iter_mut().find(|known| known.name == name)
     }
 
+    /// Records that the vendor has accepted or rejected a message, which shows that it works.
     pub(super) fn succeeded(&mut self, kind: &str, now: Instant) {
         self.unknown_in_a_row = 0;
         self.link.succeed();
         self.outcomes.succeed();
+
         self.kinds.retain(|known| known.name != kind);
         for other in &mut self.kinds {
             other.others_succeed = true;
@@ -75,15 +83,26 @@ impl Destination {
         }
     }
 
+    /// Records a request that was not sent. If it was a trial, it has shown nothing.
+    pub(super) fn learn_not_sent(&mut self, kind: &str, began: Instant, now: Instant) {
+        self.outcomes.inconclusive(began, now);
+        if let Some(kind) = self.kind(kind) {
+            kind.breaker.inconclusive(began, now);
+        }
+    }
+
+    /// Records an unknown outcome, which may trip the kind's breaker or the destination's.
     pub(super) fn learn_unknown(&mut self, kind: &str, began: Instant, reason: &str, now: Instant) {
         if self.close_after_unknown == 0 {
             return;
         }
+
         let mut known = match self.kinds.iter().position(|known| known.name == kind) {
-            Some(at) => self.kinds.remove(at),
+            Some(index) => self.kinds.remove(index),
             None => Kind::new(kind),
         };
         known.unknown_in_a_row += 1;
+
         // Once a kind's own breaker has tripped, its unknown outcomes no longer count towards the
         // destination's breaker.
         if known.breaker.why_tripped().is_some() {
@@ -92,14 +111,20 @@ impl Destination {
             known.trip_if_alone(reason, began, now);
             self.unknown_in_a_row += 1;
         }
+
         if self.kinds.len() == KINDS_MAX {
             self.kinds.remove(0);
         }
         self.kinds.push(known);
+
         if self.is_unclear() || self.unknown_in_a_row >= self.close_after_unknown {
-            self.blames_link &= self.outcomes.is_stale(began);
+            // An unknown outcome since the last failure shows that the link was not the cause.
+            if !self.outcomes.is_stale(began) {
+                self.blames_link = false;
+            }
             self.outcomes.fail(began, UNKNOWN, reason, now);
-            // a lookup that finds these messages at the vendor can reopen the destination
+
+            // A lookup that finds these messages at the vendor can reopen the destination.
             self.look_up_at(now);
         }
     }
@@ -110,6 +135,7 @@ impl Destination {
         if self.unknown_in_a_row < self.close_after_unknown {
             self.outcomes.succeed();
         }
+
         if let Some(kind) = self.kind(kind) {
             kind.unknown_in_a_row = kind.unknown_in_a_row.saturating_sub(1);
             if kind.unknown_in_a_row < KIND_UNKNOWN_MAX {
@@ -121,15 +147,15 @@ impl Destination {
 
 impl Kind {
     fn new(name: &str) -> Self {
-        let breaker = CircuitBreaker::default();
         Self {
             name: name.to_owned(),
             unknown_in_a_row: 0,
             others_succeed: false,
-            breaker,
+            breaker: CircuitBreaker::default(),
         }
     }
 
+    /// Trips this kind's breaker if the kind keeps failing while others succeed.
     fn trip_if_alone(&mut self, reason: &str, began: Instant, now: Instant) {
         if self.others_succeed
             && self.unknown_in_a_row >= KIND_UNKNOWN_MAX
