@@ -3,6 +3,11 @@
 //!
 //! The `flock` is on the directory `inbox/`, because a lock file could be deleted and recreated.
 //! The lock ends with the process.
+//!
+//! # Invariants
+//!
+//! - **Only the holder of this lock runs a dispatcher.** So no two processes claim messages from
+//!   one `inbox.db`.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -21,7 +26,7 @@ pub struct Lock {
 }
 
 impl Drop for Lock {
-    /// The holder was the last writer, and SQLite has deleted `-wal` and `-shm` with its
+    /// Recreates the inbox's `-wal` and `-shm`, which SQLite has deleted with the holder's last
     /// connection. A user who may only read the inbox cannot create them, and cannot open the
     /// database without them. A read-only connection creates them and leaves them behind.
     fn drop(&mut self) {
@@ -60,6 +65,7 @@ impl Lock {
             folder: path.clone(),
             error,
         })?;
+
         match flock(&folder, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => Ok(Self {
                 _folder: folder,

@@ -24,11 +24,14 @@ const MARK_BYTE: Range<i32> = 0x4f57_0000..0x4f57_0001;
 static OPEN: Mutex<Vec<Descriptor>> = Mutex::new(Vec::new());
 
 struct Descriptor {
+    /// The file's device and inode.
     id: (u64, u64),
     file: File,
+    /// Whether a [`Mark`] of this process is on the file.
     is_marked: bool,
 }
 
+/// Runs `work` on the descriptor of the file that `path` names now, and opens one if needed.
 fn with_descriptor<T>(
     path: &Path,
     work: impl FnOnce(&mut Descriptor) -> io::Result<T>,
@@ -38,14 +41,18 @@ fn with_descriptor<T>(
     if let Some(known) = open.iter_mut().find(|one| Some(one.id) == id) {
         return work(known);
     }
+
+    // Only the descriptor of a deleted file may be closed.
     open.retain(|one| one.is_marked || one.file.metadata().is_ok_and(|file| file.nlink() > 0));
+
     let file = File::open(path)?;
-    let found = file.metadata()?;
-    work(open.push_mut(Descriptor {
-        id: (found.dev(), found.ino()),
+    let metadata = file.metadata()?;
+    let descriptor = open.push_mut(Descriptor {
+        id: (metadata.dev(), metadata.ino()),
         file,
         is_marked: false,
-    }))
+    });
+    work(descriptor)
 }
 
 /// Whether another process has a SQLite lock on the file.
@@ -71,31 +78,40 @@ pub(crate) struct Mark {
 }
 
 impl Mark {
-    /// `None` if another agent, or another source of this one, follows the file.
+    /// Marks the file. Returns `None` if another agent, or another source of this one, follows it.
     pub(crate) fn take(path: &Path) -> Result<Option<Self>, DbError> {
         super::check_file(path)?;
+
         let taken = with_descriptor(path, |one| {
             if one.is_marked {
                 return Ok(None);
             }
+
             // A read-only descriptor allows only shared locks. Of two agents that lock before they
             // look, at least one sees the other.
             byte_locks::lock(&one.file, MARK_BYTE)?;
             if byte_locks::is_locked_by_another_descriptor(&one.file, MARK_BYTE)? {
-                return byte_locks::unlock(&one.file, MARK_BYTE).map(|()| None);
+                byte_locks::unlock(&one.file, MARK_BYTE)?;
+                return Ok(None);
             }
+
             one.is_marked = true;
             Ok(Some(one.id))
         });
-        taken
-            .map(|id| id.map(|id| Self { id }))
-            .map_err(|error| match error.kind() {
-                io::ErrorKind::PermissionDenied => DbError::NotPermitted(path.to_owned()),
-                _ => DbError::unusable(path, format!("cannot be locked: {error}")),
-            })
+
+        match taken {
+            Ok(id) => Ok(id.map(|id| Self { id })),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                Err(DbError::NotPermitted(path.to_owned()))
+            }
+            Err(error) => Err(DbError::unusable(
+                path,
+                format!("cannot be locked: {error}"),
+            )),
+        }
     }
 
-    /// False once the file was replaced.
+    /// Whether `path` still names the marked file.
     pub(crate) fn is_on(&self, path: &Path) -> bool {
         place(path) == Some(self.id)
     }

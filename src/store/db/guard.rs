@@ -4,6 +4,12 @@
 //! Other programs then use the new files, and the agent the old ones. Each would overwrite the
 //! other's commits, so this process stops using the database until it restarts. The guard's
 //! connection outlives all others, which keeps them from checkpointing as they close.
+//!
+//! # Invariants
+//!
+//! - **After a `-wal` or `-shm` was replaced, the agent neither writes nor checkpoints that
+//!   database,** except to save a deleted WAL. If a checkpoint could overwrite an application's
+//!   commits, the guard saves a copy instead, which the next start merges.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
@@ -13,6 +19,7 @@ use rusqlite::Connection;
 use super::side_files::SideFiles;
 use super::{DbError, Use, beside};
 
+/// The guards of this process. Each `db::open` and each check of a `FilePlace` consults them.
 static GUARDS: Mutex<Vec<Weak<Guard>>> = Mutex::new(Vec::new());
 
 /// Who commits to a database.
@@ -33,9 +40,12 @@ impl Hold {
         super::check_file(path)?;
         let connection = super::open_unguarded(path, Use::Own)?;
         super::skip_checkpoint_on_close(&connection);
+
+        // The first read opens the side files.
         connection
             .query_row("PRAGMA schema_version", [], |_| Ok(()))
             .map_err(|error| DbError::new(path, error))?;
+
         Ok(Self {
             side_files: SideFiles::of(path),
             connection: Mutex::new(connection),
@@ -43,12 +53,14 @@ impl Hold {
     }
 }
 
+/// Watches the side files of one database.
 pub(crate) struct Guard {
     path: PathBuf,
     writers: Writers,
     /// Empty until the database is in WAL mode.
     hold: OnceLock<Hold>,
-    /// Stays set even if the file is put back, because a program may have committed meanwhile.
+    /// The explanation of a replaced side file. It stays set even if the file is put back, because
+    /// a program may have committed meanwhile.
     fault: OnceLock<String>,
 }
 
@@ -66,7 +78,11 @@ pub(super) fn check(path: &Path) -> Result<(), String> {
         .filter_map(Weak::upgrade)
         .find(|guard| guard.path == path);
     drop(guards);
-    guard.map_or(Ok(()), |guard| guard.check())
+
+    match guard {
+        Some(guard) => guard.check(),
+        None => Ok(()),
+    }
 }
 
 impl Guard {
@@ -78,20 +94,22 @@ impl Guard {
             Err(DbError::Locked { .. }) if writers == Writers::Applications => OnceLock::new(),
             hold => hold?.into(),
         };
+
         let guard = Arc::new(Self {
             path: path.to_owned(),
             writers,
             hold,
             fault: OnceLock::new(),
         });
+
         let mut guards = GUARDS.lock().unwrap_or_else(PoisonError::into_inner);
         guards.retain(|guard| guard.strong_count() > 0);
         guards.push(Arc::downgrade(&guard));
         Ok(guard)
     }
 
-    /// Call this when the agent stops. If it returns true, drop the guard only after every other
-    /// connection.
+    /// Whether the guard must be dropped only after every other connection, because a side file was
+    /// replaced. Call this when the agent stops.
     pub(crate) fn must_close_last(&self) -> bool {
         let was_known = self.fault.get().is_some();
         if was_known {
@@ -107,6 +125,7 @@ impl Guard {
         {
             let _ = self.hold.set(hold);
         }
+
         if self.fault.get().is_none()
             && let Some(file) = self.hold.get().and_then(|hold| hold.side_files.replaced())
         {
@@ -117,7 +136,11 @@ impl Guard {
                 self.explain(file)
             });
         }
-        self.fault.get().cloned().map_or(Ok(()), Err)
+
+        match self.fault.get() {
+            Some(fault) => Err(fault.clone()),
+            None => Ok(()),
+        }
     }
 
     fn explain(&self, file: &Path) -> String {
@@ -127,21 +150,20 @@ impl Guard {
                 "Stop the programs that keep the database open, restart the agent, and start them again"
             }
         };
+
         format!(
             "{} was deleted or replaced while the agent was running. {steps}",
             file.file_name().unwrap_or_default().display()
         )
     }
 
-    /// Only our descriptor still reaches a deleted WAL.
+    /// Saves the commits in a deleted WAL, which only our descriptor still reaches.
     fn save(&self) {
-        let Some(hold) = self
-            .hold
-            .get()
-            .filter(|hold| hold.side_files.has_lost_wal())
-        else {
+        let Some(hold) = self.hold.get() else { return };
+        if !hold.side_files.has_lost_wal() {
             return;
-        };
+        }
+
         let connection = hold
             .connection
             .lock()
@@ -152,9 +174,10 @@ impl Guard {
             // shared index from its empty WAL.
             saved = super::begin_new_log(&connection);
         }
-        if self.writers == Writers::Applications {
-            saved = saved.or_else(|_| self.copy_aside(&connection));
+        if saved.is_err() && self.writers == Writers::Applications {
+            saved = self.copy_aside(&connection);
         }
+
         if let Err(error) = saved {
             log::error!(
                 "{}: cannot save the commits in its deleted WAL: {error}",
@@ -163,11 +186,13 @@ impl Guard {
         }
     }
 
+    /// Durably copies the database, as our connection sees it, to [`rescued_path`].
     fn copy_aside(&self, connection: &Connection) -> rusqlite::Result<()> {
         let rescued = rescued_path(&self.path);
         let new = beside(&self.path, ".rescuing");
         let _ = std::fs::remove_file(&new);
         connection.execute("VACUUM INTO ?1", [new.to_string_lossy()])?;
+
         let sync = |path: &Path| std::fs::File::open(path)?.sync_all();
         sync(&new)
             .and_then(|()| std::fs::rename(&new, rescued))

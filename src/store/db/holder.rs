@@ -15,6 +15,7 @@ pub fn in_words(path: &Path) -> String {
     let list = lock_list::read();
     let mut holders = parse(&list, place(path), place(&beside(path, "-shm")));
     holders.retain(|(pid, _)| *pid != std::process::id());
+
     let named: Vec<String> = holders
         .iter()
         .map(|(pid, lock)| format!("{} ({lock})", process(*pid)))
@@ -30,35 +31,46 @@ pub fn in_words(path: &Path) -> String {
 /// In WAL mode, a connection has both.
 pub(super) fn without_index(path: &Path) -> Vec<u32> {
     let list = lock_list::read();
-    let holders = |file: Id| {
-        Vec::from_iter(list.lines().filter_map(|line| {
-            match line.split_whitespace().collect::<Vec<_>>().as_slice() {
-                &[_, "POSIX", _, "READ", pid, id, ..] if file.is_some() && file_id(id) == file => {
-                    pid.parse().ok()
-                }
-                _ => None,
-            }
-        }))
-    };
-    let with_index = holders(place(&beside(path, "-shm")));
-    holders(place(path))
+    let readers = read_locks_on(&list, place(path));
+    let with_index = read_locks_on(&list, place(&beside(path, "-shm")));
+
+    readers
         .into_iter()
         .filter(|pid| !with_index.contains(pid) && *pid != std::process::id())
         .collect()
 }
 
+/// The processes that have a POSIX read lock on a file.
+fn read_locks_on(list: &str, file: Id) -> Vec<u32> {
+    let mut pids = Vec::new();
+    for line in list.lines() {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        if let &[_, "POSIX", _, "READ", pid, id, ..] = words.as_slice()
+            && file.is_some()
+            && file_id(id) == file
+            && let Ok(pid) = pid.parse()
+        {
+            pids.push(pid);
+        }
+    }
+    pids
+}
+
 /// The process that holds a `flock` on a directory, such as `pid 12 [onceward]`.
 pub fn of_folder(path: &Path) -> Option<String> {
     let list = lock_list::read();
-    let place = Some(place(path)?);
-    list.lines().find_map(
-        |line| match line.split_whitespace().collect::<Vec<_>>().as_slice() {
-            &[_, "FLOCK", _, _, pid, id, ..] if file_id(id) == place => {
-                pid.parse().ok().map(process)
-            }
-            _ => None,
-        },
-    )
+    let folder = place(path)?;
+
+    for line in list.lines() {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        if let &[_, "FLOCK", _, _, pid, id, ..] = words.as_slice()
+            && file_id(id) == Some(folder)
+            && let Ok(pid) = pid.parse()
+        {
+            return Some(process(pid));
+        }
+    }
+    None
 }
 
 /// Formats a process as `pid 12 [sqlite3]`. The name is omitted if this user cannot read it.
@@ -66,6 +78,7 @@ fn process(pid: u32) -> String {
     let command = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
     // A process chooses its own name, which must not inject line breaks.
     let command: String = command.trim().chars().filter(|c| !c.is_control()).collect();
+
     if command.is_empty() {
         format!("pid {pid}")
     } else {
@@ -73,8 +86,10 @@ fn process(pid: u32) -> String {
     }
 }
 
+/// A file's device and inode. `None` if the file does not exist.
 type Id = Option<(u64, u64)>;
 
+/// The locks in `list` that can block a connection to the database, each with its process id.
 fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
     let mut holders = Vec::new();
     for line in list.lines() {
@@ -87,6 +102,7 @@ fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
         let (Ok(pid), Some(id), Ok(from)) = (pid.parse(), file_id(id), from.parse::<u64>()) else {
             continue;
         };
+
         let to = to.parse::<u64>().unwrap_or(u64::MAX);
         let covers = |byte: u64| from <= byte && byte <= to;
         let lock = match kind {
@@ -97,6 +113,7 @@ fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
             "WRITE" if Some(id) == file && to >= 1 << 30 => "exclusive lock on the file",
             _ => continue,
         };
+
         if !holders.contains(&(pid, lock)) {
             holders.push((pid, lock));
         }
@@ -111,10 +128,9 @@ fn file_id(text: &str) -> Option<(u64, u64)> {
     let mut hex = || u32::from_str_radix(parts.next()?, 16).ok();
     let major = hex()?;
     let minor = hex()?;
-    Some((
-        rustix::fs::makedev(major, minor),
-        parts.next()?.parse().ok()?,
-    ))
+    let inode = parts.next()?.parse().ok()?;
+
+    Some((rustix::fs::makedev(major, minor), inode))
 }
 
 #[cfg(test)]

@@ -20,28 +20,32 @@ const UNSHARED: [(u32, &str); 10] = [
     (0x786f_4256, "a VirtualBox share"),
 ];
 
-/// What is wrong with the place of this database. Each text follows its path.
+/// What is wrong with the location of this database. Each text is meant to follow its path.
 pub(crate) fn warnings(path: &Path) -> Vec<String> {
-    let file_system = statfs(path).ok().and_then(|found| {
-        UNSHARED
-            .iter()
-            .find(|(magic, _)| *magic == found.f_type as u32)
-    });
-    let unshared = file_system.map(|(_, name)| {
-        format!(
+    let mut warnings = Vec::new();
+
+    if let Some(name) = unshared_file_system(path) {
+        warnings.push(format!(
             "is on {name}, which may not share locks and memory between programs. Messages can be lost, and the database damaged. \
              Move it to a local disk"
-        )
-    });
-    let alone = is_mount_point(path).then(|| {
-        "is mounted without its folder, so programs do not share its -wal or -journal file. Messages can be lost, and the database \
-         damaged. Mount the folder instead"
-            .to_owned()
-    });
-    unshared.into_iter().chain(alone).collect()
+        ));
+    }
+    if is_mount_point(path) {
+        let warning = "is mounted without its folder, so programs do not share its -wal or -journal file. Messages can be lost, and the database \
+         damaged. Mount the folder instead";
+        warnings.push(warning.to_owned());
+    }
+    warnings
 }
 
-/// Needs Linux 5.8.
+/// The name of the file's file system, if it is one of [`UNSHARED`].
+fn unshared_file_system(path: &Path) -> Option<&'static str> {
+    let found = statfs(path).ok()?.f_type as u32;
+    let (_, name) = UNSHARED.iter().find(|(magic, _)| *magic == found)?;
+    Some(name)
+}
+
+/// Whether the file itself is a mount point. Always false before Linux 5.8.
 fn is_mount_point(path: &Path) -> bool {
     statx(CWD, path, AtFlags::empty(), StatxFlags::empty())
         .is_ok_and(|found| found.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
@@ -51,10 +55,12 @@ fn is_mount_point(path: &Path) -> bool {
 /// lock its owner out.
 pub(crate) fn group_warning(path: &Path) -> Option<String> {
     const SET_GROUP_ID: u32 = 0o2000;
+
     let file = std::fs::metadata(path).ok()?;
     let folder = std::fs::metadata(path.parent()?).ok()?;
     let user = rustix::process::geteuid().as_raw();
     let group = rustix::process::getegid().as_raw();
+
     let new_group = if folder.mode() & SET_GROUP_ID == 0 {
         group
     } else {
@@ -62,9 +68,11 @@ pub(crate) fn group_warning(path: &Path) -> Option<String> {
     };
     let is_usable =
         user == 0 || user == file.uid() || new_group == file.gid() || file.mode() & 0o002 != 0;
-    (!is_usable).then(|| {
-        "has another group than the files that the agent creates beside it, which can lock the application out. Give its folder the \
-         same group, and run `chmod g+s` on the folder"
-            .to_owned()
-    })
+    if is_usable {
+        return None;
+    }
+
+    let warning = "has another group than the files that the agent creates beside it, which can lock the application out. Give its folder the \
+         same group, and run `chmod g+s` on the folder";
+    Some(warning.to_owned())
 }

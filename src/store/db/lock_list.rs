@@ -9,13 +9,13 @@ const PAGE: usize = 4096;
 /// A line for each lock on this machine, some of them several times. Empty if the list is hidden.
 pub(super) fn read() -> String {
     let mut list = Vec::new();
-    // what was read before an error still counts
+    // What was read before an error still counts.
     let _ = read_into(&mut list, || File::open("/proc/locks"));
     String::from_utf8_lossy(&list).into_owned()
 }
 
-/// A long list is read three times, with its pages ending at different places. That makes a miss
-/// unlikely, though not impossible.
+/// Appends the list. A long list is read three times, with its pages ending at different places.
+/// That makes a miss unlikely, though not impossible.
 fn read_into<R: Read>(list: &mut Vec<u8>, mut open: impl FnMut() -> Result<R>) -> Result<()> {
     let mut page = [0; PAGE];
     for first_bytes in [PAGE, PAGE / 3, 2 * PAGE / 3] {
@@ -25,6 +25,7 @@ fn read_into<R: Read>(list: &mut Vec<u8>, mut open: impl FnMut() -> Result<R>) -
             list.extend_from_slice(&page[..bytes]);
             bytes = file.read(&mut page)?;
         }
+
         if list.len() < PAGE / 2 {
             break; // one read had it all
         }

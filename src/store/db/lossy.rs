@@ -11,19 +11,23 @@ pub(crate) trait Lossy {
 
 impl Lossy for Row<'_> {
     fn lossy<T: FromSql>(&self, column: impl RowIndex) -> rusqlite::Result<T> {
-        self.get(column).or_else(|error| {
-            let replaced = match self.get_ref(column)? {
-                ValueRef::Text(bytes) | ValueRef::Blob(bytes) => {
-                    T::column_result(ValueRef::Text(String::from_utf8_lossy(bytes).as_bytes())).ok()
-                }
-                _ => None,
-            };
-            let empty = || {
-                [ValueRef::Null, ValueRef::Integer(0)]
-                    .into_iter()
-                    .find_map(|value| T::column_result(value).ok())
-            };
-            replaced.or_else(empty).ok_or(error)
-        })
+        let error = match self.get(column) {
+            Ok(value) => return Ok(value),
+            Err(error) => error,
+        };
+
+        if let ValueRef::Text(bytes) | ValueRef::Blob(bytes) = self.get_ref(column)? {
+            let text = String::from_utf8_lossy(bytes);
+            if let Ok(value) = T::column_result(ValueRef::Text(text.as_bytes())) {
+                return Ok(value);
+            }
+        }
+
+        for empty in [ValueRef::Null, ValueRef::Integer(0)] {
+            if let Ok(value) = T::column_result(empty) {
+                return Ok(value);
+            }
+        }
+        Err(error)
     }
 }

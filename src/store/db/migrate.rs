@@ -2,7 +2,13 @@
 //!
 //! Version 1 is release 0.1.0, and each entry of a list leads to the next version. To change a
 //! schema, append a file to its list and make the same change in `schema.sql` or
-//! `schema.postgres.sql`. Never edit a released migration.
+//! `schema.postgres.sql`.
+//!
+//! # Invariants
+//!
+//! - **Released migrations never change.**
+//! - **A SQLite file is migrated in one transaction,** so a crash leaves it at its former version.
+//! - **A file of an unknown version is refused before anything is written to it.**
 
 use std::path::Path;
 
@@ -15,6 +21,7 @@ use super::{DbError, Use};
 use crate::base::{kill, systemd};
 use crate::model::mark::{self, Digest};
 
+/// `inbox.db`.
 pub(crate) const INBOX: Store = Store {
     meta_table: "meta",
     unmarked_version: None,
@@ -69,8 +76,8 @@ pub(crate) const OUTBOX: Store = Store {
 pub(crate) const OUTBOX_INITIAL: &str = include_str!("migrations/outbox/0001_initial.sql");
 pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001_initial.sql");
 
-/// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again
-/// repairs the triggers.
+/// The migration that adds the log of opt-outs. It applies only to `outbox.db`, because
+/// applications' files have no opt-outs. Running it again repairs the triggers.
 pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
 
 /// A key in `outbox_meta`, set if the file had lost triggers before its migration from version 1.
@@ -87,6 +94,7 @@ pub(crate) const POSTGRES: Migrations = Migrations(&[
     include_str!("migrations/postgres/0005_pauses_and_reports.sql"),
 ]);
 
+/// The SQL of a store's migrations. The first entry leads to version 2.
 pub(crate) struct Migrations(&'static [&'static str]);
 
 impl Migrations {
@@ -121,6 +129,7 @@ pub(crate) struct Store {
     /// The table that holds the version, under the key `schema`. `PRAGMA user_version` is left to
     /// the application.
     meta_table: &'static str,
+    /// The version of a file that stores none. If `None`, such a file is refused.
     unmarked_version: Option<u32>,
     pub(crate) migrations: Migrations,
 }
@@ -129,15 +138,14 @@ impl Store {
     /// Opens a file of any supported version. Any other file is refused before anything is written
     /// to it.
     pub(crate) fn open(&self, path: &Path, purpose: Use) -> Result<Connection, DbError> {
-        let connection = super::open(
-            path,
-            if purpose == Use::Own {
-                Use::Application
-            } else {
-                purpose
-            },
-        )?;
+        // `Use::Own` sets the journal mode, which is a write. So that step follows the check.
+        let first_purpose = match purpose {
+            Use::Own => Use::Application,
+            other => other,
+        };
+        let connection = super::open(path, first_purpose)?;
         self.check(&connection, path)?;
+
         if purpose == Use::Own {
             super::prepare_own(&connection).map_err(|error| DbError::new(path, error))?;
         }
@@ -172,13 +180,16 @@ impl Store {
             .prepare_cached(&sql)?
             .query_row([], |row| row.get(0))
             .optional()?;
-        match (stored, self.unmarked_version) {
-            (None, Some(version)) => Ok(version),
-            (stored, _) => self
-                .migrations
-                .supported(stored.flatten().as_deref())
-                .map_err(super::other),
+
+        if stored.is_none()
+            && let Some(version) = self.unmarked_version
+        {
+            return Ok(version);
         }
+        let stored = stored.flatten();
+        self.migrations
+            .supported(stored.as_deref())
+            .map_err(super::other)
     }
 
     /// Stores the latest format version in a file that was recovered from a damaged database,
@@ -188,9 +199,8 @@ impl Store {
             "INSERT OR IGNORE INTO {} (key, value) VALUES ('schema', ?1)",
             self.meta_table
         );
-        connection
-            .execute(&sql, [self.migrations.latest()])
-            .map(drop)
+        connection.execute(&sql, [self.migrations.latest()])?;
+        Ok(())
     }
 
     /// The SQL that migrates from `version` to the latest version. If run on a newer file, it does
@@ -198,17 +208,15 @@ impl Store {
     pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
         let mut statements =
             self.statements_between(version, self.migrations.latest(), has_opt_outs);
-        // Only `outbox.db` has opt-outs. The agent migrates that file without repairing it, so
-        // record whether it has lost triggers.
+
+        // Only `outbox.db` has opt-outs, and the agent migrates that file without repairing it.
         if has_opt_outs && version == 1 {
-            statements += &format!(
-                "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \
-                 WHERE name IN ('outbox_same_key', 'outbox_insert', 'outbox_update', 'outbox_delete'));\n"
-            );
+            statements += &record_inherited_drift();
         }
         statements
     }
 
+    /// The SQL that migrates from `version` to `target`, and stores each version on the way.
     pub(crate) fn statements_between(
         &self,
         version: u32,
@@ -216,22 +224,20 @@ impl Store {
         has_opt_outs: bool,
     ) -> String {
         let table = self.meta_table;
-        let step = |(next, sql)| {
-            let sql = if sql == SUPPRESS_LOG && !has_opt_outs {
-                ""
-            } else {
-                sql
-            };
-            format!(
+
+        let mut statements = String::new();
+        for (next, sql) in self.migrations.after(version) {
+            if next > target {
+                break;
+            }
+            let is_skipped = sql == SUPPRESS_LOG && !has_opt_outs;
+            let sql = if is_skipped { "" } else { sql };
+            statements += &format!(
                 "{sql}INSERT INTO {table} (key, value) VALUES ('schema', {next})\n  \
                  ON CONFLICT (key) DO UPDATE SET value = {next} WHERE CAST(value AS INTEGER) < {next};\n"
-            )
-        };
-        self.migrations
-            .after(version)
-            .take_while(|(next, _)| *next <= target)
-            .map(step)
-            .collect()
+            );
+        }
+        statements
     }
 
     /// Applies all pending migrations in one transaction. Returns the previous version.
@@ -241,49 +247,75 @@ impl Store {
         if version == latest {
             return Ok(version);
         }
+
         let activity = format!(
             "migrating {} from format version {version} to {latest}",
             path.display()
         );
         log::info!("{activity}");
-        let migrated = systemd::extending_timeout(&activity, || {
-            define_digest(connection, "digest_of_name", mark::name_digest)?;
-            define_digest(connection, "digest_of_key", mark::key_digest)?;
-            let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            // Another process may have migrated the file before we had the lock.
-            let version = self.version(&tx)?;
-            // Recognise `outbox.db` by this key, not by its table `suppress`: an application may
-            // have its own table of that name.
-            let has_opt_outs = tx
-                .prepare(&format!(
-                    "SELECT 1 FROM {} WHERE key = 'opt_outs'",
-                    self.meta_table
-                ))?
-                .exists([])?;
-            tx.execute_batch(&self.statements(version, has_opt_outs))?;
-            kill::point("migrate-before-commit").map_err(|_| super::simulated_disk_full())?;
-            tx.commit()?;
-            kill::point("migrate-after-commit").map_err(|_| super::simulated_disk_full())
-        });
-        migrated.map(|()| version).map_err(|error| match DbError::new(path, error) {
-            DbError::Sqlite { source, .. } => DbError::unusable(
-                path,
-                format!("the migration to format version {latest} failed: {source}. No data is lost: fix the cause and try again"),
-            ),
-            other => other,
-        })
+        let Err(error) = systemd::extending_timeout(&activity, || self.apply_pending(connection))
+        else {
+            return Ok(version);
+        };
+
+        match DbError::new(path, error) {
+            DbError::Sqlite { source, .. } => {
+                let why = format!(
+                    "the migration to format version {latest} failed: {source}. No data is lost: fix the cause and try again"
+                );
+                Err(DbError::unusable(path, why))
+            }
+            other => Err(other),
+        }
+    }
+
+    fn apply_pending(&self, connection: &mut Connection) -> rusqlite::Result<()> {
+        define_digest(connection, "digest_of_name", mark::name_digest)?;
+        define_digest(connection, "digest_of_key", mark::key_digest)?;
+
+        let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        // Another process may have migrated the file before we had the lock.
+        let version = self.version(&tx)?;
+        let has_opt_outs = self.has_opt_outs(&tx)?;
+        tx.execute_batch(&self.statements(version, has_opt_outs))?;
+
+        kill::point("migrate-before-commit").map_err(|_| super::simulated_disk_full())?;
+        tx.commit()?;
+        kill::point("migrate-after-commit").map_err(|_| super::simulated_disk_full())
+    }
+
+    /// Whether the file is `outbox.db`. It is recognised by a key, not by its table `suppress`: an
+    /// application may have its own table of that name.
+    fn has_opt_outs(&self, connection: &Connection) -> rusqlite::Result<bool> {
+        let sql = format!("SELECT 1 FROM {} WHERE key = 'opt_outs'", self.meta_table);
+        connection.prepare(&sql)?.exists([])
     }
 }
 
-/// For the migration to inbox format 23. The SQL function takes a batch's secret and a text.
+/// The SQL that sets [`INHERITED_DRIFT`] if the file lacks one of the four triggers of version 1.
+fn record_inherited_drift() -> String {
+    format!(
+        "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \
+         WHERE name IN ('outbox_same_key', 'outbox_insert', 'outbox_update', 'outbox_delete'));\n"
+    )
+}
+
+/// Defines a SQL function that the migration to inbox format 23 calls with a batch's secret and a
+/// text.
 fn define_digest(
     connection: &Connection,
     name: &str,
     digest: fn(&hmac::Key, &str) -> Digest,
 ) -> rusqlite::Result<()> {
     connection.create_scalar_function(name, 2, FunctionFlags::SQLITE_UTF8, move |call| {
-        let [secret, text] = [0, 1].map(|index| call.get_raw(index).as_str().ok());
-        let secret = secret.map(|secret| hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()));
-        Ok(secret.zip(text).map(|(secret, text)| digest(&secret, text)))
+        let Ok(secret) = call.get_raw(0).as_str() else {
+            return Ok(None);
+        };
+        let Ok(text) = call.get_raw(1).as_str() else {
+            return Ok(None);
+        };
+
+        let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
+        Ok(Some(digest(&key, text)))
     })
 }

@@ -7,6 +7,7 @@ use rusqlite::{Error, Result, Row};
 
 use super::lossy::Lossy;
 
+/// A row, with the names of its columns.
 pub(crate) struct NamedRow<'a> {
     row: &'a Row<'a>,
     names: Vec<&'a str>,
@@ -44,12 +45,13 @@ impl<'a> NamedRow<'a> {
     fn index(&self, column: &str) -> Result<usize> {
         // Only an application's table can spell a name differently, and the exact comparison is
         // much cheaper.
-        let exact = self.names.iter().position(|name| *name == column);
-        let index = exact.or_else(|| {
-            self.names
-                .iter()
-                .position(|name| name.eq_ignore_ascii_case(column))
-        });
-        index.ok_or_else(|| Error::InvalidColumnName(column.to_owned()))
+        if let Some(index) = self.names.iter().position(|name| *name == column) {
+            return Ok(index);
+        }
+
+        self.names
+            .iter()
+            .position(|name| name.eq_ignore_ascii_case(column))
+            .ok_or_else(|| Error::InvalidColumnName(column.to_owned()))
     }
 }

@@ -1,4 +1,5 @@
-//! An r2d2 pool of read-only connections to one file.
+//! An r2d2 pool of read-only connections to one file. Queries read `inbox.db` through it, without
+//! asking the dispatcher.
 
 use std::ops::Deref;
 use std::panic::{RefUnwindSafe, UnwindSafe};
@@ -11,6 +12,7 @@ use scheduled_thread_pool::ScheduledThreadPool;
 
 use super::{DbError, FilePlace, Use};
 
+/// A connection that returns while this many are idle is closed.
 const IDLE_CONNECTIONS_MAX: u32 = 4;
 /// The most connections, far more than the server has threads. A thread may hold several, so
 /// waiting for a free one could deadlock.
@@ -70,24 +72,13 @@ impl Pool {
     pub fn get(&self) -> Result<Reader<'_>, DbError> {
         super::check_file(&self.path)?;
         let (place, readers) = self.opened.get_or_init(|| {
-            let readers = r2d2::Pool::builder()
-                .max_size(SIZE_MAX)
-                .min_idle(Some(0))
-                .idle_timeout(None)
-                .max_lifetime(None)
-                .error_handler(Box::new(NopErrorHandler))
-                .thread_pool(Arc::new(
-                    ScheduledThreadPool::builder()
-                        .num_threads(1)
-                        .thread_name_pattern("pool")
-                        .build(),
-                ))
-                .build_unchecked(Manager);
+            let readers = empty_pool();
             (FilePlace::of(&self.path), readers)
         });
         place
             .check()
             .map_err(|why| DbError::unusable(&self.path, why))?;
+
         let mut slot = readers
             .get()
             .map_err(|error| DbError::unusable(&self.path, error.to_string()))?;
@@ -101,17 +92,38 @@ impl Pool {
     /// has replaced it at that path.
     pub(crate) fn idle(&self) -> Option<Reader<'_>> {
         let (_, readers) = self.opened.get()?;
-        readers
-            .try_get()
-            .filter(|slot| slot.is_some())
-            .map(|slot| Reader(readers, slot))
+        let slot = readers.try_get()?;
+        if slot.is_none() {
+            return None;
+        }
+        Some(Reader(readers, slot))
     }
+}
+
+/// A pool that creates slots only on demand, and never expires one.
+fn empty_pool() -> r2d2::Pool<Manager> {
+    let thread = ScheduledThreadPool::builder()
+        .num_threads(1)
+        .thread_name_pattern("pool")
+        .build();
+
+    r2d2::Pool::builder()
+        .max_size(SIZE_MAX)
+        .min_idle(Some(0))
+        .idle_timeout(None)
+        .max_lifetime(None)
+        .error_handler(Box::new(NopErrorHandler))
+        .thread_pool(Arc::new(thread))
+        .build_unchecked(Manager)
 }
 
 impl Drop for Pool {
     /// Closes the connections now. r2d2's thread may keep its pool alive a moment longer.
     fn drop(&mut self) {
-        while let Some(mut slot) = self.opened.get().and_then(|(_, readers)| readers.try_get()) {
+        let Some((_, readers)) = self.opened.get() else {
+            return;
+        };
+        while let Some(mut slot) = readers.try_get() {
             *slot = None;
         }
     }

@@ -13,105 +13,113 @@ use super::{BUSY_TIMEOUT, DbError, Use, beside, holder, is_busy, place};
 use crate::base::{clock, user};
 use crate::model::fingerprint::random;
 
-/// Follows the path of a database in an error.
+/// The error for side files that are not shared. It is meant to follow the database's path.
 pub(crate) const NOT_SHARED: &str = "a program has it open with a -wal or -shm file that is not in its folder. If those were deleted, restart \
                                      that program. If it runs in a container, mount the folder and not only the file";
 
-/// Runs before a connection's first statement, which would create missing side files under this
-/// process's umask.
+/// Creates missing side files with the database's permissions. Call it before a connection's first
+/// statement, which would create them under this process's umask.
 pub(super) fn prepare(connection: &Connection, path: &Path, purpose: Use) -> Result<(), DbError> {
     let failed = |error| DbError::new(path, error);
     let file = DatabaseFile::of(connection).map_err(failed)?;
     let deadline = clock::mono() + BUSY_TIMEOUT;
+
     loop {
-        let (is_locked, attempt) = match file.lock_shared() {
-            Ok(()) => (true, prepare_locked(&file, path, purpose)),
-            Err(error) => (false, Err(error)),
+        let locked = file.lock_shared();
+        let was_locked = locked.is_ok();
+        let Err(error) = locked.and_then(|()| prepare_locked(&file, path, purpose)) else {
+            return Ok(());
         };
-        let Err(error) = attempt else { return Ok(()) };
         file.unlock().map_err(failed)?;
-        match is_busy(&error) {
-            true if clock::mono() < deadline => onceward_wal::sleep_ms(2),
-            true if is_locked => return Err(DbError::unusable(path, NOT_SHARED)),
-            _ => return Err(failed(error)),
+
+        if !is_busy(&error) {
+            return Err(failed(error));
         }
+        if clock::mono() >= deadline {
+            // With the shared lock taken, only a program that uses other side files is in the way.
+            return Err(if was_locked {
+                DbError::unusable(path, NOT_SHARED)
+            } else {
+                failed(error)
+            });
+        }
+        onceward_wal::sleep_ms(2);
     }
 }
 
-/// In WAL mode the lock stays, so that no other connection deletes the files before this one has
-/// opened them.
+/// The work of [`prepare`], under the shared lock. In WAL mode the lock stays, so that no other
+/// connection deletes the files before this one has opened them.
 fn prepare_locked(file: &DatabaseFile<'_>, path: &Path, purpose: Use) -> rusqlite::Result<()> {
     if !file.is_in_wal_mode()? {
         return file.unlock();
     }
-    let missing = Vec::from_iter(
-        ["-wal", "-shm"]
-            .map(|end| beside(path, end))
-            .into_iter()
-            .filter(|side| !side.exists()),
-    );
+
+    let missing: Vec<PathBuf> = ["-wal", "-shm"]
+        .into_iter()
+        .map(|suffix| beside(path, suffix))
+        .filter(|side| !side.exists())
+        .collect();
     // On a simulated disk, only SQLite sees the WAL.
     if missing.is_empty() || missing.len() == 2 && file.wal().is_some() {
         return Ok(());
     }
+
     // Two WALs or two wal-indexes for one database corrupt it.
     if purpose != Use::Reading {
         file.require_sole_use()?;
     }
-    if let Some(database) = std::fs::metadata(path)
-        .ok()
-        .filter(|database| database.mode() & 0o022 != 0)
+
+    const WRITABLE_BY_GROUP_OR_OTHERS: u32 = 0o022;
+    if let Ok(database) = std::fs::metadata(path)
+        && database.mode() & WRITABLE_BY_GROUP_OR_OTHERS != 0
     {
-        // After a failure, SQLite creates the file itself.
-        missing
-            .iter()
-            .for_each(|side| drop(create_like(&database, side)));
+        for side in &missing {
+            // After a failure, SQLite creates the file itself.
+            let _ = create_like(&database, side);
+        }
     }
     Ok(())
 }
 
-/// SQLite sets the mode only after it has created the file. A program that opens the file in
-/// between fails, or can only read.
+/// Creates an empty file that has the database's group and mode from the moment it appears. SQLite
+/// sets the mode only after it has created the file, and a program that opens the file in between
+/// fails, or can only read.
 fn create_like(database: &Metadata, path: &Path) -> std::io::Result<()> {
     let temporary = beside(path, &format!(".{}", random::<4>()));
     let file = File::create_new(&temporary)?;
+
     // This fails under the unit's system call filter. The file then gets its group from a
     // set-group-ID folder.
-    let _ = fchown(
-        &file,
-        user::is_root().then(|| database.uid()),
-        Some(database.gid()),
-    );
+    let owner = user::is_root().then_some(database.uid());
+    let _ = fchown(&file, owner, Some(database.gid()));
     let prepared = file.set_permissions(Permissions::from_mode(database.mode() & 0o777));
     drop(file); // before SQLite can have locks on it
-    prepared
-        .and_then(|()| {
-            Ok(renameat_with(
-                CWD,
-                &temporary,
-                CWD,
-                path,
-                RenameFlags::NOREPLACE,
-            )?)
-        })
-        .inspect_err(|_| drop(std::fs::remove_file(&temporary)))
+
+    let created = prepared.and_then(|()| {
+        renameat_with(CWD, &temporary, CWD, path, RenameFlags::NOREPLACE).map_err(Into::into)
+    });
+    if created.is_err() {
+        let _ = std::fs::remove_file(&temporary);
+    }
+    created
 }
 
 /// Whether a program has the database open in WAL mode with other side files than those in its
 /// folder. Slow: it reads `/proc/locks`.
 pub(crate) fn has_stray_user(path: &Path) -> bool {
-    // A connection has no wal-index for a moment when it opens, and when it closes.
-    let first = if beside(path, "-shm").exists() {
-        holder::without_index(path)
-    } else {
-        Vec::new()
-    };
-    !first.is_empty() && {
-        std::thread::sleep(std::time::Duration::from_millis(300));
-        holder::without_index(path)
-            .iter()
-            .any(|pid| first.contains(pid))
+    if !beside(path, "-shm").exists() {
+        return false;
     }
+    let suspects = holder::without_index(path);
+    if suspects.is_empty() {
+        return false;
+    }
+
+    // A connection has no wal-index for a moment when it opens and when it closes, so look twice.
+    std::thread::sleep(std::time::Duration::from_millis(300));
+    holder::without_index(path)
+        .iter()
+        .any(|pid| suspects.contains(pid))
 }
 
 /// The identity of the side files that an open connection uses.
@@ -124,26 +132,28 @@ pub(crate) struct SideFiles {
 #[derive(Debug)]
 struct SideFile {
     path: PathBuf,
-    /// `None` outside WAL mode.
+    /// The file's device and inode. `None` outside WAL mode.
     id: Option<(u64, u64)>,
 }
 
 impl SideFile {
+    fn at(path: PathBuf) -> Self {
+        let id = place(&path);
+        Self { path, id }
+    }
+
     fn is_replaced(&self) -> bool {
         self.id.is_some() && place(&self.path) != self.id
     }
 }
 
 impl SideFiles {
-    /// Call this after the connection's first read.
+    /// Records the current side files. Call this after the connection's first read.
     pub(crate) fn of(path: &Path) -> Self {
-        let [wal, index] = ["-wal", "-shm"]
-            .map(|end| beside(path, end))
-            .map(|path| SideFile {
-                id: place(&path),
-                path,
-            });
-        Self { wal, index }
+        Self {
+            wal: SideFile::at(beside(path, "-wal")),
+            index: SideFile::at(beside(path, "-shm")),
+        }
     }
 
     /// The file that was deleted or replaced, if any.
@@ -158,14 +168,16 @@ impl SideFiles {
         self.wal.is_replaced()
     }
 
-    /// Whether a checkpoint can lose nobody's commits. That fails if another program may have
-    /// written a frame that we cannot see.
+    /// Whether a checkpoint is safe. It is not if another program may have written a frame that we
+    /// cannot see.
     pub(crate) fn allow_checkpoint(&self) -> bool {
         if !self.wal.is_replaced() {
             return !self.index.is_replaced();
         }
-        std::fs::metadata(&self.wal.path)
-            .ok()
-            .is_none_or(|new| new.len() == 0 && !self.index.is_replaced())
+
+        match std::fs::metadata(&self.wal.path) {
+            Ok(new_wal) => new_wal.len() == 0 && !self.index.is_replaced(),
+            Err(_) => true,
+        }
     }
 }

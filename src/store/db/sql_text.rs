@@ -11,32 +11,20 @@ pub(crate) struct Token {
     span: Range<usize>,
 }
 
+/// The tokens of `sql`, without whitespace and comments.
 pub(crate) fn tokens(sql: &str) -> Vec<Token> {
-    let is_word = |c: char| c.is_alphanumeric() || c == '_';
     let mut tokens = Vec::new();
     let mut start = 0;
+
     while let Some(first) = sql[start..].chars().next() {
-        let rest = &sql[start..];
-        let through = |skip: usize, end: &str| {
-            rest[skip..]
-                .find(end)
-                .map_or(rest.len(), |at| skip + at + end.len())
-        };
-        let raw = &rest[..match first {
-            '-' if rest.starts_with("--") => through(2, "\n"),
-            '/' if rest.starts_with("/*") => through(2, "*/"),
-            '$' if rest.starts_with("$$") => through(2, "$$"),
-            '\'' | '"' | '`' => through(1, &rest[..1]),
-            '[' => through(1, "]"),
-            _ if is_word(first) => rest.find(|c| !is_word(c)).unwrap_or(rest.len()),
-            _ => first.len_utf8(),
-        }];
-        let span = start..start + raw.len();
+        let span = start..start + token_length(&sql[start..], first);
+        let raw = &sql[span.clone()];
         start = span.end;
+        if first.is_whitespace() || raw.starts_with("--") || raw.starts_with("/*") {
+            continue;
+        }
+
         let text = match first {
-            _ if first.is_whitespace() || raw.starts_with("--") || raw.starts_with("/*") => {
-                continue;
-            }
             '\'' | '$' => raw.to_owned(),
             _ => raw.trim_matches(['"', '`', '[', ']']).to_ascii_lowercase(),
         };
@@ -45,19 +33,42 @@ pub(crate) fn tokens(sql: &str) -> Vec<Token> {
     tokens
 }
 
+/// The length in bytes of the token or comment at the start of `rest`, whose first character is
+/// `first`. One that is not terminated extends to the end.
+fn token_length(rest: &str, first: char) -> usize {
+    let is_word = |c: char| c.is_alphanumeric() || c == '_';
+    let through = |skip: usize, end: &str| {
+        rest[skip..]
+            .find(end)
+            .map_or(rest.len(), |at| skip + at + end.len())
+    };
+
+    match first {
+        '-' if rest.starts_with("--") => through(2, "\n"),
+        '/' if rest.starts_with("/*") => through(2, "*/"),
+        '$' if rest.starts_with("$$") => through(2, "$$"),
+        '\'' | '"' | '`' => through(1, &rest[..1]),
+        '[' => through(1, "]"),
+        _ if is_word(first) => rest.find(|c| !is_word(c)).unwrap_or(rest.len()),
+        _ => first.len_utf8(),
+    }
+}
+
 pub(crate) fn words(tokens: &[Token]) -> Vec<&str> {
     tokens.iter().map(|token| token.text.as_str()).collect()
 }
 
+/// The tokens of `sql`, joined by single spaces.
 pub(crate) fn normalize(sql: &str) -> String {
     words(&tokens(sql)).join(" ")
 }
 
+/// The original text of `sql` from the first of these tokens to the last.
 pub(crate) fn source<'a>(sql: &'a str, tokens: &[Token]) -> &'a str {
-    tokens
-        .first()
-        .zip(tokens.last())
-        .map_or("", |(first, last)| &sql[first.span.start..last.span.end])
+    match tokens.first().zip(tokens.last()) {
+        Some((first, last)) => &sql[first.span.start..last.span.end],
+        None => "",
+    }
 }
 
 /// The comma-separated items in the first pair of parentheses, such as the columns of a CREATE
@@ -66,10 +77,17 @@ pub(crate) fn list_items(tokens: &[Token]) -> Vec<&[Token]> {
     let mut items = Vec::new();
     let mut depth = 0;
     let mut start = 0;
+
     for (at, token) in tokens.iter().enumerate() {
         match (token.text.as_str(), depth) {
-            ("(", 0) => (depth, start) = (1, at + 1),
-            (",", 1) => items.push(&tokens[std::mem::replace(&mut start, at + 1)..at]),
+            ("(", 0) => {
+                depth = 1;
+                start = at + 1;
+            }
+            (",", 1) => {
+                items.push(&tokens[start..at]);
+                start = at + 1;
+            }
             (")", 1) => {
                 items.push(&tokens[start..at]);
                 break;

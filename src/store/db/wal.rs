@@ -13,6 +13,14 @@
 //!   as copied.
 //! - A commit that was interrupted during its sync becomes visible instead of being overwritten.
 //!   Litestream reads the WAL without the index, so it may already have replicated that commit.
+//!
+//! # Invariants
+//!
+//! - **Nothing is sent on top of a sync that may have failed.** At startup and after a failed
+//!   commit, this module verifies the WAL's frames under the write lock, rewrites them in place and
+//!   syncs them. The first start after a reboot skips this for `inbox.db` (`boot.rs`).
+//! - **Only verified bytes are written, and only where they were read.** So no reader's snapshot
+//!   changes, and a WAL that lacks its last commit is reported instead of being made durable.
 
 use std::path::Path;
 
@@ -64,7 +72,9 @@ pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteErr
     match result {
         // Truncating frees disk space, unless a reader uses the WAL. A failure loses nothing,
         // because the WAL is durable.
-        Ok(()) => drop(super::try_truncate_wal(connection)),
+        Ok(()) => {
+            let _ = super::try_truncate_wal(connection);
+        }
         // A checkpoint would copy the damaged frames into the database without verifying them.
         Err(RewriteError::Damaged) => super::skip_checkpoint_on_close(connection),
         Err(RewriteError::Sqlite(_)) => {}
@@ -75,19 +85,24 @@ pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteErr
 /// The size of the commits since the WAL was last restarted. The file can be larger.
 pub(crate) fn used_bytes(path: &Path) -> Option<u64> {
     let reader = super::open(path, super::Use::Reading).ok()?;
+
     let frames: u32 = reader
         .query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get("log"))
         .ok()?;
     let page_bytes: u32 = reader
         .query_row("PRAGMA page_size", [], |row| row.get(0))
         .ok()?;
+
     Some(u64::from(frames) * (u64::from(page_bytes) + FRAME_HEADER_BYTES as u64))
 }
 
+/// Under the write lock, writes the header and every valid frame again, syncs the WAL, and
+/// invalidates its index.
 fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
     let wal = LockedWal::new(connection)?;
     let last_commit = wal.last_commit();
     let mut has_last_commit = last_commit.frame == 0;
+
     let Some(header) = Header::read(&wal)? else {
         // The WAL has no valid header. That is harmless if it should have no commits, because the
         // next commit writes and syncs a new one.
@@ -97,21 +112,26 @@ fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
             Err(RewriteError::Damaged)
         };
     };
+
     wal.write_at(&header.0, 0)?;
     let mut frame = vec![0; FRAME_HEADER_BYTES + header.page_bytes()];
     let mut offset = HEADER_BYTES as i64;
     let mut checksum = header.checksum();
+
     for number in 1.. {
         wal.read_at(&mut frame, offset)?;
         let Some(next) = header.verify(&frame, checksum) else {
             break;
         };
         wal.write_at(&frame, offset)?;
-        (offset, checksum) = (offset + frame.len() as i64, next);
+        offset += frame.len() as i64;
+        checksum = next;
+
         // Frames from an earlier WAL or a failed commit can be valid too, so compare the checksum
         // as well as the frame number.
         has_last_commit |= number == last_commit.frame && checksum == last_commit.checksum;
     }
+
     if !has_last_commit {
         return Err(RewriteError::Damaged);
     }
@@ -122,8 +142,9 @@ fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
 
 /// How far a WAL has been read.
 pub(super) struct Position {
-    /// The salt changes whenever the WAL restarts.
+    /// The WAL's salt, which changes whenever the WAL restarts.
     salt: Option<[u32; 2]>,
+    /// The number of frames read.
     frame: u32,
 }
 
@@ -148,16 +169,16 @@ impl Position {
         if first == self.frame {
             return Ok(Vec::new());
         }
-        let header = Header::read(wal)?
-            .filter(|_| first < self.frame)
-            .ok_or(RewriteError::Damaged)?;
+
+        let header = match Header::read(wal)? {
+            Some(header) if first < self.frame => header,
+            _ => return Err(RewriteError::Damaged.into()),
+        };
         let frame_bytes = (FRAME_HEADER_BYTES + header.page_bytes()) as i64;
         let page_of = |frame: u32| {
+            let offset = HEADER_BYTES as i64 + i64::from(frame) * frame_bytes;
             let mut number = [0; 4];
-            wal.read_at(
-                &mut number,
-                HEADER_BYTES as i64 + i64::from(frame) * frame_bytes,
-            )?;
+            wal.read_at(&mut number, offset)?;
             Ok(u32::from_be_bytes(number))
         };
         (first..self.frame).map(page_of).collect()
@@ -171,6 +192,7 @@ impl Header {
     fn read(wal: &LockedWal<'_>) -> rusqlite::Result<Option<Self>> {
         let mut header = Self([0; HEADER_BYTES]);
         wal.read_at(&mut header.0, 0)?;
+
         let is_valid = header.page_bytes().is_power_of_two()
             && (512..=65_536).contains(&header.page_bytes())
             && header.add_to_checksum([0, 0], &header.0[..24]) == header.checksum();
@@ -194,8 +216,11 @@ impl Header {
     fn verify(&self, frame: &[u8], previous: [u32; 2]) -> Option<[u32; 2]> {
         let checksum = self.add_to_checksum(previous, &frame[..8]);
         let checksum = self.add_to_checksum(checksum, &frame[FRAME_HEADER_BYTES..]);
+
+        let has_page_number = word(frame, 0) != 0;
         let has_salt = frame[8..16] == self.0[16..24];
-        (word(frame, 0) != 0 && has_salt && checksum_at(frame, 16) == checksum).then_some(checksum)
+        let has_checksum = checksum_at(frame, 16) == checksum;
+        (has_page_number && has_salt && has_checksum).then_some(checksum)
     }
 
     fn add_to_checksum(&self, [mut first, mut second]: [u32; 2], bytes: &[u8]) -> [u32; 2] {
@@ -205,6 +230,7 @@ impl Header {
         } else {
             u32::from_le_bytes
         };
+
         for &[a, b, c, d, e, f, g, h] in bytes.as_chunks().0 {
             first = first
                 .wrapping_add(decode([a, b, c, d]))

@@ -4,14 +4,14 @@ use std::path::Path;
 
 use rusqlite::{Connection, Result};
 
-/// Makes a consistent snapshot. Fails on a damaged file.
+/// Copies a consistent snapshot to a new file. Fails on a damaged database.
 pub(crate) fn copy_rows(database: &Connection, to: &Path) -> Result<()> {
-    database
-        .execute("VACUUM INTO ?1", [to.to_string_lossy()])
-        .map(drop)
+    database.execute("VACUUM INTO ?1", [to.to_string_lossy()])?;
+    Ok(())
 }
 
-/// In memory, the temporary copy would exceed the service's limit.
+/// Rewrites the database without its free pages. The temporary copy is a file, because in memory it
+/// would exceed the service's limit.
 pub(crate) fn rebuild(database: &Connection) -> Result<()> {
     database.execute_batch("PRAGMA temp_store = FILE; VACUUM")
 }
@@ -21,7 +21,7 @@ pub(crate) fn checkpoint(database: &Connection) -> Result<()> {
     database.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |_| Ok(()))
 }
 
-/// Needs exclusive access, and checkpoints the file.
+/// Checkpoints the database and switches it to a rollback journal. Needs exclusive access.
 pub(crate) fn leave_wal_mode(database: &Connection) -> Result<()> {
     database.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(()))
 }
@@ -30,7 +30,7 @@ pub(crate) fn page_bytes(database: &Connection) -> Result<u32> {
     database.pragma_query_value(None, "page_size", |row| row.get(0))
 }
 
-/// For the `sqlite3` program.
+/// The statement that attaches the outbox at `uri` in the `sqlite3` program.
 pub(crate) fn attach_as_producers(uri: &str) -> String {
     format!("ATTACH '{}' AS producers", uri.replace('\'', "''"))
 }

@@ -6,6 +6,11 @@
 //! that the sweep has passed. So a second step lists what is left in a snapshot, and clears those
 //! pages and every page that the WAL shows as written since. After its last commit, no page has
 //! anything that was deleted before the snapshot.
+//!
+//! # Invariants
+//!
+//! - **Only unused bytes are overwritten.** That is why this may write `inbox.db`, which otherwise
+//!   only the dispatcher does. Each page is read again under the write lock before it is cleared.
 
 mod page;
 #[cfg(test)]
@@ -24,16 +29,18 @@ use super::wal::Position;
 use super::{DbError, FilePlace, Use};
 use crate::base::{clock, disk};
 
-/// The limits of one transaction. Pages are also read in groups of this size without the write
-/// lock.
+/// The most pages that one transaction reads. A survey pauses after as many.
 const READS_MAX: usize = 8_192;
+/// The most pages that one transaction writes.
 const WRITES_MAX: usize = 1_024;
 /// How many more transactions than its own list needs a snapshot may take to catch up with other
 /// writers.
 const CATCH_UP_MAX: usize = 100;
+/// How many snapshots to try before giving up.
 const SNAPSHOTS_MAX: usize = 5;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// Leaves room for a WAL of ordinary size, so that scrubbing never stops sending.
+/// The free disk space that scrubbing needs. It leaves room for a WAL of ordinary size, so that
+/// scrubbing never stops sending.
 pub(crate) const FREE_BYTES_MIN: u64 = disk::FREE_MIN + (16 << 20);
 
 /// Called between steps, while other connections can write. Waits for the given time, and returns
@@ -43,7 +50,7 @@ pub(crate) type Pause<'a> = &'a mut dyn FnMut(Duration) -> bool;
 /// Why a database may still have remnants.
 #[derive(Debug)]
 pub(crate) enum ScrubError {
-    /// By its [`Pause`].
+    /// Its [`Pause`] has asked it to stop.
     Interrupted,
     /// SQLite was built without `sqlite_dbpage`, or the file has `auto_vacuum` or too many pages.
     Unsupported,
@@ -58,7 +65,8 @@ impl From<rusqlite::Error> for ScrubError {
     }
 }
 
-/// Old frames stay in the WAL until the caller truncates it.
+/// Clears every remnant in the database file. Old frames stay in the WAL until the caller truncates
+/// it.
 pub(crate) fn scrub(path: &Path, pause: Pause<'_>) -> Result<(), ScrubError> {
     let open = |purpose| super::open(path, purpose).map_err(ScrubError::Open);
     let mut writer = open(Use::Own)?;
@@ -69,6 +77,7 @@ pub(crate) fn scrub(path: &Path, pause: Pause<'_>) -> Result<(), ScrubError> {
         reader,
         pause,
     };
+
     scrub.sweep(&mut writer)?;
     for _ in 0..SNAPSHOTS_MAX {
         let is_clean = scrub.finish(&mut writer)?;
@@ -96,14 +105,16 @@ struct Pending {
     /// For free and overflow pages, where their unused bytes begin in the snapshot. Unlike a b-tree
     /// page, they do not say so themselves.
     tails: BTreeMap<u32, usize>,
-    /// Such pages that were written since. Their former use says nothing about them now.
+    /// The pages in `tails` that were written since the snapshot. Their former use says nothing
+    /// about them now.
     reused: BTreeSet<u32>,
-    /// One of those may have kept its remnants.
+    /// Whether a reused page may have kept its remnants.
     needs_new_snapshot: bool,
 }
 
 impl Scrub<'_, '_> {
-    /// Does most of the work after its snapshot has ended, which would make the WAL grow with each
+    /// The first step: clears the b-tree pages that have remnants, which is most of the work. It
+    /// ends its snapshot before it writes, because an open one would make the WAL grow with each
     /// transaction. A damaged file stays unchanged.
     fn sweep(&mut self, writer: &mut Connection) -> Result<(), ScrubError> {
         self.reader.execute_batch("BEGIN")?;
@@ -111,26 +122,33 @@ impl Scrub<'_, '_> {
             mut pages, tails, ..
         } = self.survey()?;
         self.reader.execute_batch("COMMIT")?;
+
         pages.retain(|number| !tails.contains_key(number));
         let mut pending = Pending {
             pages,
             ..Pending::default()
         };
+
         while !pending.pages.is_empty() {
-            self.clear_some(self.lock(writer)?.into_transaction(), &mut pending)?;
+            let transaction = self.lock(writer)?.into_transaction();
+            self.clear_some(transaction, &mut pending)?;
         }
         Ok(())
     }
 
+    /// The second step: clears what is left in a new snapshot, and what is written meanwhile.
     /// Returns whether the file is clean. Leaves the reader in its snapshot.
     fn finish(&mut self, writer: &mut Connection) -> Result<bool, ScrubError> {
+        // The lock makes the snapshot begin exactly at this position.
         let wal = self.lock(writer)?;
         let mut position = Position::at_end(&wal)?;
         self.reader
             .execute_batch("BEGIN; SELECT count(*) FROM sqlite_schema")?;
         drop(wal);
+
         let mut pending = self.survey()?;
-        for _ in 0..pending.pages.len() / WRITES_MAX + CATCH_UP_MAX {
+        let transactions_max = pending.pages.len() / WRITES_MAX + CATCH_UP_MAX;
+        for _ in 0..transactions_max {
             let wal = self.lock(writer)?;
             for number in position.advance(&wal)? {
                 pending.pages.insert(number);
@@ -138,6 +156,7 @@ impl Scrub<'_, '_> {
                     pending.reused.insert(number);
                 }
             }
+
             self.clear_some(wal.into_transaction(), &mut pending)?;
             if pending.pages.is_empty() {
                 return Ok(!pending.needs_new_snapshot);
@@ -154,6 +173,7 @@ impl Scrub<'_, '_> {
         let pause = &mut self.pause;
         let page_count = page_count(reader)?;
         let mut pending = Pending::default();
+
         let mut is_seen = vec![false; page_count as usize + 1];
         let mut seen = 0;
         let mut visit = |number: u32, tail: Option<usize>| {
@@ -161,21 +181,27 @@ impl Scrub<'_, '_> {
             if std::mem::replace(&mut is_seen[number as usize], true) {
                 return Err(damaged().into());
             }
-            let unused = tail.map(|tail| Vec::from_iter(Some(tail..page.len())));
-            if unused
-                .or_else(|| page::unused_in_btree(&page))
-                .is_some_and(|unused| page::clear(&mut page, unused))
-            {
+
+            let unused = match tail {
+                Some(tail) => Some(rest_of(&page, tail)),
+                None => page::unused_in_btree(&page),
+            };
+            let has_remnants = unused.is_some_and(|unused| page::clear(&mut page, unused));
+            if has_remnants {
                 pending.pages.insert(number);
-                pending.tails.extend(tail.map(|tail| (number, tail)));
+                if let Some(tail) = tail {
+                    pending.tails.insert(number, tail);
+                }
             }
+
             seen += 1;
             if seen % READS_MAX == 0 && !pause(Duration::ZERO) {
-                Err(ScrubError::Interrupted)
-            } else {
-                Ok(())
+                return Err(ScrubError::Interrupted);
             }
+            Ok(())
         };
+
+        // The pages in use.
         let mut used = reader.prepare("SELECT pageno, pagetype, payload FROM dbstat")?;
         let mut rows = used.query([])?;
         while let Some(row) = rows.next()? {
@@ -186,22 +212,23 @@ impl Scrub<'_, '_> {
             };
             visit(row.get("pageno")?, tail)?;
         }
+
+        // The free pages.
         let mut next = page::first_trunk(&read(reader, 1)?.ok_or_else(damaged)?);
         while next != 0 {
             let trunk = read(reader, next)?
                 .and_then(|page| Trunk::read(&page, page_count))
                 .ok_or_else(damaged)?;
             visit(next, trunk.stale_from)?;
-            trunk
-                .leaves
-                .iter()
-                .try_for_each(|leaf| visit(*leaf, Some(0)))?;
+            for &leaf in &trunk.leaves {
+                visit(leaf, Some(0))?;
+            }
             next = trunk.next;
         }
         Ok(pending)
     }
 
-    /// One transaction, and then a pause of the same length for the other writers.
+    /// Clears pending pages in one transaction, and then pauses for as long, for the other writers.
     fn clear_some(
         &mut self,
         transaction: Transaction<'_>,
@@ -210,6 +237,7 @@ impl Scrub<'_, '_> {
         let began = clock::mono();
         let mut writes = 0;
         page_count(&transaction)?; // an administrator may have changed the format meanwhile
+
         for _ in 0..READS_MAX {
             let Some(number) = pending.pages.pop_first() else {
                 break;
@@ -217,6 +245,7 @@ impl Scrub<'_, '_> {
             let Some(mut page) = read(&transaction, number)? else {
                 continue;
             };
+
             let unused = self.unused(&transaction, number, &page, pending)?;
             if unused.is_some_and(|unused| page::clear(&mut page, unused)) {
                 if writes == 0 {
@@ -227,16 +256,16 @@ impl Scrub<'_, '_> {
                     .execute(params![number, page])?;
                 writes += 1;
             }
+
             if writes == WRITES_MAX {
                 break;
             }
         }
+
         transaction.commit()?;
-        self.pause(
-            clock::mono()
-                .saturating_duration_since(began)
-                .min(PAUSE_MAX),
-        )
+
+        let took = clock::mono().saturating_duration_since(began);
+        self.pause(took.min(PAUSE_MAX))
     }
 
     /// The bytes of a pending page that can be cleared under the write lock.
@@ -250,26 +279,29 @@ impl Scrub<'_, '_> {
         let Some(tail) = pending.tails.remove(&number) else {
             return Ok(page::unused_in_btree(page));
         };
-        let rest = |from: usize| Vec::from_iter(Some(from..page.len()));
-        let former = read(&self.reader, number)?.unwrap_or_default();
+
         // The comparison is a second safeguard, because a mistake here would destroy a row.
+        let former = read(&self.reader, number)?.unwrap_or_default();
         if !pending.reused.remove(&number) && former == page {
-            return Ok(Some(rest(tail)));
+            return Ok(Some(rest_of(page, tail)));
         }
+
         // Each allocation writes the first trunk, so waiting for a snapshot in which it stays the
         // same could take forever.
         let page_count = page_count(transaction)?;
         if read(transaction, 1)?.is_some_and(|first| page::first_trunk(&first) == number)
             && let Some(trunk) = Trunk::read(page, page_count)
         {
-            return Ok(trunk.stale_from.map(rest));
+            return Ok(trunk.stale_from.map(|from| rest_of(page, from)));
         }
+
         let unused = page::unused_in_btree(page);
         pending.needs_new_snapshot |=
             unused.is_none() && page::keeps_text(&former, page, tail, page_count);
         Ok(unused)
     }
 
+    /// Takes the write lock, unless the file was replaced.
     fn lock<'c>(&self, writer: &'c mut Connection) -> Result<LockedWal<'c>, ScrubError> {
         self.place.check().map_err(ScrubError::Unusable)?;
         Ok(LockedWal::new(writer)?)
@@ -295,13 +327,21 @@ impl Scrub<'_, '_> {
     }
 }
 
-/// Fails unless the first byte of each page tells whether it belongs to a b-tree.
+/// The bytes of a page from the offset `from` on, as a list of ranges to clear.
+fn rest_of(page: &[u8], from: usize) -> Vec<Range<usize>> {
+    let rest = from..page.len();
+    vec![rest]
+}
+
+/// The number of pages. Fails unless the first byte of each page tells whether it belongs to a
+/// b-tree.
 fn page_count(connection: &Connection) -> Result<u32, ScrubError> {
     let (count, has_table) = connection.query_row(
         "SELECT page_count, sqlite_compileoption_used('ENABLE_DBPAGE_VTAB') FROM pragma_page_count",
         [],
         |row| Ok((row.get::<_, u32>(0)?, row.get::<_, bool>(1)?)),
     )?;
+
     let is_supported = has_table
         && count < page::PAGES_MAX
         && read(connection, 1)?.is_some_and(|first| page::has_plain_pages(&first));
@@ -312,7 +352,7 @@ fn page_count(connection: &Connection) -> Result<u32, ScrubError> {
     }
 }
 
-/// `None` beyond the end of the file.
+/// The content of a page. `None` beyond the end of the file.
 fn read(connection: &Connection, number: u32) -> rusqlite::Result<Option<Vec<u8>>> {
     connection
         .prepare_cached("SELECT data FROM sqlite_dbpage WHERE pgno = ?1")?

@@ -1,0 +1,137 @@
+//! Classifies SQLite's errors, for operators and for callers that decide whether to retry.
+
+use std::path::{Path, PathBuf};
+
+use rusqlite::ErrorCode;
+
+use super::{holder, is_writable};
+use crate::model::reason::ReasonCode;
+
+const DAMAGED: &str =
+    "is damaged or is not a SQLite database. If it is damaged, keep a copy, then restore a backup";
+
+/// A database error, classified by how an operator fixes it.
+#[derive(Debug, thiserror::Error)]
+pub enum DbError {
+    /// There is no such file.
+    #[error("{}: no such database", .0.display())]
+    Missing(PathBuf),
+    /// The user lacks permission.
+    #[error("{}: permission denied", .0.display())]
+    NotPermitted(PathBuf),
+    /// Another process holds a lock on the database.
+    #[error("{}: locked by another process{holder}", path.display())]
+    Locked {
+        /// The file.
+        path: PathBuf,
+        /// A suffix for the error message, such as `; held by pid 12 [sqlite3]`. Empty if the
+        /// process is unknown.
+        holder: String,
+    },
+    /// The file is damaged, has an unsupported version, or is not an Onceward database.
+    #[error("{}: {reason}", path.display())]
+    Unusable {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong, and what to do.
+        reason: String,
+    },
+    /// Any other SQLite error.
+    #[error("{}: {source}", path.display())]
+    Sqlite {
+        /// The file.
+        path: PathBuf,
+        /// SQLite's error.
+        source: rusqlite::Error,
+    },
+}
+
+impl DbError {
+    /// Classifies a SQLite error and adds the path.
+    pub fn new(path: &Path, source: rusqlite::Error) -> Self {
+        let path = path.to_owned();
+        match source.sqlite_error_code() {
+            Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => {
+                let holder = holder::in_words(&path);
+                Self::Locked { path, holder }
+            }
+            Some(ErrorCode::PermissionDenied | ErrorCode::ReadOnly | ErrorCode::CannotOpen)
+                if !may_write(&path) =>
+            {
+                Self::NotPermitted(path)
+            }
+            Some(ErrorCode::NotADatabase | ErrorCode::DatabaseCorrupt) => {
+                let reason = DAMAGED.into();
+                Self::Unusable { path, reason }
+            }
+            _ => Self::Sqlite { path, source },
+        }
+    }
+
+    /// Formats this error as the reason (`CODE: detail`) that `onceward status` shows for a source.
+    pub(crate) fn source_reason(&self) -> String {
+        let code = match self {
+            Self::Missing(_) => ReasonCode::SourceMissing,
+            Self::NotPermitted(_) => ReasonCode::SourceDenied,
+            Self::Locked { .. } => ReasonCode::SourceLocked,
+            Self::Unusable { .. } | Self::Sqlite { .. } => ReasonCode::SourceUnusable,
+        };
+        code.with(self)
+    }
+
+    /// Creates a [`Self::Unusable`].
+    pub fn unusable(path: &Path, reason: impl Into<String>) -> Self {
+        Self::Unusable {
+            path: path.to_owned(),
+            reason: reason.into(),
+        }
+    }
+}
+
+/// Whether an error concerns the whole database (locked, full, corrupt) rather than one row.
+pub fn is_about_the_file(error: &rusqlite::Error) -> bool {
+    use ErrorCode::*;
+    matches!(
+        error.sqlite_error_code(),
+        Some(
+            DatabaseBusy
+                | DatabaseLocked
+                | DiskFull
+                | SystemIoFailure
+                | DatabaseCorrupt
+                | NotADatabase
+                | OutOfMemory
+                | ReadOnly
+                | CannotOpen
+                | PermissionDenied
+                | FileLockingProtocolFailed
+                | OperationInterrupted
+        )
+    )
+}
+
+/// Whether the file and its directory, where SQLite creates the WAL, are writable.
+fn may_write(path: &Path) -> bool {
+    is_writable(path) && path.parent().is_none_or(is_writable)
+}
+
+/// Whether another connection holds a lock, so that a later attempt may succeed.
+pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
+    matches!(
+        error.sqlite_error_code(),
+        Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked)
+    )
+}
+
+/// Wraps a custom message in SQLite's error type.
+pub fn other(text: impl Into<String>) -> rusqlite::Error {
+    rusqlite::Error::ToSqlConversionFailure(text.into().into())
+}
+
+/// The error to return when a test injects a failure at a [`crate::base::kill::point`].
+pub(crate) fn simulated_disk_full() -> rusqlite::Error {
+    rusqlite::Error::SqliteFailure(
+        rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_FULL),
+        Some("failure injected by a test".into()),
+    )
+}
