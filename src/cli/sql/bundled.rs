@@ -71,7 +71,7 @@ fn open(inbox_uri: &str, attach: &str) -> rusqlite::Result<Connection> {
 }
 
 fn print_result(statement: &mut Statement<'_>) -> Result<(), Refusal> {
-    let headings = Vec::from_iter(statement.column_names().into_iter().map(str::to_owned));
+    let headings = Vec::from_iter(statement.column_names().map(str::to_owned));
     let is_escaped = io::stdout().is_terminal();
     let mut rows = statement.raw_query().mapped(|row| {
         let cells = (0..headings.len()).map(|column| Ok(text_of(row.get_ref(column)?, is_escaped)));

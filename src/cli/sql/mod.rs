@@ -10,6 +10,8 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
+
 use jiff::tz::TimeZone;
 
 use super::print::{self, errln};
@@ -83,11 +85,9 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
 }
 
 fn read_only_uri(path: &Path) -> String {
-    let path = path.to_string_lossy();
-    let path = percent_encoding::utf8_percent_encode(&path, percent_encoding::CONTROLS)
-        .to_string()
-        .replace('?', "%3f")
-        .replace('#', "%23");
+    const SPECIAL: &AsciiSet = &CONTROLS.add(b'%').add(b'?').add(b'#');
+
+    let path = percent_encode(path.as_os_str().as_encoded_bytes(), SPECIAL);
     format!("file:{path}?mode=ro")
 }
 
@@ -150,4 +150,18 @@ fn zone_for_libc(zone: &TimeZone) -> String {
     // POSIX inverts the sign of the offset.
     let sign = if offset.starts_with('-') { '+' } else { '-' };
     format!("LOCAL{}{}", sign, &offset[1..])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sqlite_finds_a_file_whose_name_looks_like_a_uri() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("100%41 #1?.db");
+        std::fs::write(&path, "").expect("written");
+
+        rusqlite::Connection::open(read_only_uri(&path)).expect("it is found");
+    }
 }

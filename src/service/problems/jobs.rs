@@ -66,7 +66,7 @@ impl Survey<'_> {
         let name = &job.name;
         let headline = format!("The output of the job {name} seems damaged");
         self.add(JobOutputDamaged, Warning, name, headline)
-            .because(&job_warning::explain(code))
+            .because(job_warning::explain(code))
             .advise("Look at it with --dry-run, and correct the data, the query or the client's options");
     }
 

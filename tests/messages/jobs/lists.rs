@@ -297,3 +297,16 @@ fn a_reminder_that_a_restore_has_lost_does_not_look_scheduled_at_night() {
     world.exits(0, &["release", "--restored", "--scheduled", "--yes"]);
     is(&world, "HELD");
 }
+
+#[test]
+fn a_large_list_can_be_previewed_while_the_agent_runs() {
+    let world = clinic();
+    let _agent = world.start();
+    let note = "x".repeat(1_000);
+    let row = |number| format!("Kim\t010-2000-{number:04}\t2027-01-09 14:00\t{note}\n");
+    let rows = String::from_iter((0..1_200).map(row));
+
+    let arguments = "--job visits --overdue 15m --dry-run -- cat";
+    let said = send(&world, 0, arguments, &["Name\tPhone\tTime\tNote\n", &rows]);
+    assert!(said.contains("1200") || said.contains("1,200"), "{said}");
+}
