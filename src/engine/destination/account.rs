@@ -144,7 +144,7 @@ impl Account {
     /// Blames the message instead of the account if the vendor denies it again after accepting
     /// other messages in between. In that case, returns a `Refused` outcome to replace the denial.
     /// Call this before the outcome is applied.
-    pub(crate) fn attribute(
+    pub(crate) fn blame_message(
         &mut self,
         id: i64,
         began: Instant,

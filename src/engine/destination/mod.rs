@@ -298,7 +298,7 @@ impl Destination {
     /// Ends every backoff, at an operator's request.
     pub fn try_now(&mut self, now: Instant) {
         self.slow_until = None;
-        *self.comparison() = Comparison::default();
+        *self.lookups_in_doubt() = Comparison::default();
 
         for kind in &mut self.kinds {
             kind.breaker.try_now(now);

@@ -252,7 +252,7 @@ impl Destination {
             && (self.polls.fetched_last || !is_due(self.polls.next_fetch()))
     }
 
-    pub(crate) fn comparison(&mut self) -> &mut Comparison {
+    pub(crate) fn lookups_in_doubt(&mut self) -> &mut Comparison {
         &mut self.polls.comparison
     }
 

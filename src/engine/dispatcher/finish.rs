@@ -24,7 +24,7 @@ impl Planner<'_> {
         // reply.
         let own_fault = destination
             .account
-            .attribute(done.id, done.began, &finished);
+            .blame_message(done.id, done.began, &finished);
         let spared = self.spare_for_failover(destination, done)?;
         let replacement = own_fault.or(spared);
         let outcome = replacement.as_ref().unwrap_or(&reply.outcome);

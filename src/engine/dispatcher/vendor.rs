@@ -208,11 +208,11 @@ impl Planner<'_> {
         let settings = self.rules.policy.settings();
 
         for _ in 0..COMPARED_MAX {
-            let Some(after) = destination.comparison().position(self.mono) else {
+            let Some(after) = destination.lookups_in_doubt().position(self.mono) else {
                 break;
             };
             let next = self.turn.next_in_doubt(after)?;
-            destination.comparison().advance(next, self.mono);
+            destination.lookups_in_doubt().advance(next, self.mono);
             let Some(id) = next else { break };
 
             let message = self.turn.input(id)?;

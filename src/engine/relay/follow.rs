@@ -93,7 +93,7 @@ impl Link {
         }
 
         if let Some(outbox) = self.outbox.as_file() {
-            outbox.before_reading(log.path());
+            outbox.watch_followed(log.path());
         }
 
         mirror.check_owner(&agent)?;

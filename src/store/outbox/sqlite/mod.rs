@@ -184,8 +184,8 @@ impl SqliteOutbox {
 
     /// Makes commits to the `followed` file end a mirror's waits. Call it before each read of that
     /// file.
-    pub(crate) fn before_reading(&mut self, followed: &Path) {
-        self.watch.before_reading(followed);
+    pub(crate) fn watch_followed(&mut self, followed: &Path) {
+        self.watch.watch_followed(followed);
     }
 }
 

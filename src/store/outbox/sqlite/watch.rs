@@ -112,7 +112,7 @@ impl Watch {
     }
 
     /// Like [`Self::before_look`], for a followed file, which replaces the watched one.
-    pub(super) fn before_reading(&mut self, followed: &Path) {
+    pub(super) fn watch_followed(&mut self, followed: &Path) {
         if self.path != followed {
             *self = Self {
                 is_followed: true,
