@@ -9,4 +9,5 @@ mod examples;
 mod layers;
 mod links;
 mod releases;
+mod style;
 mod tutorial;
