@@ -9,8 +9,8 @@ use serde_json::value::{RawValue, to_raw_value};
 
 /// Maximum number of messages in one commit.
 pub const MESSAGES_MAX: u16 = 200;
-/// A batch ends once it reaches this size. No body may be larger, since a payload has at most 64
-/// KiB.
+/// The size in bytes at which a batch ends. It is also the maximum size of one body, which is ample
+/// for a payload of at most 64 KiB.
 pub const BYTES_MAX: usize = BODY_BYTES_MAX / 4;
 
 const NOT_JSON: &str = "the body is not a JSON object in UTF-8";
@@ -27,15 +27,18 @@ pub fn parse(body: &[u8]) -> Parsed {
 pub fn parse_with_id(body: &[u8], id: Option<&str>) -> Parsed {
     let mut fields: BTreeMap<String, Box<RawValue>> =
         serde_json::from_str(object_text(body)?).map_err(|_| NOT_JSON)?;
+
     if !fields.contains_key("dedup_key") {
         let id = id.filter(|id| !id.is_empty()).ok_or(
             "there is neither a message_id nor a dedup_key, so the message cannot be deduplicated",
         )?;
         fields.insert("dedup_key".into(), to_raw_value(id).expect("text is JSON"));
     }
+
     validate(&serde_json::to_string(&fields).expect("JSON stays JSON"))
 }
 
+/// The body as text without a byte order mark, if it is small enough and starts like a JSON object.
 fn object_text(body: &[u8]) -> Result<&str, String> {
     if body.len() > BYTES_MAX {
         return Err(format!(
@@ -43,6 +46,7 @@ fn object_text(body: &[u8]) -> Result<&str, String> {
             BYTES_MAX >> 10
         ));
     }
+
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     str::from_utf8(body)
         .ok()
@@ -52,5 +56,6 @@ fn object_text(body: &[u8]) -> Result<&str, String> {
 
 fn validate(json: &str) -> Parsed {
     let message = lines::read(json).map_err(|refusal| refusal.to_string())?;
-    message.validate().map(|()| message)
+    message.validate()?;
+    Ok(message)
 }

@@ -32,25 +32,26 @@ pub struct Broker {
 /// A connection with one channel, for one thread.
 pub struct Link {
     connection: Connection,
-    /// Has publisher confirms enabled.
+    /// The channel, which has publisher confirms enabled.
     pub channel: Channel,
-    /// The confirmation of the last message may still arrive.
+    /// Whether the last publish failed. Its confirmation may still arrive, so the link must not
+    /// publish again.
     is_spent: bool,
 }
 
 /// The outcome of publishing a message.
 #[must_use]
 pub enum Published {
-    /// A queue has it.
+    /// A queue has the message.
     Confirmed,
-    /// No queue has it, for certain.
+    /// It is certain that no queue has the message.
     Refused(String),
-    /// A queue may have it.
+    /// A queue may have the message.
     Unknown(String),
 }
 
 impl Broker {
-    /// Does not connect yet.
+    /// Parses the broker's URL, without connecting.
     pub fn new(address: &Secret, ca_file: Option<&Path>) -> std::result::Result<Self, String> {
         let mut address: AMQPUri = address.reveal().parse()?;
         // TLS is handled in the transport, below lapin.
@@ -58,14 +59,16 @@ impl Broker {
             AMQPScheme::AMQPS => Some(Tls::new(&address.authority.host, ca_file)?),
             AMQPScheme::AMQP => None,
         };
+
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
-            .build();
+            .build()
+            .map_err(|error| error.to_string())?;
         Ok(Self {
             address,
             tls,
-            runtime: runtime.map_err(|error| error.to_string())?,
+            runtime,
         })
     }
 
@@ -76,20 +79,23 @@ impl Broker {
 
     /// Opens a new connection.
     pub fn connect(&self) -> Result<Link> {
-        let named = ConnectionProperties::default().with_connection_name("onceward-bridge".into());
+        let properties =
+            ConnectionProperties::default().with_connection_name("onceward-bridge".into());
         self.wait(async {
             let address = self.address.clone();
             let connection = match self.tls.clone() {
-                None => Connection::connect_uri(address, named).await?,
+                None => Connection::connect_uri(address, properties).await?,
                 Some(tls) => {
                     let runtime = RuntimeParts::new(Tokio::current(), tls).into();
-                    Connection::connect_uri_with_runtime(address, named, runtime).await?
+                    Connection::connect_uri_with_runtime(address, properties, runtime).await?
                 }
             };
+
             let channel = connection.create_channel().await?;
             channel
                 .confirm_select(ConfirmSelectOptions::default())
                 .await?;
+
             Ok(Link {
                 connection,
                 channel,
@@ -114,8 +120,10 @@ impl Broker {
             "x-queue-type".into(),
             AMQPValue::LongString("quorum".into()),
         );
+
         self.wait(async {
-            let channel = link.connection.create_channel().await?; // a refusal ends its channel
+            // A refusal closes its channel, so each declaration has a channel of its own.
+            let channel = link.connection.create_channel().await?;
             let options = QueueDeclareOptions {
                 passive: arguments.is_none(),
                 durable: true,
@@ -127,10 +135,11 @@ impl Broker {
     }
 
     /// Runs an operation with a timeout.
-    pub fn wait<T>(&self, answer: impl Future<Output = lapin::Result<T>>) -> Result<T> {
-        let answer = self.block_on(async { timeout(TIMEOUT, answer).await });
-        Ok(answer
-            .map_err(|_| format!("RabbitMQ did not respond within {} s", TIMEOUT.as_secs()))??)
+    pub fn wait<T>(&self, operation: impl Future<Output = lapin::Result<T>>) -> Result<T> {
+        let result = self
+            .block_on(async { timeout(TIMEOUT, operation).await })
+            .map_err(|_| format!("RabbitMQ did not respond within {} s", TIMEOUT.as_secs()))?;
+        Ok(result?)
     }
 
     /// Runs a future without a timeout.
@@ -148,6 +157,7 @@ impl Broker {
         body: &[u8],
     ) -> Published {
         const PERSISTENT: u8 = 2;
+
         let confirmation = self.wait(async {
             let options = BasicPublishOptions {
                 mandatory: true,
@@ -161,10 +171,12 @@ impl Broker {
                 .await?
                 .await
         });
-        // One message at a time: with two in flight, lapin may take the return of one for that of
-        // the other.
+
+        // Only one message may be in flight: with two, lapin can attribute a returned message to
+        // the wrong one.
         link.is_spent = confirmation.is_err();
-        let why = match confirmation {
+
+        let error = match confirmation {
             Ok(Confirmation::Ack(None)) => return Published::Confirmed,
             Ok(Confirmation::Ack(Some(_))) => {
                 let why = format!(
@@ -172,27 +184,28 @@ impl Broker {
                 );
                 return Published::Refused(why);
             }
-            // With several queues behind an exchange, one refusal is enough for this answer.
+            // With several queues behind an exchange, a single rejection causes a nack.
             Ok(_) => {
                 return Published::Unknown(
                     "a queue rejected the message, but other queues may have accepted it".into(),
                 );
             }
-            Err(why) => why,
+            Err(error) => error,
         };
-        // RabbitMQ checks exchange and permissions before it gives a message to any queue.
-        match refusal(&*why) {
+
+        // RabbitMQ checks the exchange and the permissions before it gives a message to any queue.
+        match refusal(&*error) {
             Some(AMQPSoftError::NOTFOUND | AMQPSoftError::ACCESSREFUSED) => {
-                Published::Refused(why.to_string())
+                Published::Refused(error.to_string())
             }
-            _ => Published::Unknown(why.to_string()),
+            _ => Published::Unknown(error.to_string()),
         }
     }
 }
 
 impl Link {
-    /// Whether it can publish one more message.
-    pub fn is_good(&self) -> bool {
+    /// Whether the link can publish another message.
+    pub fn is_usable(&self) -> bool {
         self.channel.status().connected() && !self.is_spent
     }
 

@@ -1,12 +1,12 @@
 //! `onceward-bridge` carries messages between RabbitMQ and Onceward: from a queue to its receiver
-//! (`take.rs`), and from the agent to a queue (`publish.rs`). It is a program of its own: most
+//! (`take.rs`), and from the agent to a queue (`publish.rs`). It is a separate program because most
 //! agents have no broker.
 //!
 //! The receiver is the agent on this machine, or an outbox in PostgreSQL that several agents share.
-//! Either has a message on disk before it answers, drops what comes twice, and says what is wrong
-//! with a bad one. While it is down, messages are safe in their queue.
+//! Both store a message durably before they respond, ignore duplicates, and report why a message is
+//! invalid. While the receiver is down, messages stay in their queue.
 //!
-//! The bridge remembers nothing and can be killed at any time.
+//! The bridge keeps no state, and can be killed at any time.
 
 mod broker;
 mod publish;
@@ -66,37 +66,34 @@ struct Settings {
 fn main() {
     let settings = Settings::parse();
     onceward_bridge::print_warnings();
-    let wrong = |text: String| -> ! {
-        Settings::command()
-            .error(ErrorKind::ValueValidation, text)
-            .exit()
-    };
-    let broker = Broker::new(
-        &settings.broker,
-        settings
-            .broker_ca_file
-            .as_deref()
-            .or(settings.ca_file.as_deref()),
-    );
-    let broker: &Broker = Box::leak(Box::new(
-        broker.unwrap_or_else(|why| wrong(format!("--broker: {why}"))),
-    ));
-    // A thread that has died must not be missed: systemd starts all anew.
-    let tell = std::panic::take_hook();
+
+    let ca_file = settings
+        .broker_ca_file
+        .as_deref()
+        .or(settings.ca_file.as_deref());
+    let broker = Broker::new(&settings.broker, ca_file)
+        .unwrap_or_else(|why| exit_with_usage_error(format!("--broker: {why}")));
+    let broker: &Broker = Box::leak(Box::new(broker));
+
+    // A panic in any thread ends the process, so that systemd restarts it.
+    let print_panic = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        tell(panic);
+        print_panic(panic);
         std::process::exit(70);
     }));
     let mut signals = Signals::new([SIGTERM, SIGINT]).expect("signals can be caught");
 
     if let Some(address) = settings.listen {
         if !address.ip().is_loopback() {
-            wrong("--listen: must be a loopback address, like 127.0.0.1:7781".into());
+            exit_with_usage_error(
+                "--listen: must be a loopback address, like 127.0.0.1:7781".into(),
+            );
         }
-        let listener =
-            TcpListener::bind(address).unwrap_or_else(|why| wrong(format!("--listen: {why}")));
+        let listener = TcpListener::bind(address)
+            .unwrap_or_else(|why| exit_with_usage_error(format!("--listen: {why}")));
         std::thread::spawn(move || publish::serve(broker, &listener));
     }
+
     if let Some(queue) = settings.take {
         let mut receiver = match settings.outbox {
             None => Receiver::Agent(settings.socket),
@@ -106,8 +103,15 @@ fn main() {
         };
         std::thread::spawn(move || take::run(broker, &mut receiver, &queue));
     }
+
     signals.forever().next();
-    // Taking may end anywhere: what is not acknowledged comes again. But the agent waits for
-    // answers.
+    // The consumer can stop at any point, because unacknowledged messages are redelivered. The
+    // publisher must finish, because the agent is waiting for its responses.
     publish::finish();
+}
+
+fn exit_with_usage_error(text: String) -> ! {
+    Settings::command()
+        .error(ErrorKind::ValueValidation, text)
+        .exit()
 }

@@ -9,9 +9,9 @@ use onceward_bridge::receiver::Identity;
 
 use crate::broker::{Broker, Link, refusal};
 
-/// Effectively unlimited. Inspecting a message counts as a delivery, and RabbitMQ 4 drops it after
-/// 20 redeliveries by default. The value -1 disables the limit on RabbitMQ 4, but makes RabbitMQ 3
-/// drop a message on its first requeue.
+/// The delivery limit of parked messages, which is effectively unlimited. Inspecting a message
+/// counts as a delivery, and RabbitMQ 4 drops it after 20 redeliveries by default. The value -1
+/// disables the limit on RabbitMQ 4, but makes RabbitMQ 3 drop a message on its first requeue.
 const PARKED_DELIVERY_LIMIT: i32 = i32::MAX;
 
 /// The names of the declared queues.
@@ -27,8 +27,10 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver: &Identity) ->
     let name = |suffix: &str| ShortString::try_new(format!("{queue}{suffix}"));
     let queue = name("")?;
     let parked = name(".parked")?;
+
     reserve_for_receiver(broker, link, receiver, &name(".agent")?)?;
     declare_parked(broker, link, &parked)?;
+
     // A message is also parked after 100 redeliveries. At-least-once dead-lettering survives the
     // failure of a broker node.
     let limits = [
@@ -39,6 +41,7 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver: &Identity) ->
         ("x-overflow", text("reject-publish")),
     ];
     declare_if_missing(broker, link, &queue, &limits)?;
+
     Ok(Queues { queue, parked })
 }
 
@@ -48,6 +51,7 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver: &Identity) ->
 /// messages, because a quorum queue cannot be deleted on condition that it is empty.
 fn declare_parked(broker: &Broker, link: &Link, parked: &ShortString) -> Result<()> {
     static WARNING: Once = Once::new();
+
     let arguments = [(
         "x-delivery-limit",
         AMQPValue::LongInt(PARKED_DELIVERY_LIMIT),
@@ -58,11 +62,12 @@ fn declare_parked(broker: &Broker, link: &Link, parked: &ShortString) -> Result<
     if refusal(&*error).is_none() || broker.declare(link, parked, None).is_err() {
         return Err(error);
     }
-    // Only quorum queues have a delivery limit.
-    if !error
+
+    // The queue exists with other arguments. Only quorum queues have a delivery limit.
+    let has_other_type = error
         .to_string()
-        .contains("inequivalent arg 'x-queue-type'")
-    {
+        .contains("inequivalent arg 'x-queue-type'");
+    if !has_other_type {
         WARNING.call_once(|| {
             eprintln!(
                 "warning: the existing queue {parked} may have a delivery limit. By default, RabbitMQ 4 deletes a message that is \
@@ -90,7 +95,7 @@ fn text(text: &str) -> AMQPValue {
     AMQPValue::LongString(text.into())
 }
 
-/// An existing queue keeps its type and arguments.
+/// Declares a queue unless it exists. An existing queue keeps its type and arguments.
 fn declare_if_missing(
     broker: &Broker,
     link: &Link,
@@ -102,9 +107,11 @@ fn declare_if_missing(
         .or_else(|_| broker.declare(link, name, Some(arguments)))
 }
 
+/// Reserves a queue for one receiver, or fails if it is reserved for another.
+///
 /// Only the receiver that stored a message can deduplicate its redelivery; another receiver would
-/// send it again. So a queue belongs to one receiver: its id is an argument of a queue that stays
-/// empty, and nobody can declare that one with another id.
+/// send it again. The receiver's id is an argument of the empty queue `mark`, and RabbitMQ refuses
+/// to declare that queue again with another id.
 fn reserve_for_receiver(
     broker: &Broker,
     link: &Link,
@@ -116,6 +123,7 @@ fn reserve_for_receiver(
         ("x-dead-letter-exchange", text("")),
         ("x-dead-letter-routing-key", text(id)),
     ];
+
     broker.declare(link, mark, Some(&arguments)).map_err(|error| match refusal(&*error) {
         Some(AMQPSoftError::PRECONDITIONFAILED) => format!(
             "the queue is reserved for an outbox with a different identity than this one ({id}). {changes_when}. If this outbox \

@@ -18,13 +18,13 @@ use crate::body::Parsed;
 /// redelivery.
 #[derive(Clone)]
 pub struct Identity {
-    /// Stored in brokers, so its format must not change.
+    /// The outbox's id. It is stored in brokers, so its format must not change.
     pub id: String,
     /// A sentence that tells an operator what gives this kind of outbox a new id.
     pub changes_when: &'static str,
 }
 
-/// Asking an agent for its identity counts its backlog, so the answer is cached for this long.
+/// How long an identity is cached. Asking an agent for it also counts the agent's backlog.
 const IDENTITY_TTL: Duration = Duration::from_secs(5);
 
 /// The identity of a receiver that can be replaced while the bridge runs.
@@ -32,26 +32,27 @@ const IDENTITY_TTL: Duration = Duration::from_secs(5);
 pub struct IdentityCache(Option<(Identity, Instant)>);
 
 impl IdentityCache {
-    /// Asks the receiver, unless it has answered recently.
+    /// Returns the cached identity if it is recent, and otherwise asks the receiver.
     pub fn get(&mut self, receiver: &mut Receiver) -> Result<Identity> {
         if let Some((identity, read_at)) = &self.0
             && read_at.elapsed() < IDENTITY_TTL
         {
             return Ok(identity.clone());
         }
+
         let identity = receiver.identity()?;
         self.0 = Some((identity.clone(), Instant::now()));
         Ok(identity)
     }
 
-    /// Must follow every failure: the next attempt may reach another outbox, which cannot
-    /// deduplicate what the first one has stored.
+    /// Forgets the identity. Call it after every failure: the next attempt may reach another
+    /// outbox, which cannot deduplicate what the first one has stored.
     pub fn clear(&mut self) {
         self.0 = None;
     }
 }
 
-/// It has a message on disk before it says so, and knows it when it comes again.
+/// An outbox that stores each message durably before it responds, and deduplicates redeliveries.
 pub enum Receiver {
     /// The agent on this machine, by its socket.
     Agent(PathBuf),
@@ -60,7 +61,7 @@ pub enum Receiver {
 }
 
 impl Receiver {
-    /// Does not connect yet.
+    /// A receiver for a shared outbox. It does not connect yet.
     pub fn postgres(address: &Secret, ca_file: Option<PathBuf>) -> Self {
         let url = address.reveal().to_owned();
         let settings = SourceSettings {
@@ -80,7 +81,7 @@ impl Receiver {
                 changes_when: "An agent gets a new identity when its state directory is replaced, or restored and adopted",
             },
             Self::Postgres(server) => Identity {
-                id: server.id().map_err(in_words)?,
+                id: server.id().map_err(describe)?,
                 changes_when: "A PostgreSQL database gets a new identity after a dump and restore into another cluster or database, pg_upgrade or a rename",
             },
         })
@@ -93,6 +94,7 @@ impl Receiver {
             messages: batch.iter().flatten().cloned().collect(),
         };
         let mut rejections = self.put(&valid)?.into_iter();
+
         let rejection = |parsed: &Parsed| match parsed {
             Ok(_) => rejections.next().expect("one for each message"),
             Err(reason) => Some(reason.clone()),
@@ -100,26 +102,28 @@ impl Receiver {
         Ok(batch.iter().map(rejection).collect())
     }
 
+    /// Stores messages, and returns for each the reason if the outbox has rejected it.
     fn put(&mut self, new: &Enqueue) -> Result<Vec<Option<String>>> {
         match self {
             Self::Agent(socket) => {
-                let wrong = |put| match put {
+                let rejection = |put| match put {
                     Put::Bad { field, why } => Some(format!("{field} {why}")),
                     _ => None,
                 };
-                Ok(ask(socket, new)?.messages.into_iter().map(wrong).collect())
+                let answer = ask(socket, new)?;
+                Ok(answer.messages.into_iter().map(rejection).collect())
             }
             Self::Postgres(server) => {
                 let row = |message: &NewMessage| {
                     let payload = to_raw_value(&message.payload_text()).expect("text is JSON");
-                    serde_json::to_string(&NewMessage {
+                    let row = NewMessage {
                         payload,
                         ..message.clone()
-                    })
-                    .expect("JSON stays JSON")
+                    };
+                    serde_json::to_string(&row).expect("JSON stays JSON")
                 };
                 let rows: Vec<String> = new.messages.iter().map(row).collect();
-                Ok(server.insert(&rows).map_err(in_words)?)
+                Ok(server.insert(&rows).map_err(describe)?)
             }
         }
     }
@@ -130,8 +134,8 @@ fn ask<R: Request>(socket: &Path, request: &R) -> std::result::Result<R::Answer,
         .ok_or_else(|| Refusal::unavailable(format!("{}: no agent is running", socket.display())))
 }
 
-/// Without the address: there is a password in it.
-fn in_words(error: DbError) -> String {
+/// Describes an error without the database's URL, which contains a password.
+fn describe(error: DbError) -> String {
     match error {
         DbError::Unusable { reason, .. } => format!("PostgreSQL: {reason}"),
         _ => "PostgreSQL cannot be used".into(),

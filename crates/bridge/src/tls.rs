@@ -1,4 +1,4 @@
-//! TLS under lapin, which checks certificates as the agent does.
+//! A TLS transport for lapin that verifies certificates as the agent does.
 
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_stream::Stream;
 
-/// Connects as tokio does, and then speaks TLS.
+/// Tokio's reactor, with TLS on the connections that it opens.
 #[derive(Clone, Debug)]
 pub struct Tls {
     tokio: Tokio,
@@ -28,7 +28,7 @@ pub struct Tls {
 }
 
 impl Tls {
-    /// For a broker of this name.
+    /// A transport that expects a certificate for `host`.
     pub fn new(host: &str, ca_file: Option<&Path>) -> Result<Self, String> {
         let host = ServerName::try_from(host.to_owned()).map_err(|error| error.to_string())?;
         Ok(Self {
@@ -50,11 +50,9 @@ impl Reactor for Tls {
         let connector = TlsConnector::from(self.config.clone());
         let host = self.host.clone();
         async move {
-            Ok(Compat::new(
-                connector
-                    .connect(host, TcpStream::connect(address).await?)
-                    .await?,
-            ))
+            let plain = TcpStream::connect(address).await?;
+            let encrypted = connector.connect(host, plain).await?;
+            Ok(Compat::new(encrypted))
         }
     }
 
