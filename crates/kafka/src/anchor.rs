@@ -13,10 +13,11 @@ use std::collections::BTreeMap;
 use rdkafka::Message;
 use serde::{Deserialize, Serialize};
 
-/// By partition.
+/// The anchor of each partition.
 pub type Anchors = BTreeMap<i32, Anchor>;
 
-/// Brokers store it in an offset's metadata, so later releases must compute the same digest.
+/// The offset and digest of a record. Brokers store it in a committed offset's metadata, so later
+/// releases must compute the same digest.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Anchor {
     pub offset: i64,
@@ -25,13 +26,14 @@ pub struct Anchor {
 
 impl Anchor {
     pub fn of(record: &impl Message) -> Self {
-        // FNV-1a. With the record's time, so that the same event differs when it is published
+        // FNV-1a. It includes the timestamp, so that the same event differs when it is published
         // again.
         let time = record.timestamp().to_millis().unwrap_or(0).to_be_bytes();
         let bytes = time.iter().chain(record.payload().unwrap_or_default());
         let digest = bytes.fold(0x811c_9dc5_u32, |digest, byte| {
             (digest ^ u32::from(*byte)).wrapping_mul(0x0100_0193)
         });
+
         Self {
             offset: record.offset(),
             digest,
@@ -47,13 +49,13 @@ pub struct Consumed {
 }
 
 impl Consumed {
-    /// `found` is a committed record at the anchor or after it. A missing anchor proves nothing,
-    /// because compaction leaves such gaps.
+    /// Whether `found`, a committed record at the anchor or after it, proves that the partition was
+    /// rewritten. A missing anchor proves nothing, because compaction leaves such gaps.
     pub fn is_contradicted_by(self, found: Anchor) -> bool {
         found.offset < self.next && found != self.last
     }
 
-    /// Whether the records after this one are all new to the group.
+    /// Whether all records after `found` are new to the group.
     pub fn ends_with(self, found: Anchor) -> bool {
         found.offset + 1 >= self.next
     }

@@ -1,8 +1,16 @@
-//! From a topic to the outbox: verify the group, store a batch, park its invalid records, and only
-//! then commit.
+//! Consumes a topic into the outbox: verifies the group, stores a batch, parks its invalid records,
+//! and only then commits.
 //!
-//! Failures and rebalances have one remedy. The batch is dropped, the partitions pause, and
-//! consuming resumes at the committed offsets. The outbox deduplicates what it has already stored.
+//! Transient failures and rebalances have the same remedy. The batch is dropped, the partitions
+//! pause, and consuming resumes at the committed offsets. The outbox deduplicates what it has
+//! already stored.
+//!
+//! # Invariants
+//!
+//! - An offset is committed only after each record before it is stored or parked.
+//! - A batch is stored only in the outbox to which the group is bound (`offsets.rs`).
+//! - After a pause or a silence, a partition is compared with its anchor (`anchor.rs`) before its
+//!   next records are stored.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,10 +29,12 @@ use crate::park::Parker;
 use crate::record;
 use crate::settings::{ConsumeSettings, Settings};
 
-/// No broker returns from a power cut this fast. After a longer silence, one may have, without an
-/// error reaching this member.
+/// A partition that was silent for longer than this is checked again. No broker recovers from a
+/// power cut this fast. During a longer silence, one may have done so without an error reaching
+/// this member.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
 
+/// Consumes the topic until `stop` is set or a fatal error occurs.
 pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) -> Result<()> {
     let mut member = Member {
         topic: &consume.topic,
@@ -41,32 +51,38 @@ pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) ->
         state: State::Idle,
         outage: OutageLog::new(&consume.topic),
     };
+
     // A misconfigured member stops here, before it causes a rebalance.
-    member
-        .starting_offsets()
-        .map(drop)
-        .or_else(|error| member.pause(error))?;
+    if let Err(error) = member.starting_offsets() {
+        member.pause(error)?;
+    }
+
     eprintln!("{}: joining the group {}", consume.topic, consume.group);
     member.group.join()?;
+
     while !stop.load(Ordering::Relaxed) {
-        member.step().or_else(|error| member.pause(error))?;
+        if let Err(error) = member.step() {
+            member.pause(error)?;
+        }
     }
     Ok(())
 }
 
+/// This process as a member of the consumer group.
 struct Member<'a> {
     topic: &'a str,
     group: Group,
     receiver: Receiver,
     identity: IdentityCache,
     parker: Parker,
+    /// The partitions that are assigned to this member.
     owned: Vec<i32>,
     partition_count: i32,
     /// The last record that this member, or one before it, has consumed in each partition.
     anchors: Anchors,
     /// Where each owned partition continues.
     committed: Offsets,
-    /// When each owned partition was last known to continue what was consumed.
+    /// When each owned partition was last known not to have been rewritten.
     last_heard: BTreeMap<i32, Instant>,
     last_polled: Instant,
     state: State,
@@ -88,20 +104,20 @@ enum State {
 struct Batch {
     records: Vec<OwnedMessage>,
     bytes: usize,
-    /// What to commit once the records are stored.
+    /// The offsets to commit once the records are stored.
     next: Offsets,
-    /// What ended the batch early. The records before it are still stored.
+    /// The error that ended the batch early. The records before it are still stored.
     failure: Option<Error>,
 }
 
 impl Member<'_> {
     fn step(&mut self) -> Result<()> {
         let mut batch = self.next_batch()?;
-        let has_stalled =
-            std::mem::replace(&mut self.last_polled, Instant::now()).elapsed() > SILENCE_MAX;
+        let previous_poll = std::mem::replace(&mut self.last_polled, Instant::now());
+        let has_stalled = previous_poll.elapsed() > SILENCE_MAX;
 
         match self.state {
-            // What was fetched meanwhile may be from both sides of a power cut.
+            // Records that were fetched during the stall may be from both sides of a power cut.
             State::Fetching { .. } if has_stalled => {
                 self.state = State::Paused {
                     until: Instant::now(),
@@ -115,23 +131,26 @@ impl Member<'_> {
                 if !batch.next.is_empty() {
                     self.deliver(&batch)?;
                 } else if since.elapsed() > RETRY_INTERVAL {
-                    // an idle topic has no delivery that would end the outage
+                    // An idle topic has no delivery that would end the outage.
                     self.outage.succeeded();
                 }
-                batch.failure.map_or(Ok(()), Err)
+
+                match batch.failure {
+                    Some(failure) => Err(failure),
+                    None => Ok(()),
+                }
             }
             State::Paused { until } if until <= Instant::now() => self.resume(),
             State::Paused { .. } | State::Idle => Ok(()),
         }
     }
 
+    /// Stores or parks the records of a batch, and commits its offsets.
     fn deliver(&mut self, batch: &Batch) -> Result<()> {
         // Checked for each batch, because a commit would conceal that the offsets were deleted
         // along with the topic.
-        let binding = self
-            .group
-            .commits(self.partition_count)?
-            .verify(&self.identity()?)?;
+        let commits = self.group.commits(self.partition_count)?;
+        let binding = commits.verify(&self.identity()?)?;
         self.check_silent_partitions(batch, &binding)?;
 
         let parsed: Vec<_> = batch.records.iter().map(record::parse).collect();
@@ -145,26 +164,21 @@ impl Member<'_> {
             }
         }
 
-        self.anchors.extend(
-            batch
-                .records
-                .iter()
-                .map(|record| (record.partition(), Anchor::of(record))),
-        );
+        for record in &batch.records {
+            self.anchors.insert(record.partition(), Anchor::of(record));
+        }
         self.group.commit(&batch.next, &binding, &self.anchors)?;
         self.committed.extend(&batch.next);
-        self.last_heard.extend(
-            batch
-                .next
-                .keys()
-                .map(|partition| (*partition, self.last_polled)),
-        );
+        for &partition in batch.next.keys() {
+            self.last_heard.insert(partition, self.last_polled);
+        }
 
         self.parker.forget_before(&batch.next);
         self.outage.succeeded();
         Ok(())
     }
 
+    /// Checks the anchors of the batch's partitions that were silent for longer than `SILENCE_MAX`.
     fn check_silent_partitions(&self, batch: &Batch, binding: &Binding) -> Result<()> {
         let mut silent = self.committed.clone();
         silent.retain(|partition, _| {
@@ -177,7 +191,7 @@ impl Member<'_> {
         self.check_anchors(&silent, binding)
     }
 
-    /// Stops the group for good if one of these partitions was rewritten.
+    /// If one of these partitions was rewritten, records that in the group's offsets and fails.
     fn check_anchors(&self, committed: &Offsets, binding: &Binding) -> Result<()> {
         let rewritten = self.group.rewritten(committed, &self.anchors)?;
         let Some(first) = rewritten.first() else {
@@ -188,14 +202,11 @@ impl Member<'_> {
             .iter()
             .map(|partition| (*partition, committed[partition]))
             .collect();
-        self.group.commit(
-            &offsets,
-            &Binding {
-                truncated: true,
-                ..binding.clone()
-            },
-            &self.anchors,
-        )?;
+        let marked = Binding {
+            truncated: true,
+            ..binding.clone()
+        };
+        self.group.commit(&offsets, &marked, &self.anchors)?;
         Err(offsets::rewritten(*first))
     }
 
@@ -203,11 +214,13 @@ impl Member<'_> {
     fn next_batch(&mut self) -> Result<Batch> {
         let mut batch = Batch::default();
         while batch.records.len() < MESSAGES_MAX.into() && batch.bytes < BYTES_MAX {
-            match self.group.poll(if batch.next.is_empty() {
+            let timeout = if batch.next.is_empty() {
                 POLL_TIMEOUT
             } else {
                 Duration::ZERO
-            })? {
+            };
+
+            match self.group.poll(timeout)? {
                 Polled::Nothing => break,
                 Polled::Record(record) => {
                     batch.next.insert(record.partition(), record.offset() + 1);
@@ -245,8 +258,8 @@ impl Member<'_> {
         Ok(batch)
     }
 
-    /// librdkafka does not name the partition, so this looks for it, which also records a
-    /// truncation.
+    /// The error for an offset that is out of range. librdkafka does not name the partition, so
+    /// this looks for it, which also records a truncation.
     fn out_of_range(&mut self) -> Error {
         match self.starting_offsets() {
             Err(fatal @ Error::Fatal(_)) => fatal,
@@ -262,8 +275,10 @@ impl Member<'_> {
         let Error::Transient(cause) = error else {
             return Err(error);
         };
+
         self.outage.failed(cause);
         self.identity.clear();
+
         if matches!(self.state, State::Idle) {
             return Ok(());
         }
@@ -293,15 +308,19 @@ impl Member<'_> {
     /// Verifies the group, and returns where the owned partitions continue.
     fn starting_offsets(&mut self) -> Result<Offsets> {
         let identity = self.identity()?;
+
         // A broker's metadata can be older than the assignment.
         let assigned_count = self.owned.iter().max().map_or(0, |last| last + 1);
         self.partition_count = self.group.partition_count()?.max(assigned_count);
+
         let commits = self.group.commits(self.partition_count)?;
         let binding = commits.verify(&identity)?;
+
         let mut ranges = Vec::new();
         for &partition in &self.owned {
             ranges.push((partition, self.group.available(partition)?));
         }
+
         let truncated: Offsets = ranges
             .iter()
             .filter_map(|(partition, range)| {
@@ -309,14 +328,11 @@ impl Member<'_> {
             })
             .collect();
         if !truncated.is_empty() {
-            self.group.commit(
-                &truncated,
-                &Binding {
-                    truncated: true,
-                    ..binding.clone()
-                },
-                &Anchors::new(),
-            )?;
+            let marked = Binding {
+                truncated: true,
+                ..binding.clone()
+            };
+            self.group.commit(&truncated, &marked, &Anchors::new())?;
         }
 
         let mut offsets = Offsets::new();

@@ -12,7 +12,8 @@ const BYTES_MAX: u64 = 1024;
 
 pub struct CursorFile {
     pub path: PathBuf,
-    /// Locked, so that two processes do not overwrite each other's position.
+    /// The state directory. It is locked, so that two processes do not overwrite each other's
+    /// position.
     directory: File,
     value: Option<String>,
 }
@@ -36,17 +37,19 @@ impl CursorFile {
             }
             TryLockError::Error(error) => error,
         })?;
+
         let path = settings
             .state_dir
             .join(format!("{}.cursor", settings.topic));
         let mut bytes = Vec::new();
-        let value =
-            match File::open(&path).and_then(|file| file.take(BYTES_MAX).read_to_end(&mut bytes)) {
-                // the agent rejects a damaged cursor
-                Ok(_) => Some(String::from_utf8_lossy(&bytes).trim().to_owned()),
-                Err(error) if error.kind() == ErrorKind::NotFound => None,
-                Err(error) => return Err(error),
-            };
+        let read = File::open(&path).and_then(|file| file.take(BYTES_MAX).read_to_end(&mut bytes));
+        let value = match read {
+            // The cursor is not validated here, because the agent rejects a damaged one.
+            Ok(_) => Some(String::from_utf8_lossy(&bytes).trim().to_owned()),
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(error) => return Err(error),
+        };
+
         Ok(Self {
             path,
             directory,
@@ -70,11 +73,13 @@ impl CursorFile {
 
     fn write(&self, cursor: &str) -> io::Result<()> {
         let temporary = self.path.with_extension("new");
+
         // Root may run this in the service's directory, so it must not write through a link.
         let _ = fs::remove_file(&temporary);
         let mut file = File::create_new(&temporary)?;
         writeln!(file, "{cursor}")?;
         file.sync_all()?;
+
         fs::rename(&temporary, &self.path)?;
         self.directory.sync_all()
     }

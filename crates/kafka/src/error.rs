@@ -20,7 +20,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// As in sysexits.h and the agent.
+    /// The exit code from sysexits.h, as the agent uses it.
     pub fn exit_code(&self) -> ExitCode {
         match self {
             Self::Transient(_) => 69.into(),
@@ -49,11 +49,11 @@ impl OutageLog {
     }
 
     pub fn failed(&mut self, cause: String) {
-        if self
+        let should_log = self
             .last_logged
             .as_ref()
-            .is_none_or(|(last, at)| *last != cause || at.elapsed() > REMINDER_INTERVAL)
-        {
+            .is_none_or(|(last, at)| *last != cause || at.elapsed() > REMINDER_INTERVAL);
+        if should_log {
             eprintln!(
                 "{}: {cause}. Paused; retrying every {} s",
                 self.topic,

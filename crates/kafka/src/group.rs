@@ -34,8 +34,8 @@ pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub struct Group {
     consumer: BaseConsumer<Rebalances>,
-    /// Only asks for offsets. For `consumer`, which reads committed records, a partition would end
-    /// at its oldest open transaction.
+    /// A second client that only queries watermarks. For `consumer`, which reads committed records,
+    /// a partition would end at its oldest open transaction.
     watermarks: BaseConsumer<Rebalances>,
     rereader: Rereader,
     topic: String,
@@ -61,7 +61,7 @@ pub enum Polled {
 }
 
 impl Group {
-    /// Does not join the group yet.
+    /// Creates the clients, without joining the group.
     pub fn new(properties: &Properties, settings: &ConsumeSettings) -> Result<Self> {
         let consumer = properties
             .consumer(&settings.group)
@@ -70,6 +70,7 @@ impl Group {
             .consumer(&settings.group)
             .set("isolation.level", "read_uncommitted")
             .create_with_context(Rebalances::default());
+
         Ok(Self {
             consumer: consumer.map_err(properties::unusable)?,
             watermarks: watermarks.map_err(properties::unusable)?,
@@ -84,19 +85,16 @@ impl Group {
             .map_err(cannot("join the group"))
     }
 
-    /// Must be called while paused too, or the member loses its partitions.
+    /// Waits for the next record or event. It must also be called while paused, or the member loses
+    /// its partitions.
     pub fn poll(&self, timeout: Duration) -> Result<Polled> {
         let polled = self.consumer.poll(timeout);
-        if let Some(rebalance) = self
-            .consumer
-            .context()
-            .latest
-            .lock()
-            .expect("not poisoned")
-            .take()
-        {
+
+        let latest = &self.consumer.context().latest;
+        if let Some(rebalance) = latest.lock().expect("not poisoned").take() {
             return Ok(rebalance);
         }
+
         match polled {
             None => Ok(Polled::Nothing),
             Some(Ok(record)) => Ok(Polled::Record(record.detach())),
@@ -114,17 +112,17 @@ impl Group {
             .consumer
             .position()
             .map_err(cannot("read the consumer's position"))?;
-        Ok(
-            match positions
-                .find_partition(&self.topic, partition)
-                .map(|entry| entry.offset())
-            {
-                Some(Offset::Offset(offset)) => Polled::End { partition, offset },
-                _ => Polled::Nothing,
-            },
-        )
+        let position = positions
+            .find_partition(&self.topic, partition)
+            .map(|entry| entry.offset());
+
+        match position {
+            Some(Offset::Offset(offset)) => Ok(Polled::End { partition, offset }),
+            _ => Ok(Polled::Nothing),
+        }
     }
 
+    /// Fetches exactly these partitions, each from its offset.
     pub fn fetch_from(&self, offsets: &Offsets) -> Result<()> {
         self.consumer
             .assign(&self.list(offsets))
@@ -141,11 +139,12 @@ impl Group {
             .consumer
             .fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT)
             .map_err(cannot("reach Kafka"))?;
-        let error = match metadata
+        let described = metadata
             .topics()
             .first()
-            .map(|topic| (topic.error(), topic.partitions().len()))
-        {
+            .map(|topic| (topic.error(), topic.partitions().len()));
+
+        let error = match described {
             Some((None, count @ 1..)) => return Ok(count as i32),
             Some((Some(error), _)) => error.into(),
             _ => RDKafkaErrorCode::UnknownTopic,
@@ -156,33 +155,32 @@ impl Group {
     /// The end of a partition, or the start of its oldest open transaction, whose records may still
     /// be committed.
     pub fn first_undecided(&self, partition: i32) -> Result<i64> {
-        let watermarks = self
+        let (_, end) = self
             .consumer
-            .fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
-        watermarks
-            .map(|(_, end)| end)
-            .map_err(cannot(format!("read the offsets of partition {partition}")))
+            .fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT)
+            .map_err(cannot(format!("read the offsets of partition {partition}")))?;
+        Ok(end)
     }
 
     /// The offsets at which consuming can start: from the oldest record to the high watermark.
     pub fn available(&self, partition: i32) -> Result<RangeInclusive<i64>> {
-        // drops its errors, which `consumer` reports too
+        // Discard this client's errors, which `consumer` reports too.
         while self.watermarks.poll(Duration::ZERO).is_some() {}
 
-        // Before 2.3.0, librdkafka would keep asking a former leader, for minutes.
+        // Refresh the metadata: before 2.3.0, librdkafka would keep asking a former leader for
+        // minutes.
         self.watermarks
             .fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT)
             .map_err(cannot("reach Kafka"))?;
 
-        let watermarks = self
+        let (first, end) = self
             .watermarks
-            .fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
-        let (first, end) =
-            watermarks.map_err(cannot(format!("read the offsets of partition {partition}")))?;
+            .fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT)
+            .map_err(cannot(format!("read the offsets of partition {partition}")))?;
         Ok(first..=end)
     }
 
-    /// Those of these partitions that have lost records which the group has consumed. `next` is
+    /// The partitions in `next` that have lost records which the group has consumed. `next` is
     /// where each continues.
     pub fn rewritten(&self, next: &Offsets, anchors: &Anchors) -> Result<Vec<i32>> {
         let mut rewritten = Vec::new();
@@ -211,7 +209,7 @@ impl Group {
         partitions.add_partition_range(&self.topic, 0, partition_count - 1);
 
         // librdkafka keeps looking for the coordinator of a group that the user may not read, until
-        // the time is up.
+        // the timeout.
         let committed = match self.consumer.committed_offsets(partitions, REQUEST_TIMEOUT) {
             Err(error @ KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut)) => {
                 let text = format!(
@@ -232,6 +230,7 @@ impl Group {
             }
         }
         let commits = Commits(commits);
+
         match commits.known_partitions() {
             // Another member already consumes partitions that were added since the count was read.
             Some(known) if known > partition_count => self.commits(known),
@@ -239,6 +238,7 @@ impl Group {
         }
     }
 
+    /// Commits offsets synchronously, each with the binding and its partition's anchor as metadata.
     pub fn commit(&self, offsets: &Offsets, binding: &Binding, anchors: &Anchors) -> Result<()> {
         let list = self.list(offsets);
         for mut entry in list.elements() {
@@ -248,6 +248,7 @@ impl Group {
             };
             entry.set_metadata(serde_json::to_string(&own).expect("a binding is JSON"));
         }
+
         self.consumer
             .commit(&list, CommitMode::Sync)
             .map_err(cannot("commit offsets"))
@@ -294,6 +295,7 @@ impl ConsumerContext for Rebalances {
             Polled::Revoked
         };
         *self.latest.lock().expect("not poisoned") = Some(change);
+
         DefaultConsumerContext.rebalance(client, kind, &mut TopicPartitionList::new());
     }
 }

@@ -77,6 +77,7 @@ enum Command {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     onceward_bridge::print_warnings();
+
     let outcome = Settings::load(&arguments.config).and_then(|settings| {
         settings.kafka.warn_of_old_scram();
         match arguments.command {
@@ -85,6 +86,7 @@ fn main() -> ExitCode {
             Command::Adopt { from } => setup::adopt(&settings, from),
         }
     });
+
     let Err(error) = outcome else {
         return ExitCode::SUCCESS;
     };
@@ -98,6 +100,7 @@ fn run(settings: &'static Settings) -> Result<()> {
     for signal in [SIGTERM, SIGINT] {
         signal_hook::flag::register(signal, stop.clone()).expect("signals can be caught");
     }
+
     let mut threads = Vec::new();
     if let Some(section) = &settings.consume {
         let stop = stop.clone();
@@ -112,18 +115,22 @@ fn run(settings: &'static Settings) -> Result<()> {
             results::run(settings, section, &stop)
         }));
     }
+
     while !stop.load(Ordering::Relaxed) && !threads.iter().any(JoinHandle::is_finished) {
         thread::sleep(TICK);
     }
+
     stop.store(true, Ordering::Relaxed);
     join(threads)
 }
 
+/// Waits up to `STOP_TIMEOUT` for the threads, and returns the first error.
 fn join(threads: Vec<JoinHandle<Result<()>>>) -> Result<()> {
     let deadline = Instant::now() + STOP_TIMEOUT;
     while !threads.iter().all(JoinHandle::is_finished) && Instant::now() < deadline {
         thread::sleep(TICK);
     }
+
     let (finished, stuck): (Vec<_>, Vec<_>) =
         threads.into_iter().partition(JoinHandle::is_finished);
     for thread in finished {
@@ -131,6 +138,7 @@ fn join(threads: Vec<JoinHandle<Result<()>>>) -> Result<()> {
             .join()
             .map_err(|_| Error::Transient("a thread panicked".into()))??;
     }
+
     if stuck.is_empty() {
         return Ok(());
     }

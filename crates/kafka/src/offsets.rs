@@ -35,8 +35,8 @@ pub struct Binding {
     /// All partitions below this number have had an offset. This distinguishes a new partition from
     /// a lost offset.
     pub partitions: i32,
-    /// The partition has lost records before this offset. New ones may have brought it back into
-    /// range, but it would skip them.
+    /// Whether the partition has lost records before this offset. New records may have brought the
+    /// offset back into range, but continuing there would skip them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub truncated: bool,
     /// The last record before this offset. `None` if there was none, or if a release before 0.6.0
@@ -45,6 +45,7 @@ pub struct Binding {
     pub last: Option<Anchor>,
 }
 
+/// The committed offset of one partition.
 pub struct Commit {
     pub offset: i64,
     /// `None` if another program committed the offset.
@@ -65,13 +66,16 @@ impl Commits {
                     .into(),
             ));
         }
+
         for (&partition, commit) in &self.0 {
             commit.verify(partition, outbox)?;
         }
+
         let first_gap = (0..i32::MAX)
             .find(|partition| !self.0.contains_key(partition))
             .unwrap_or(i32::MAX);
-        self.next_offset(first_gap)?;
+        self.next_offset(first_gap)?; // fails unless that partition is new
+
         Ok(Binding {
             outbox: outbox.id.clone(),
             partitions: first_gap,
@@ -83,12 +87,13 @@ impl Commits {
     /// Where `partition` continues, given the offsets at which the broker can serve it.
     pub fn resume_at(&self, partition: i32, available: &RangeInclusive<i64>) -> Result<i64> {
         let offset = self.next_offset(partition)?;
-        if self
+
+        let is_truncated = self
             .0
             .get(&partition)
             .and_then(|commit| commit.binding.as_ref())
-            .is_some_and(|binding| binding.truncated)
-        {
+            .is_some_and(|binding| binding.truncated);
+        if is_truncated {
             return Err(Error::Fatal(format!(
                 "offset {offset} of partition {partition} was out of range or reused, because the topic was truncated or re-created. {CHOOSE_AGAIN}"
             )));
@@ -96,6 +101,7 @@ impl Commits {
         if available.contains(&offset) {
             return Ok(offset);
         }
+
         let first = *available.start();
         let end = *available.end();
         let cause = if offset < first {
@@ -134,18 +140,20 @@ impl Commits {
             .max()
     }
 
-    /// A partition that was added later has only records from after the group's start, so it is
-    /// read from its beginning.
+    /// The committed offset of `partition`. A partition that was added later has only records from
+    /// after the group's start, so it is read from its beginning.
     fn next_offset(&self, partition: i32) -> Result<i64> {
         if let Some(commit) = self.0.get(&partition) {
             return Ok(commit.offset);
         }
-        if self
+
+        let is_new = self
             .known_partitions()
-            .is_some_and(|known| partition >= known)
-        {
+            .is_some_and(|known| partition >= known);
+        if is_new {
             return Ok(0);
         }
+
         Err(Error::Fatal(format!(
             "the group's offset for partition {partition} is missing. {CHOOSE_AGAIN}"
         )))

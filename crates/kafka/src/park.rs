@@ -31,14 +31,15 @@ impl Parker {
         }
     }
 
-    /// Returns once the broker has acknowledged the copy. Records go one at a time, because a
-    /// broker rejects a batch as a whole.
+    /// Parks a record, and returns once the broker has acknowledged the copy. Records go one at a
+    /// time, because a broker rejects a batch as a whole.
     pub fn park(&mut self, record: &OwnedMessage, reason: &str) -> Result<()> {
         let partition = record.partition();
         let offset = record.offset();
         if self.uncommitted.contains(&(partition, offset)) {
             return Ok(());
         }
+
         let reason = &reason[..reason.floor_char_boundary(EXCERPT_BYTES)];
         let outcome = match self.publisher.publish([whole(record, reason)]) {
             Err(KafkaError::MessageProduction(MessageSizeTooLarge | MessageBatchTooLarge)) => {
@@ -48,6 +49,7 @@ impl Parker {
         };
         let topic = &self.publisher.topic;
         outcome.map_err(cannot(format!("write an invalid record to {topic}")))?;
+
         eprintln!(
             "{topic}: parked offset {offset} of partition {partition}: {}",
             reason.escape_debug()
@@ -56,6 +58,7 @@ impl Parker {
         Ok(())
     }
 
+    /// Forgets the parked records that are now committed.
     pub fn forget_before(&mut self, committed: &Offsets) {
         self.uncommitted.retain(|(partition, offset)| {
             committed.get(partition).is_none_or(|next| offset >= next)

@@ -56,6 +56,7 @@ impl TryFrom<Table> for Properties {
             .add("", table)
             .and_then(|()| properties.check_connection())
             .map_err(|problem| format!("[kafka] {problem}"))?;
+
         Ok(properties)
     }
 }
@@ -84,7 +85,7 @@ impl Properties {
             .set("partitioner", "murmur2_random") // the same partition for a key as in Java clients
             .set("linger.ms", "1")
             .set("message.timeout.ms", "20000")
-            // reports a missing topic instead of a timeout
+            // so that a missing topic is reported as such, not as a timeout
             .set("topic.metadata.propagation.max.ms", "10000");
         config
     }
@@ -96,8 +97,8 @@ impl Properties {
         config
     }
 
-    /// Older releases of librdkafka send a wrong nonce, which newer brokers take for a wrong
-    /// password.
+    /// Warns if SCRAM is used with an old librdkafka. That sends a wrong nonce, which newer brokers
+    /// report as a wrong password.
     pub fn warn_of_old_scram(&self) {
         const FIRST_CORRECT: u32 = 0x02_06_01;
 
@@ -106,13 +107,15 @@ impl Properties {
             .iter()
             .filter(|(name, _)| name.starts_with("sasl.mechanism"));
         let uses_scram = mechanisms.any(|(_, value)| value.to_uppercase().starts_with("SCRAM"));
+
         let (_, version) = rdkafka::util::get_rdkafka_version();
-        let numbers = version
+        let packed_version = version
             .split(['.', '-'])
             .take(3)
-            .map(|number| number.parse::<u32>().unwrap_or(0));
+            .map(|number| number.parse::<u32>().unwrap_or(0))
+            .fold(0, |all, number| all << 8 | number);
 
-        if uses_scram && numbers.fold(0, |all, number| all << 8 | number) < FIRST_CORRECT {
+        if uses_scram && packed_version < FIRST_CORRECT {
             eprintln!(
                 "warning: Kafka 4 refuses SCRAM from librdkafka {version}, and reports invalid credentials even for the right password. \
                  Use sasl.mechanism = \"PLAIN\" with SASL_SSL, or librdkafka 2.6.1 or later"
@@ -120,15 +123,17 @@ impl Properties {
         }
     }
 
+    /// The defaults, overridden by the operator's properties other than `excluded`.
     fn without(&self, excluded: &[&str]) -> ClientConfig {
+        let log_level = if self.0.contains_key("debug") {
+            RDKafkaLogLevel::Debug
+        } else {
+            RDKafkaLogLevel::Warning
+        };
+
         let mut config = ClientConfig::new();
-        let is_debugging = self.0.contains_key("debug");
         config
-            .set_log_level(if is_debugging {
-                RDKafkaLogLevel::Debug
-            } else {
-                RDKafkaLogLevel::Warning
-            })
+            .set_log_level(log_level)
             .set("client.id", "onceward-kafka")
             .set("socket.keepalive.enable", "true")
             .set("socket.nagle.disable", "true")
@@ -137,16 +142,14 @@ impl Properties {
         if is_supported("enable.metrics.push", "false") {
             config.set("enable.metrics.push", "false");
         }
-        config.extend(
-            self.0
-                .clone()
-                .into_iter()
-                .filter(|(name, _)| !excluded.contains(&name.as_str())),
-        );
+
+        let properties = self.0.clone().into_iter();
+        config.extend(properties.filter(|(name, _)| !excluded.contains(&name.as_str())));
         config
     }
 
-    /// TOML reads an unquoted `a.b` as nested tables, which this flattens again.
+    /// Adds the properties of a table. TOML reads an unquoted `a.b` as nested tables, which this
+    /// flattens again.
     fn add(&mut self, prefix: &str, table: Table) -> Result<(), String> {
         for (key, value) in table {
             let name = format!("{prefix}{}", key.escape_debug());
@@ -163,17 +166,17 @@ impl Properties {
 
     fn set(&mut self, name: &str, value: String) -> Result<(), String> {
         let allowed = [ALLOWED_FOR_BOTH, ALLOWED_FOR_CONSUMER, ALLOWED_FOR_PRODUCER].concat();
-        if !allowed.contains(&name)
-            && !ALLOWED_PREFIXES
-                .iter()
-                .any(|prefix| name.starts_with(prefix))
-        {
+        let has_allowed_prefix = ALLOWED_PREFIXES
+            .iter()
+            .any(|prefix| name.starts_with(prefix));
+        if !allowed.contains(&name) && !has_allowed_prefix {
             return Err(format!(
                 "{name} cannot be set. To keep the delivery guarantees, only these properties are passed on: {}*, {}",
                 ALLOWED_PREFIXES.join("*, "),
                 allowed.join(", ")
             ));
         }
+
         // librdkafka would print its configuration, and does not redact the OAuth client secret.
         if name == "debug"
             && ["conf", "all"]
@@ -185,28 +188,28 @@ impl Properties {
                     .into(),
             );
         }
+
         if !is_supported(name, &value) {
             let (_, version) = rdkafka::util::get_rdkafka_version();
             return Err(format!(
                 "{name}: librdkafka {version} does not support this property or its value. See `kcat -X list`"
             ));
         }
+
         match self.0.insert(name.to_owned(), value) {
             Some(_) => Err(format!("{name} is set twice")),
             None => Ok(()),
         }
     }
 
-    /// librdkafka ignores TLS and SASL properties that the protocol does not use, and would connect
-    /// without them.
+    /// Requires the servers, and a protocol that uses the given TLS and SASL properties. librdkafka
+    /// would ignore unused ones, and connect without them.
     fn check_connection(&self) -> Result<(), String> {
-        if self
-            .0
-            .get("bootstrap.servers")
-            .is_none_or(|servers| servers.trim().is_empty())
-        {
+        let servers = self.0.get("bootstrap.servers");
+        if servers.is_none_or(|servers| servers.trim().is_empty()) {
             return Err("bootstrap.servers is required".into());
         }
+
         let protocol = self
             .0
             .get("security.protocol")
@@ -228,7 +231,7 @@ impl Properties {
     }
 }
 
-/// Discards librdkafka's error, which quotes the value.
+/// Whether librdkafka accepts a property. Its error is discarded, because that quotes the value.
 fn is_supported(name: &str, value: &str) -> bool {
     ClientConfig::new()
         .set(name, value)

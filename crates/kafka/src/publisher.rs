@@ -39,7 +39,8 @@ impl Publisher {
         self.publish([])
     }
 
-    /// After an error, any of the records may have been written.
+    /// Publishes records, and waits for all acknowledgements. After an error, any of the records
+    /// may have been written.
     pub fn publish<'a>(
         &mut self,
         records: impl IntoIterator<Item = Outgoing<'a>>,
@@ -48,34 +49,39 @@ impl Publisher {
             Some(producer) => producer,
             None => self.config.create_with_context(Acknowledgements)?,
         };
+
         let (sender, outcomes) = channel();
-        let queued = records.into_iter().try_fold(
-            0,
-            |count,
-             Outgoing {
-                 key,
-                 value,
-                 headers,
-             }| {
-                let empty = BaseRecord::with_opaque_to(&self.topic, Box::new(sender.clone()));
-                let record = BaseRecord {
-                    key,
-                    payload: value,
-                    headers: Some(headers),
-                    ..empty
-                };
-                producer
-                    .send(record)
-                    .map(|()| count + 1)
-                    .map_err(|(error, _)| error)
-            },
-        );
+        let queued = self.enqueue(&producer, records, &sender);
         producer.flush(Timeout::Never)?; // bounded by message.timeout.ms
         for _ in 0..queued? {
             outcomes.try_recv().map_err(|_| KafkaError::Canceled)??;
         }
+
         self.producer = Some(producer);
         Ok(())
+    }
+
+    /// Adds records to the producer's queue, and returns their number. Each outcome goes to
+    /// `sender`.
+    fn enqueue<'a>(
+        &self,
+        producer: &BaseProducer<Acknowledgements>,
+        records: impl IntoIterator<Item = Outgoing<'a>>,
+        sender: &Sender<KafkaResult<()>>,
+    ) -> KafkaResult<usize> {
+        let mut count = 0;
+        for outgoing in records {
+            let empty = BaseRecord::with_opaque_to(&self.topic, Box::new(sender.clone()));
+            let record = BaseRecord {
+                key: outgoing.key,
+                payload: outgoing.value,
+                headers: Some(outgoing.headers),
+                ..empty
+            };
+            producer.send(record).map_err(|(error, _)| error)?;
+            count += 1;
+        }
+        Ok(count)
     }
 }
 
@@ -91,12 +97,12 @@ impl ProducerContext for Acknowledgements {
     type DeliveryOpaque = Box<Sender<KafkaResult<()>>>;
 
     fn delivery(&self, result: &DeliveryResult<'_>, outcomes: Self::DeliveryOpaque) {
-        // Nobody listens if `publish` has already failed.
-        let _ = outcomes.send(
-            result
-                .as_ref()
-                .map(|_| ())
-                .map_err(|(error, _)| error.clone()),
-        );
+        let outcome = match result {
+            Ok(_) => Ok(()),
+            Err((error, _)) => Err(error.clone()),
+        };
+
+        // The receiver is gone if `publish` has already failed.
+        let _ = outcomes.send(outcome);
     }
 }

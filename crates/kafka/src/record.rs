@@ -17,6 +17,7 @@ pub fn parse(record: &OwnedMessage) -> Parsed {
         .payload()
         .ok_or("the record is a tombstone, which neither sends nor cancels a message")?;
     let mut message = body::parse(value)?;
+
     if message.traceparent.is_none() {
         message.traceparent = traceparent_header(record).map(str::to_owned);
     }
@@ -31,6 +32,7 @@ fn traceparent_header(record: &OwnedMessage) -> Option<&str> {
             .filter(|header| header.key.eq_ignore_ascii_case(TRACEPARENT))
             .last()
     };
+
     // rdkafka panics on a header name that is not UTF-8. Such a record must not block its
     // partition.
     let header = catch_unwind(AssertUnwindSafe(last)).ok()??;

@@ -16,10 +16,11 @@ use crate::properties::{self, Properties};
 use crate::settings::ConsumeSettings;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// A partition goes on fetching its backlog until the last of its round is compared.
+/// How many partitions are read at once. Each keeps fetching its backlog until the last of its
+/// round is compared.
 const PARTITIONS_PER_ROUND: usize = 16;
 
-/// No member of the group.
+/// A consumer that reads by assignment, without joining the group.
 pub struct Rereader {
     consumer: BaseConsumer,
     topic: String,
@@ -32,6 +33,7 @@ impl Rereader {
             .set("fetch.wait.max.ms", "10")
             .set("max.partition.fetch.bytes", "65536");
         config.set_log_level(RDKafkaLogLevel::Emerg); // the member reports the same errors
+
         Ok(Self {
             consumer: config.create().map_err(properties::unusable)?,
             topic: settings.topic.clone(),
@@ -58,6 +60,7 @@ impl Rereader {
             list.add_partition_offset(&self.topic, *partition, offset)
                 .expect("an offset is not negative");
         }
+
         self.consumer
             .assign(&list)
             .map_err(cannot("assign partitions"))
@@ -89,7 +92,9 @@ impl Rereader {
                         open.remove(&record.partition());
                     }
                 }
-                Some(Err(KafkaError::PartitionEOF(partition))) => drop(open.remove(&partition)),
+                Some(Err(KafkaError::PartitionEOF(partition))) => {
+                    open.remove(&partition);
+                }
                 Some(Err(_)) | None => {}
             }
         }

@@ -19,14 +19,14 @@ use crate::record::{TRACEPARENT, is_traceparent};
 use crate::settings::{ResultSettings, Settings};
 use crate::{properties, topics};
 
-/// Short, because a shutdown waits for it.
+/// How long the agent may wait for an event. It is short, because a shutdown waits for it.
 const LONG_POLL: Duration = Duration::from_secs(1);
 const AGENT_TIMEOUT: Duration = Duration::from_secs(20);
 const PAGE_SIZE: u32 = 500;
 /// Minimum interval between pages that are not full, which limits the syncs of the cursor file.
 const LINGER: Duration = Duration::from_millis(50);
-/// Outboxes accept a `traceparent` of any length, and an event that is too large for the broker
-/// would block all later ones.
+/// A longer `traceparent` is left out. Outboxes accept any length, and an event that is too large
+/// for the broker would block all later ones.
 const TRACEPARENT_BYTES_MAX: usize = 512;
 
 #[derive(Deserialize)]
@@ -57,19 +57,23 @@ pub fn run(settings: &Settings, results: &ResultSettings, stop: &AtomicBool) -> 
     let mut cursor = CursorFile::open(results)?;
     let mut publisher = Publisher::new(&settings.kafka, results.topic.clone());
     publisher.start().map_err(properties::unusable)?;
+
     let start = if cursor.get().is_some() {
         "the saved cursor"
     } else {
         "the oldest retained event"
     };
     eprintln!("{}: publishing results from {start}", results.topic);
+
     let mut outage = OutageLog::new(&results.topic);
     let mut has_checked_topic = false;
     while !stop.load(Ordering::Relaxed) {
         let outcome = if has_checked_topic {
             forward_page(&settings.socket, &mut cursor, &mut publisher)
         } else {
-            topics::check_target(&settings.kafka, &results.topic).map(|()| has_checked_topic = true)
+            let checked = topics::check_target(&settings.kafka, &results.topic);
+            has_checked_topic = checked.is_ok();
+            checked
         };
 
         match outcome {
@@ -84,6 +88,7 @@ pub fn run(settings: &Settings, results: &ResultSettings, stop: &AtomicBool) -> 
     Ok(())
 }
 
+/// Publishes the next page of events, and then saves its cursor.
 fn forward_page(socket: &Path, cursor: &mut CursorFile, publisher: &mut Publisher) -> Result<()> {
     let mut page = read_page(socket, cursor)?;
     for event in &mut page.events {
@@ -92,6 +97,7 @@ fn forward_page(socket: &Path, cursor: &mut CursorFile, publisher: &mut Publishe
             .traceparent
             .take_if(|text| text.len() > TRACEPARENT_BYTES_MAX);
     }
+
     let mut pending: Vec<&Event> = page.events.iter().collect();
     while !pending.is_empty() {
         // With one event per key in flight, a partial failure cannot reorder the results of a
@@ -103,6 +109,7 @@ fn forward_page(socket: &Path, cursor: &mut CursorFile, publisher: &mut Publishe
         publish(publisher, &first)?;
         pending = later;
     }
+
     cursor.save(&page.cursor)?;
     if !page.more {
         std::thread::sleep(LINGER);
@@ -115,13 +122,11 @@ fn publish(publisher: &mut Publisher, events: &[&Event]) -> Result<()> {
         .iter()
         .map(|event| serde_json::to_vec(event).expect("JSON stays JSON"))
         .collect();
+
     let records = events.iter().zip(&values).map(|(event, value)| {
         let mut headers = OwnedHeaders::new();
-        if let Some(traceparent) = event
-            .data
-            .traceparent
-            .as_deref()
-            .filter(|text| is_traceparent(text))
+        if let Some(traceparent) = event.data.traceparent.as_deref()
+            && is_traceparent(traceparent)
         {
             headers = headers.insert(Header {
                 key: TRACEPARENT,
@@ -134,6 +139,7 @@ fn publish(publisher: &mut Publisher, events: &[&Event]) -> Result<()> {
             headers,
         }
     });
+
     publisher
         .publish(records)
         .map_err(cannot("publish results"))
@@ -147,31 +153,36 @@ fn read_page(socket: &Path, cursor: &CursorFile) -> Result<Page> {
             kind: kind @ (Kind::Conflict | Kind::Usage),
             text,
             ..
-        }) => Err(Error::Fatal(format!(
-            "{}: {}. Some results may never be published. To continue with the oldest retained event, delete this file and restart",
-            cursor.path.display(),
-            if kind == Kind::Conflict {
-                &text
+        }) => {
+            let cause = if kind == Kind::Conflict {
+                text.as_str()
             } else {
                 "the cursor is damaged"
-            }
-        ))),
+            };
+            Err(Error::Fatal(format!(
+                "{}: {}. Some results may never be published. To continue with the oldest retained event, delete this file and restart",
+                cursor.path.display(),
+                cause
+            )))
+        }
         Err(refusal) => Err(cannot(&action)(refusal)),
     }
 }
 
-/// The same request as `onceward events`.
+/// Makes the same request as `onceward events`.
 fn request_page(
     socket: &Path,
     after: Option<&str>,
 ) -> std::io::Result<std::result::Result<Page, Refusal>> {
     let stream = UnixStream::connect(socket)?;
     stream.set_read_timeout(Some(AGENT_TIMEOUT))?;
+
     let request = json!({"after": after, "wait": LONG_POLL, "limit": PAGE_SIZE}).to_string();
-    Ok(
-        match onceward_wire::post(stream, "/v1/ask/events", &[], request.as_bytes())? {
-            (200, body) => Ok(serde_json::from_slice(&body)?),
-            (_, body) => Err(serde_json::from_slice(&body)?),
-        },
-    )
+    let (status, body) = onceward_wire::post(stream, "/v1/ask/events", &[], request.as_bytes())?;
+
+    if status == 200 {
+        Ok(Ok(serde_json::from_slice(&body)?))
+    } else {
+        Ok(Err(serde_json::from_slice(&body)?))
+    }
 }

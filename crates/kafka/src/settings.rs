@@ -63,6 +63,7 @@ impl Settings {
         if text.len() as u64 > FILE_BYTES_MAX {
             return Err("the file is larger than 1 MiB".into());
         }
+
         // The group bits are not checked, because systemd shares a credential through an ACL.
         if file.metadata()?.permissions().mode() & 0o007 != 0 {
             return Err(
@@ -70,13 +71,11 @@ impl Settings {
                     .into(),
             );
         }
+
         let settings: Self = toml::from_str(&text).map_err(|error| {
             let before = text.bytes().take(error.span().map_or(0, |span| span.start));
-            format!(
-                "line {}: {}",
-                before.filter(|&byte| byte == b'\n').count() + 1,
-                error.message()
-            )
+            let line = before.filter(|&byte| byte == b'\n').count() + 1;
+            format!("line {}: {}", line, error.message())
         })?;
         settings.validate()?;
         Ok(settings)
@@ -92,6 +91,7 @@ impl Settings {
                 return Err("[results] state_dir must be an absolute path".into());
             }
         }
+
         match (&self.consume, &self.results) {
             (None, None) => Err("add a [consume] section, a [results] section, or both".into()),
             (Some(consume), Some(results))
@@ -122,6 +122,7 @@ impl ConsumeSettings {
     fn validate(&self) -> onceward_bridge::Result<()> {
         validate_name("[consume] topic", &self.topic)?;
         validate_name("[consume] group", &self.group)?;
+
         match &self.outbox {
             Some(url) if !url.starts_with("postgres://") && !url.starts_with("postgresql://") => {
                 Err(
@@ -137,7 +138,8 @@ impl ConsumeSettings {
     }
 }
 
-/// Also excludes `^`, with which librdkafka would subscribe to a pattern.
+/// Checks the name of a topic or group. This also excludes `^`, with which librdkafka would
+/// subscribe to a pattern.
 fn validate_name(setting: &str, name: &str) -> onceward_bridge::Result<()> {
     let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     if (1..=NAME_LENGTH_MAX).contains(&name.len()) && name.bytes().all(is_legal) {

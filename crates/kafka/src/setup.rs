@@ -8,7 +8,8 @@ use crate::group::{Group, POLL_TIMEOUT, Polled};
 use crate::offsets::{self, Binding, Commits, Offsets};
 use crate::settings::Settings;
 
-/// Longer than the default session timeout, for which a killed member stays in the group.
+/// How long to wait for an assignment. It exceeds the default session timeout, for which a killed
+/// member stays in the group.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Copy, clap::ValueEnum)]
@@ -45,20 +46,21 @@ fn bind(
             "the settings have no [consume] section, so there is no group to set up".into(),
         ));
     };
+
     let group = Group::new(&settings.kafka, consume)?;
     let outbox = consume
         .receiver(&settings.socket)
         .identity()
         .map_err(cannot("use the outbox"))?;
     let partitions = group.partition_count()?;
-    // before joining, which would interrupt running members
+
+    // Check before joining too, because joining would interrupt running members.
     precondition(&group.commits(partitions)?)?;
+
     own_all(&group, partitions)?;
     let commits = group.commits(partitions)?;
     precondition(&commits)?;
 
-    let mut offsets = Offsets::new();
-    let mut report = String::new();
     let mut anchors = commits.anchors();
     let committed = commits
         .0
@@ -66,6 +68,9 @@ fn bind(
         .map(|(partition, commit)| (*partition, commit.offset))
         .collect();
     let rewritten = group.rewritten(&committed, &anchors)?;
+
+    let mut offsets = Offsets::new();
+    let mut report = String::new();
     for partition in 0..partitions {
         let available = group.available(partition)?;
         let resumed = if rewritten.contains(&partition) {
@@ -98,6 +103,7 @@ fn bind(
     };
     group.commit(&offsets, &binding, &anchors)?;
     group.commits(partitions)?.verify(&outbox)?; // a commit can fail for some partitions only
+
     println!(
         "{report}The group {} now feeds {} into the outbox {}.",
         consume.group, consume.topic, outbox.id
@@ -105,9 +111,11 @@ fn bind(
     Ok(())
 }
 
-/// Owning every partition acts as a lock: no other member can consume or commit.
+/// Joins the group and waits to own every partition. That acts as a lock: no other member can
+/// consume or commit.
 fn own_all(group: &Group, partition_count: i32) -> Result<()> {
     group.join()?;
+
     let deadline = Instant::now() + JOIN_TIMEOUT;
     while Instant::now() < deadline {
         match group.poll(POLL_TIMEOUT)? {
@@ -120,6 +128,7 @@ fn own_all(group: &Group, partition_count: i32) -> Result<()> {
             _ => {}
         }
     }
+
     Err(Error::Transient(format!(
         "cannot join the group within {} s. Try again",
         JOIN_TIMEOUT.as_secs()

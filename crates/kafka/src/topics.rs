@@ -55,12 +55,13 @@ pub fn watch(properties: &Properties, consume: &ConsumeSettings) -> ! {
             }
             was_durable = config.is_durable;
         }
+
         sleep(INTERVAL);
     }
 }
 
-/// For a topic that the bridge writes to. Call this before the first record, which may create it.
-/// Fails if Kafka cannot be asked.
+/// Warns if a topic that the bridge writes to is missing or not durable. Call this before the first
+/// record, which may create it. Fails if Kafka cannot be reached.
 pub fn check_target(properties: &Properties, topic: &str) -> Result<()> {
     let admin = Admin::new(properties)?;
     let metadata = admin
@@ -84,7 +85,7 @@ fn warn(topic: &str, text: &str) {
 
 struct TopicConfig {
     is_compacted: bool,
-    /// An acknowledged record is on a disk, or on two brokers.
+    /// Whether an acknowledged record is on a disk, or on two brokers.
     is_durable: bool,
 }
 
@@ -134,11 +135,9 @@ impl Admin {
 
         // The client's own thread completes the future.
         let mut request = pin!(self.0.describe_configs(&resources, &options));
+        let mut context = Context::from_waker(Waker::noop());
         let results = loop {
-            match request
-                .as_mut()
-                .poll(&mut Context::from_waker(Waker::noop()))
-            {
+            match request.as_mut().poll(&mut context) {
                 Poll::Ready(results) => break results,
                 Poll::Pending => sleep(Duration::from_millis(100)),
             }
