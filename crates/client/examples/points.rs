@@ -27,7 +27,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     work(&file, std::io::stdin().lock(), std::io::stdout().lock())
 }
 
-/// One event a line; one answer a line.
+/// Reads one event per line, and writes one answer per line.
 pub fn work(
     file: &str,
     events: impl BufRead,
@@ -38,18 +38,22 @@ pub fn work(
         "CREATE TABLE IF NOT EXISTS account (phone TEXT PRIMARY KEY, points INTEGER NOT NULL)",
     )?;
     Outbox::install(&mut connection)?;
+
     for line in events.lines() {
         let event: Event = serde_json::from_str(&line?)?;
         let content = format!("{} {}", event.phone, event.points);
-        match once(&mut connection, "points", &event.id, &content, |tx| {
+
+        let result = once(&mut connection, "points", &event.id, &content, |tx| {
             book(tx, &event)
-        }) {
-            // the broker may forget it
+        });
+        match result {
+            // The event can be acknowledged.
             Ok(points) => writeln!(answers, "{} done: {points} points", event.id)?,
-            // it should come again
+            // The event should be redelivered.
             Err(error) => writeln!(answers, "{} failed: {error}", event.id)?,
         }
     }
+
     Ok(())
 }
 
@@ -60,16 +64,12 @@ fn book(tx: &Transaction<'_>, event: &Event) -> rusqlite::Result<i64> {
         params![event.phone, event.points],
         |row| row.get(0),
     )?;
+
     let text = format!("You have {points} points now.");
     let payload = json!({"text": text});
-    Outbox::enqueue(
-        tx,
-        &Message::new(
-            format!("POINTS:{}", event.id),
-            "POINTS",
-            &event.phone,
-            payload,
-        ),
-    )?;
+    let dedup_key = format!("POINTS:{}", event.id);
+    let message = Message::new(dedup_key, "POINTS", &event.phone, payload);
+    Outbox::enqueue(tx, &message)?;
+
     Ok(points)
 }

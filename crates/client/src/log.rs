@@ -5,13 +5,13 @@ use std::time::SystemTime;
 use rusqlite::types::Value;
 use rusqlite::{Connection, Transaction, params_from_iter};
 
-use crate::outbox::{Class, Message, PRIORITY, milliseconds};
+use crate::outbox::{Class, DEFAULT_PRIORITY, Message, milliseconds};
 
 /// The table `onceward_log`, which the agent only reads. It needs no write access to your database,
 /// and adds no triggers.
 ///
-/// The agent judges each row after the commit: a repeated key sends nothing, and an invalid message
-/// is PARKED.
+/// The agent validates each row after the commit: a repeated key sends nothing, and an invalid
+/// message is PARKED.
 #[non_exhaustive]
 pub struct Log;
 
@@ -26,7 +26,11 @@ impl Log {
     /// Adds a message, which the agent sends if the transaction commits.
     pub fn enqueue(tx: &Transaction<'_>, message: &Message) -> rusqlite::Result<()> {
         let message = message.clone();
+
+        // Defaults are left out, so that the table does not need their columns.
         let class = (message.class == Class::Advertising).then(|| "ADVERTISING".to_owned());
+        let priority = (message.priority != DEFAULT_PRIORITY).then_some(message.priority);
+
         insert(
             tx,
             &[
@@ -37,12 +41,7 @@ impl Log {
                 ("class", class.into()),
                 ("destination", message.destination.into()),
                 ("ordering_key", message.ordering_key.into()),
-                (
-                    "priority",
-                    (message.priority != PRIORITY)
-                        .then_some(message.priority)
-                        .into(),
-                ),
+                ("priority", priority.into()),
                 ("not_before_ms", message.not_before.map(milliseconds).into()),
                 ("expires_at_ms", message.expires_at.map(milliseconds).into()),
                 ("traceparent", message.traceparent.into()),
@@ -66,18 +65,16 @@ impl Log {
 }
 
 fn request(tx: &Connection, key: &str, action: &str, time_ms: Option<i64>) -> rusqlite::Result<()> {
-    let [key, action] = [key, action].map(|text| Value::Text(text.to_owned()));
-    insert(
-        tx,
-        &[
-            ("dedup_key", key),
-            ("action", action),
-            ("not_before_ms", time_ms.into()),
-        ],
-    )
+    let row = [
+        ("dedup_key", Value::Text(key.to_owned())),
+        ("action", Value::Text(action.to_owned())),
+        ("not_before_ms", time_ms.into()),
+    ];
+    insert(tx, &row)
 }
 
-/// Names only the columns that have a value, because a table may omit the optional ones.
+/// Inserts a row. It names only the columns that have a value, because a table may omit the
+/// optional ones.
 fn insert(tx: &Connection, row: &[(&str, Value)]) -> rusqlite::Result<()> {
     let given = row.iter().filter(|(_, value)| *value != Value::Null);
     let (columns, values): (Vec<&str>, Vec<&Value>) =
@@ -88,7 +85,6 @@ fn insert(tx: &Connection, row: &[(&str, Value)]) -> rusqlite::Result<()> {
         "INSERT INTO onceward_log ({}) VALUES ({places})",
         columns.join(", ")
     );
-    tx.prepare_cached(&sql)?
-        .execute(params_from_iter(values))
-        .map(drop)
+    tx.prepare_cached(&sql)?.execute(params_from_iter(values))?;
+    Ok(())
 }

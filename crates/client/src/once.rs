@@ -1,21 +1,29 @@
-//! An event's effect happens once, however often the event is delivered.
+//! Applies an event's effect once, however often the event is delivered.
+//!
+//! The table `once` has a row for each consumer and event, with the event's fingerprint and the
+//! effect's result. A redelivery finds that row and returns the stored result.
+//!
+//! # Invariants
+//!
+//! - The effect and its row commit in one transaction.
+//! - The commit is synced, whatever the connection's own `synchronous` setting is.
 
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Why an event has no result. Nothing of its effect was kept, unless a commit failed and landed
-/// nevertheless: the next delivery finds out.
+/// Why an event has no result. Its effect was rolled back, unless a commit reported a failure but
+/// reached the disk. In that case, the next delivery returns the stored result.
 #[derive(Debug, thiserror::Error)]
 pub enum OnceError<E> {
     /// The effect's own error.
     #[error("the effect failed: {0}")]
     Effect(E),
-    /// This event id stands for other content. Delivering it again will not help: somebody must
-    /// look at it.
+    /// The event id was already used with another fingerprint. A redelivery will fail again, so
+    /// the event needs a person's attention.
     #[error("the event ID was already used with different content")]
     OtherContent,
-    /// The database is locked, full or broken. Have the event delivered again.
+    /// The database is locked, full or damaged. Have the event delivered again.
     #[error(transparent)]
     Database(#[from] rusqlite::Error),
     /// The result cannot be stored as JSON, or the stored one is of another type.
@@ -23,20 +31,20 @@ pub enum OnceError<E> {
     Result(#[from] serde_json::Error),
 }
 
-/// Runs the effect of an event, unless it has run before; then returns the result of that time.
-/// Acknowledge the event when this returns `Ok`: effect and result are on the disk.
+/// Runs the effect of an event, or returns its stored result if it has run before.
+/// Acknowledge the event when this returns `Ok`: the effect and its result are then durable.
 ///
-/// - `consumer` says who takes the event in. Two consumers of one event each have their own effect.
-/// - `event_id` names the event, not the delivery, and not the order that it is about.
-/// - `fingerprint` is whatever makes this event this event: a few fields as text, or a hash of
+/// - `consumer` names the handler. Two consumers of one event each have their own effect.
+/// - `event_id` identifies the event, not the delivery, and not the order that it is about.
+/// - `fingerprint` represents the event's content: a few fields as text, or a hash of
 ///   them. The same id with another fingerprint is refused.
 ///
 /// The effect runs in a transaction that holds the write lock, so it can read what it changes.
 /// Calls to other systems do not belong in it: put a message into the [`Outbox`](crate::Outbox)
 /// instead.
 ///
-/// The table `once` grows by a row for each event. Delete old rows when their events cannot come
-/// again: `DELETE FROM once WHERE done_at_ms < ...`.
+/// The table `once` grows by a row for each event. Delete old rows when their events can no longer
+/// be redelivered: `DELETE FROM once WHERE done_at_ms < ...`.
 pub fn once<R, E>(
     connection: &mut Connection,
     consumer: &str,
@@ -47,17 +55,21 @@ pub fn once<R, E>(
 where
     R: Serialize + DeserializeOwned,
 {
-    // An event that is acknowledged never comes again, so its effect must survive a power cut.
+    // An acknowledged event is never redelivered, so its effect must survive a power cut.
     let synchronous: i64 = connection.pragma_query_value(None, "synchronous", |row| row.get(0))?;
     connection.pragma_update(None, "synchronous", "EXTRA")?;
-    let result = run(connection, [consumer, event_id, fingerprint], effect);
+
+    let result = run(connection, consumer, event_id, fingerprint, effect);
+
     let _ = connection.pragma_update(None, "synchronous", synchronous);
     result
 }
 
 fn run<R, E>(
     connection: &mut Connection,
-    [consumer, event_id, fingerprint]: [&str; 3],
+    consumer: &str,
+    event_id: &str,
+    fingerprint: &str,
     effect: impl FnOnce(&Transaction<'_>) -> Result<R, E>,
 ) -> Result<R, OnceError<E>>
 where
@@ -65,6 +77,7 @@ where
 {
     let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
     tx.prepare_cached(include_str!("once.sql"))?.execute([])?;
+
     let known: Option<(String, String)> = tx
         .prepare_cached(
             "SELECT fingerprint, result FROM once WHERE consumer = ?1 AND event_id = ?2",
@@ -76,11 +89,13 @@ where
         Some(_) => return Err(OnceError::OtherContent),
         None => {}
     }
+
     tx.execute_batch("SAVEPOINT effect")?;
     let result = effect(&tx).map_err(OnceError::Effect)?;
     // Fails if the transaction has ended meanwhile. SQLite rolls back by itself when the disk is
     // full, for example.
     tx.execute_batch("RELEASE effect")?;
+
     tx.prepare_cached(
         "INSERT INTO once (consumer, event_id, fingerprint, result) VALUES (?1, ?2, ?3, ?4)",
     )?

@@ -1,4 +1,4 @@
-//! Messages in the application's own transaction.
+//! Enqueues messages in the application's own transaction.
 
 use std::fmt;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -8,15 +8,14 @@ use serde_json::Value;
 
 use crate::table::{TableName, prepare};
 
-/// The default.
-pub(crate) const PRIORITY: u8 = 5;
+pub(crate) const DEFAULT_PRIORITY: u8 = 5;
 
 /// The outbox in an application's own database.
 pub struct Outbox;
 
 impl Outbox {
-    /// Makes the outbox tables if they are missing, and changes nothing else. The agent serves them
-    /// after `onceward source add NAME FILE`.
+    /// Creates the outbox tables if they are missing, and changes nothing else. The agent serves
+    /// them after `onceward source add NAME FILE`.
     pub fn install(connection: &mut Connection) -> rusqlite::Result<()> {
         let table = TableName::find(connection)?.unwrap_or_default();
         Self::install_as(connection, &table)
@@ -29,6 +28,7 @@ impl Outbox {
         let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         // A query reloads the cached schema, which another program may have changed.
         tx.prepare("SELECT 1 FROM sqlite_master")?.exists([])?;
+
         match TableName::find(&tx)? {
             None => tx.execute_batch(&table.schema())?,
             Some(found) if found == *table => {}
@@ -45,13 +45,17 @@ impl Outbox {
     }
 
     /// Adds a message to the transaction. Once that is committed, the agent sends the message; if
-    /// it is rolled back, nothing is sent. After an error, roll back: the message cannot be sent
-    /// (the error says why), or the database is not well.
+    /// it is rolled back, nothing is sent. After an error, roll back: either the message is invalid
+    /// (the error says why), or the database has failed.
     ///
     /// With `synchronous = NORMAL` in WAL mode, a power cut can undo the last commits, with their
     /// messages. Use FULL if that matters.
     pub fn enqueue(tx: &Transaction<'_>, message: &Message) -> rusqlite::Result<Enqueued> {
-        let added = prepare(tx,
+        let class = match message.class {
+            Class::Transactional => "TRANSACTIONAL",
+            Class::Advertising => "ADVERTISING",
+        };
+        let inserted_rows = prepare(tx,
                 "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, ordering_key, priority,
                                      not_before_ms, expires_at_ms, traceparent)
                  VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11) ON CONFLICT (dedup_key) DO NOTHING",
@@ -61,10 +65,7 @@ impl Outbox {
                 message.kind,
                 message.recipient,
                 message.payload.to_string(),
-                match message.class {
-                    Class::Transactional => "TRANSACTIONAL",
-                    Class::Advertising => "ADVERTISING",
-                },
+                class,
                 message.destination,
                 message.ordering_key,
                 message.priority,
@@ -72,56 +73,62 @@ impl Outbox {
                 message.expires_at.map(milliseconds),
                 message.traceparent,
             ])?;
+
         prepare(
             tx,
             "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1",
         )?
         .query_row([&message.dedup_key], |row| {
             let message_id = row.get(0)?;
-            let (kind, recipient, payload): (String, String, String) =
-                (row.get(1)?, row.get(2)?, row.get(3)?);
+            let kind: String = row.get(1)?;
+            let recipient: String = row.get(2)?;
+            let payload: String = row.get(3)?;
+
             let is_same = match serde_json::from_str::<Value>(&payload) {
                 Ok(payload) => {
                     kind == message.kind
                         && recipient == message.recipient
                         && payload == message.payload
                 }
-                // Only the fingerprint is left of an old message. The agent compares.
+                // A wiped message has only a fingerprint left, which the agent compares.
                 Err(_) => true,
             };
-            Ok(match added {
-                1 => Enqueued::New { message_id },
-                _ if is_same => Enqueued::Again { message_id },
-                _ => Enqueued::OtherContent,
+
+            Ok(if inserted_rows == 1 {
+                Enqueued::New { message_id }
+            } else if is_same {
+                Enqueued::Again { message_id }
+            } else {
+                Enqueued::OtherContent
             })
         })
     }
 }
 
-/// What became of a message.
+/// The result of enqueueing a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Enqueued {
-    /// It will be sent.
+    /// The message is new, and will be sent.
     New {
         /// The message's id, also at the vendor.
         message_id: String,
     },
-    /// The same message is there already: nothing was added. (What is not content may differ: the
-    /// priority, say.)
+    /// The outbox already has this message, so nothing was added. Fields other than the content,
+    /// such as the priority, may differ.
     Again {
-        /// The id of the first.
+        /// The id of the existing message.
         message_id: String,
     },
-    /// Its `dedup_key` stands for a message with other content, which stays as it is. This one is
-    /// held until a person decides, unless the agent takes it for a repeat because its route has
-    /// `on_conflict = "keep_first"`.
+    /// The `dedup_key` belongs to a message with other content, which is left unchanged. The new
+    /// one is held until a person decides, unless the agent treats it as a duplicate because its
+    /// route has `on_conflict = "keep_first"`.
     OtherContent,
 }
 
-/// Advertising goes out in the permitted hours only.
+/// Whether a message is advertising, which is sent only in the permitted hours.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Class {
-    /// Something that the customer waits for.
+    /// A message that the customer expects.
     #[default]
     Transactional,
     /// Advertising.
@@ -132,13 +139,14 @@ pub enum Class {
 /// content.
 #[derive(Clone, PartialEq)]
 pub struct Message {
-    /// One event is one message: made of business keys, like `ORDER_PAID:1842`.
+    /// The deduplication key: one event is one message. Build it from business keys, like
+    /// `ORDER_PAID:1842`.
     pub dedup_key: String,
-    /// What it is about, like `ORDER_PAID`. The agent's settings say where each kind goes.
+    /// The type of message, like `ORDER_PAID`. The agent's settings route each kind.
     pub kind: String,
-    /// A phone number, or what the destination understands.
+    /// A phone number, or another address that the destination accepts.
     pub recipient: String,
-    /// Everything to be sent, with its values at the time of the event.
+    /// The complete content, with its values at the time of the event.
     pub payload: Value,
     /// Whether it is advertising.
     pub class: Class,
@@ -146,13 +154,13 @@ pub struct Message {
     pub destination: Option<String>,
     /// Messages with the same key are sent one at a time, in insertion order.
     pub ordering_key: Option<String>,
-    /// 0 (first) to 9; 5 by default.
+    /// The priority, from 0 (first) to 9. The default is 5.
     pub priority: u8,
-    /// Not before this time.
+    /// The earliest time to send.
     pub not_before: Option<SystemTime>,
-    /// Not after this time.
+    /// The latest time to send.
     pub expires_at: Option<SystemTime>,
-    /// W3C trace context, handed on to the vendor.
+    /// The W3C trace context, which is passed to the vendor.
     pub traceparent: Option<String>,
 }
 
@@ -172,7 +180,7 @@ impl Message {
             class: Class::default(),
             destination: None,
             ordering_key: None,
-            priority: PRIORITY,
+            priority: DEFAULT_PRIORITY,
             not_before: None,
             expires_at: None,
             traceparent: None,
@@ -180,7 +188,7 @@ impl Message {
     }
 }
 
-/// Without the phone number and the text, which do not belong in logs.
+/// Omits the phone number and the text, which do not belong in logs.
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Message")

@@ -44,7 +44,8 @@ impl Outbox {
         insert(tx, dedup_key, "reschedule", Some(milliseconds(not_before)))
     }
 
-    /// `None` until the agent has answered. Fails if there is no such request.
+    /// The result of a request, or `None` until the agent has answered. Fails if there is no such
+    /// request.
     pub fn request_result(
         connection: &Connection,
         request: RequestId,
@@ -54,20 +55,21 @@ impl Outbox {
             "SELECT result, reason FROM outbox_request WHERE id = ?1",
         )?
         .query_row([request.0], |row| {
-            let parse = |result: String| match result.as_str() {
-                "APPLIED" => Ok(RequestResult::Applied),
-                "TOO_LATE" => row.get("reason").map(RequestResult::TooLate),
-                "REFUSED" => row.get("reason").map(RequestResult::Refused),
-                "UNKNOWN_KEY" => Ok(RequestResult::UnknownKey),
+            let Some(result) = row.get::<_, Option<String>>("result")? else {
+                return Ok(None);
+            };
+
+            match result.as_str() {
+                "APPLIED" => Ok(Some(RequestResult::Applied)),
+                "TOO_LATE" => Ok(Some(RequestResult::TooLate(row.get("reason")?))),
+                "REFUSED" => Ok(Some(RequestResult::Refused(row.get("reason")?))),
+                "UNKNOWN_KEY" => Ok(Some(RequestResult::UnknownKey)),
                 _ => Err(Error::FromSqlConversionFailure(
                     0,
                     Type::Text,
                     FromSqlError::InvalidType.into(),
                 )),
-            };
-            row.get::<_, Option<String>>("result")?
-                .map(parse)
-                .transpose()
+            }
         })
     }
 }

@@ -9,8 +9,8 @@ use rusqlite::{CachedStatement, Connection};
 
 const DEFAULT: &str = "outbox";
 
-/// The name is not stored in a row, because schema dumps lose rows. The second query covers a
-/// dropped conflict table.
+/// Finds the name from the schema. It is not stored in a row, because schema dumps lose rows. The
+/// second query covers a dropped conflict table.
 const FIND: &str = "
     SELECT substr(name, 1, length(name) - length('_conflict')) FROM sqlite_master
      WHERE type = 'table' AND name GLOB '*_conflict' AND sql LIKE '%dedup_key%' AND sql LIKE '%not_before_ms%'
@@ -35,12 +35,13 @@ impl TableName {
     /// The name of the outbox in a database, if it has one. An application's own table called
     /// `outbox` does not count.
     pub fn find(connection: &Connection) -> rusqlite::Result<Option<Self>> {
-        if connection
+        let has_default_name = connection
             .column_exists(None, "outbox_conflict", "not_before_ms")
-            .unwrap_or(false)
-        {
+            .unwrap_or(false);
+        if has_default_name {
             return Ok(Some(Self::default()));
         }
+
         let names: Vec<String> = connection
             .prepare_cached(FIND)?
             .query_map([], |row| row.get(0))?
@@ -57,14 +58,15 @@ impl TableName {
         if self.0 == DEFAULT {
             return sql.into();
         }
+
         let mut renamed = String::with_capacity(sql.len());
         for word in sql.split_inclusive(|c: char| !c.is_alphanumeric() && c != '_') {
-            match word
-                .strip_prefix(DEFAULT)
-                .filter(|rest| !rest.starts_with(char::is_alphanumeric))
+            if let Some(rest) = word.strip_prefix(DEFAULT)
+                && !rest.starts_with(char::is_alphanumeric)
             {
-                Some(rest) => renamed.extend([&self.0, rest]),
-                None => renamed.push_str(word),
+                renamed.extend([&self.0, rest]);
+            } else {
+                renamed.push_str(word);
             }
         }
         renamed.into()
@@ -95,7 +97,7 @@ impl FromStr for TableName {
     type Err = InvalidTableName;
 
     fn from_str(name: &str) -> Result<Self, InvalidTableName> {
-        // Names are not quoted in SQL, and SQLite knows best which words it reserves.
+        // Names are not quoted in SQL, so a trial run lets SQLite reject its reserved words.
         let trial = format!(
             "CREATE TABLE {name} (id); CREATE TABLE {name}_meta (id); DELETE FROM {name} WHERE {name}.id"
         );
@@ -104,6 +106,7 @@ impl FromStr for TableName {
             && Connection::open_in_memory()
                 .and_then(|memory| memory.execute_batch(&trial))
                 .is_ok();
+
         if is_valid {
             Ok(Self(name.to_owned().into()))
         } else {
