@@ -1,5 +1,8 @@
-//! Faults: which requests they meet, and what they do. `faults.txt` describes them as people write
-//! them.
+//! Faults: which requests they match, and what they do. `faults.txt` describes their syntax.
+//!
+//! Each fault counts the requests that match it. The first fault that matches a request and whose
+//! schedule (`after`, `first`, `every`, `chance`) selects that count acts on it. Later faults do
+//! not count that request.
 
 use std::str::FromStr;
 use std::sync::{Mutex, PoisonError};
@@ -7,7 +10,7 @@ use std::time::Duration;
 
 use crate::message::Message;
 
-/// One fault, read from text such as `status=500,every=10`. The words are in
+/// One fault, parsed from text such as `status=500,every=10`. The syntax is in
 /// [`FAULTS_HELP`](crate::FAULTS_HELP).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Fault {
@@ -65,7 +68,7 @@ pub(crate) enum ReportPlan {
     Result(u16),
 }
 
-/// A fault that cannot be read.
+/// The error for a fault that cannot be parsed.
 #[derive(Clone, Debug, thiserror::Error, PartialEq)]
 #[error("`{word}`: {problem}")]
 pub struct FaultError {
@@ -136,39 +139,42 @@ impl Fault {
         Ok(())
     }
 
-    /// `message` is `None` for a login and other calls around the messages.
-    fn meets(&self, path: &str, message: Option<&Message>) -> bool {
+    /// Whether this fault's filters match a request. `message` is `None` for a request without a
+    /// message, such as a login.
+    fn matches(&self, path: &str, message: Option<&Message>) -> bool {
         let path_fits = match &self.path {
-            Some(begins) => path.starts_with(begins),
+            Some(prefix) => path.starts_with(prefix),
             None => message.is_some(),
         };
+
         let nothing = Message::default();
         let message = message.unwrap_or(&nothing);
         let id_fits = self
             .id
             .as_deref()
             .is_none_or(|id| match id.strip_suffix('*') {
-                Some(begins) => message.id.starts_with(begins),
+                Some(prefix) => message.id.starts_with(prefix),
                 None => message.id == id,
             });
         let recipient_fits = self
             .recipient
             .as_ref()
-            .is_none_or(|ends| message.recipient.ends_with(ends));
+            .is_none_or(|suffix| message.recipient.ends_with(suffix));
+
         path_fits && id_fits && recipient_fits && (!self.once || message.arrived == 1)
     }
 
-    /// Whether it acts on the `count`th request that it meets.
-    fn acts_on(&self, count: u64, dice: &mut fastrand::Rng) -> bool {
+    /// Whether this fault acts on the `count`th request that matches it.
+    fn acts_on(&self, count: u64, rng: &mut fastrand::Rng) -> bool {
         count > self.after
             && self.first.is_none_or(|first| count - self.after <= first)
             && self
                 .every
                 .is_none_or(|every| (count - self.after).is_multiple_of(every))
-            && self.chance.is_none_or(|chance| dice.f64() < chance)
+            && self.chance.is_none_or(|chance| rng.f64() < chance)
     }
 
-    /// Whether the vendor does what it is asked to, whatever it then answers.
+    /// Whether the vendor carries out the request, whatever it then responds.
     pub(crate) fn accepts(&self) -> bool {
         self.accepted.unwrap_or(match self.action {
             Action::Status(status) => (200..300).contains(&status),
@@ -177,7 +183,7 @@ impl Fault {
         })
     }
 
-    /// Whether the client gets the answer whole.
+    /// Whether the client gets the complete response.
     pub(crate) fn answers(&self) -> bool {
         use Action::{Close, Code, Reset, Status, Usual};
         matches!(
@@ -208,31 +214,43 @@ fn when(value: &str) -> Result<When, &'static str> {
     }
 }
 
-/// The faults in force, each with the number of requests that it met, and with dice that are the
-/// same in every run.
+/// The faults in force.
 #[derive(Default)]
-pub(crate) struct Faults(Mutex<Vec<(Fault, u64, fastrand::Rng)>>);
+pub(crate) struct Faults(Mutex<Vec<ActiveFault>>);
+
+struct ActiveFault {
+    fault: Fault,
+    /// Number of requests that have matched.
+    count: u64,
+    /// Decides `chance`. Its seed is the same in every run.
+    rng: fastrand::Rng,
+}
 
 impl Faults {
     pub fn set(&self, faults: Vec<Fault>) {
         let faults = faults
             .into_iter()
             .zip(1..)
-            .map(|(fault, seed)| (fault, 0, fastrand::Rng::with_seed(seed)))
+            .map(|(fault, seed)| ActiveFault {
+                fault,
+                count: 0,
+                rng: fastrand::Rng::with_seed(seed),
+            })
             .collect();
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = faults;
     }
 
-    /// The fault that acts on this request; one that does nothing if there is none.
+    /// The fault that acts on this request, or else one that does nothing.
     pub fn find(&self, path: &str, message: Option<&Message>) -> Fault {
         let mut faults = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        for (fault, count, dice) in faults
-            .iter_mut()
-            .filter(|(fault, ..)| fault.meets(path, message))
-        {
-            *count += 1;
-            if fault.acts_on(*count, dice) {
-                return fault.clone();
+        for active in faults.iter_mut() {
+            if !active.fault.matches(path, message) {
+                continue;
+            }
+
+            active.count += 1;
+            if active.fault.acts_on(active.count, &mut active.rng) {
+                return active.fault.clone();
             }
         }
         Fault::default()

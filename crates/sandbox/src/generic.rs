@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::message::Message;
 
-/// Finds id and recipient under the names that are usual for them.
+/// Finds the id and the recipient under their usual names.
 pub(crate) fn read(head: &Head, body: &[u8]) -> Message {
     let fields: Value = serde_json::from_slice(body).unwrap_or_default();
     let text = |names: &[&str]| {
@@ -15,11 +15,13 @@ pub(crate) fn read(head: &Head, body: &[u8]) -> Message {
             .unwrap_or_default()
             .to_owned()
     };
+
     let in_body = Some(text(&["reference", "message_id"])).filter(|id| !id.is_empty());
     let id = head
         .header("X-Reference")
         .or(in_body.as_deref())
         .or(head.header("Idempotency-Key"));
+
     let recipient = match head.path() {
         "/sandbox/sens" => fields["messages"][0]["to"]
             .as_str()
@@ -31,6 +33,7 @@ pub(crate) fn read(head: &Head, body: &[u8]) -> Message {
             .collect(),
         _ => text(&["recipient", "to", "phone"]),
     };
+
     Message {
         id: id.unwrap_or_default().to_owned(),
         recipient,
@@ -55,8 +58,9 @@ pub(crate) fn accepted(path: &str, id: &str) -> Answer {
 }
 
 pub(crate) fn look_up(accepted: bool) -> Answer {
-    match accepted {
-        true => Answer::json(200, r#"{"state":"accepted"}"#),
-        false => Answer::json(404, r#"{"state":"unknown"}"#),
+    if accepted {
+        Answer::json(200, r#"{"state":"accepted"}"#)
+    } else {
+        Answer::json(404, r#"{"state":"unknown"}"#)
     }
 }

@@ -1,4 +1,5 @@
-//! What arrived, for each message id: the vendor's own count, to hold against what the agent says.
+//! Counts the requests for each message id, so that tests can compare the vendor's view with the
+//! agent's.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -9,30 +10,29 @@ use serde::Serialize;
 /// The requests for one message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
-    /// Whole requests, whatever the answer was.
+    /// Complete requests, whatever the response was.
     pub arrived: u32,
-    /// Those of them that were refused in plain words. Sending the message again after that is
-    /// right.
+    /// Requests that were definitely refused. A retry after such a refusal is correct.
     pub refused: u32,
-    /// Those that the vendor accepted, whether its answer came through or not.
+    /// Requests that the vendor accepted, whether or not its response reached the client.
     pub accepted: u32,
 }
 
 /// The sums over all messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Totals {
-    /// Whole requests that carried a message.
+    /// Complete requests that carried a message.
     pub arrived: u64,
-    /// Refused in plain words.
+    /// Requests that were definitely refused.
     pub refused: u64,
-    /// Accepted.
+    /// Requests that were accepted.
     pub accepted: u64,
-    /// Different message ids.
+    /// Distinct message ids.
     pub messages: u64,
     /// Messages that arrived more than once.
     pub repeated: u64,
-    /// Messages that arrived again although the request before was not refused. There must never be
-    /// one.
+    /// Messages that arrived again although the previous request was not refused. This must always
+    /// be 0.
     pub duplicates: u64,
 }
 
@@ -54,23 +54,27 @@ impl Ledger {
         self.book.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts a request before anything else happens to it, and tells how many there are now for
-    /// this message.
+    /// Counts a request before it is processed, and returns the number of requests for this
+    /// message.
     pub(crate) fn arrive(&self, id: &str) -> u32 {
         let mut book = self.book();
-        let id = book
-            .counts
-            .get_key_value(id)
-            .map_or_else(|| id.into(), |(known, _)| known.clone());
+        let id: Arc<str> = match book.counts.get_key_value(id) {
+            Some((known, _)) => known.clone(),
+            None => id.into(),
+        };
+
         book.order.push(id.clone());
         let counts = book.counts.entry(id).or_default();
         counts.arrived += 1;
+
         self.changed.notify_all();
         counts.arrived
     }
 
     pub(crate) fn change(&self, id: &str, change: impl FnOnce(&mut Counts)) {
-        self.book().counts.get_mut(id).map(change);
+        if let Some(counts) = self.book().counts.get_mut(id) {
+            change(counts);
+        }
     }
 
     /// The requests for one message.
@@ -92,13 +96,14 @@ impl Ledger {
         self.book().order.iter().map(|id| id.to_string()).collect()
     }
 
-    /// The sums.
+    /// The sums over all messages.
     pub fn totals(&self) -> Totals {
         let book = self.book();
         let mut totals = Totals {
             messages: book.counts.len() as u64,
             ..Totals::default()
         };
+
         for (id, counts) in &book.counts {
             totals.arrived += u64::from(counts.arrived);
             totals.refused += u64::from(counts.refused);
@@ -111,11 +116,12 @@ impl Ledger {
         totals
     }
 
-    /// Waits until so many requests have arrived in all; false if `timeout` was over first.
+    /// Waits until `arrived` requests have arrived in total. Returns false on a timeout.
     pub fn wait_for(&self, arrived: usize, timeout: Duration) -> bool {
-        let waited = self
+        let (_book, wait) = self
             .changed
-            .wait_timeout_while(self.book(), timeout, |book| book.order.len() < arrived);
-        !waited.unwrap_or_else(PoisonError::into_inner).1.timed_out()
+            .wait_timeout_while(self.book(), timeout, |book| book.order.len() < arrived)
+            .unwrap_or_else(PoisonError::into_inner);
+        !wait.timed_out()
     }
 }

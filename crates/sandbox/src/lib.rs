@@ -1,9 +1,8 @@
-//! A stand-in for the vendor: a real HTTP server that accepts messages and sends them to nobody.
+//! A mock vendor: a real HTTP server that accepts messages and delivers none.
 //!
-//! It speaks the APIs of BizPpurio, Solapi, NHN Cloud and Twilio, and a generic one. It breaks in
-//! the ways that vendors break ([`Fault`]), and counts what arrived for each message id
-//! ([`Ledger`]). So it knows whether anything was sent twice.
-//! All is kept in memory.
+//! It implements the APIs of BizPpurio, Solapi, NHN Cloud and Twilio, and a generic one. It fails
+//! in the ways that vendors do ([`Fault`]), and counts the requests for each message id
+//! ([`Ledger`]), which shows whether anything was sent twice. All state is kept in memory.
 //!
 //! ```
 //! use onceward_sandbox::{Options, Sandbox};
@@ -39,13 +38,12 @@ pub use protocol::Request;
 use listener::Listener;
 use vendor::Vendor;
 
-/// The words of a [`Fault`], for people.
+/// Help text for the syntax of a [`Fault`].
 pub const FAULTS_HELP: &str = include_str!("faults.txt");
-/// What [`magic_faults`] do, for people: a line for each.
+/// Help text for the [`magic_faults`], with one line for each.
 pub const MAGIC_HELP: &str = include_str!("magic.txt");
 
-/// Faults that the last digits of the recipient choose, for trying out the agent without writing
-/// any.
+/// Predefined faults that the last digits of the recipient select, for trying out the agent.
 pub fn magic_faults() -> Vec<Fault> {
     let fault = |line: &str| line.split(' ').next()?.parse().ok();
     MAGIC_HELP.lines().filter_map(fault).collect()
@@ -58,10 +56,11 @@ pub struct Sandbox {
 }
 
 impl Sandbox {
-    /// Starts it; it listens when this returns.
+    /// Starts the server. It is listening when this returns.
     pub fn start(options: Options) -> io::Result<Self> {
         let listener = Arc::new(Listener::bind(options.listen)?);
         let vendor = Arc::new(Vendor::new(options)?);
+
         let accepting = listener.clone();
         let serving = vendor.clone();
         std::thread::Builder::new()
@@ -69,15 +68,16 @@ impl Sandbox {
             .spawn(move || {
                 accepting.accept_until_stop(move |stream| connection::serve(&serving, stream));
             })?;
+
         Ok(Self { vendor, listener })
     }
 
-    /// Where it listens.
+    /// The address that the server listens on.
     pub fn address(&self) -> SocketAddr {
         self.listener.address
     }
 
-    /// What arrived.
+    /// The counts of the requests that have arrived.
     pub fn ledger(&self) -> &Ledger {
         &self.vendor.ledger
     }
@@ -109,8 +109,8 @@ impl Sandbox {
         self.vendor.account.last_request(id)
     }
 
-    /// Plays a dead vendor: ends idle connections and refuses new ones. With `false` it is back, on
-    /// the same port.
+    /// Simulates an outage: closes idle connections and refuses new ones. With `false`, the server
+    /// listens again on the same port.
     pub fn refuse(&self, refuse: bool) -> io::Result<()> {
         self.listener.refuse(refuse)
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rustix::net::{AddressFamily, SocketType, sockopt};
 
-/// Connections that wait to be accepted.
+/// Maximum number of connections that wait to be accepted.
 const BACKLOG: i32 = 1024;
 
 pub(crate) struct Listener {
@@ -40,6 +40,7 @@ impl Listener {
         sockopt::set_socket_reuseaddr(&finder, true)?;
         rustix::net::bind(&finder, &wanted)?;
         let address = rustix::net::getsockname(&finder)?.try_into()?;
+
         let socket = TcpListener::bind(address)?;
         Ok(Self {
             address,
@@ -65,13 +66,14 @@ impl Listener {
                         .connections
                         .retain(|connection| connection.strong_count() > 0);
                     state.connections.push(Arc::downgrade(&stream));
+
                     let serve = serve.clone();
                     // Without a thread the connection just ends, as at any overloaded server.
                     let _ = std::thread::Builder::new().spawn(move || serve(&stream));
                 }
                 Ok(_) => {}
-                // Shut down: wait until it listens again. Any other error, say too many open files,
-                // may pass.
+                // After a shutdown, wait until the socket listens again. Any other error, such as
+                // too many open files, may be temporary.
                 Err(error) => {
                     let pause = self
                         .changed
@@ -92,13 +94,15 @@ impl Listener {
         if refuse == state.refusing {
             return Ok(());
         }
+
         if refuse {
             rustix::net::shutdown(&self.socket, rustix::net::Shutdown::Both)?;
-            // Requests on their way are still answered.
+            // Requests in flight are still answered.
             state.end_connections(Shutdown::Read);
         } else {
             rustix::net::listen(&self.socket, BACKLOG)?;
         }
+
         state.refusing = refuse;
         self.changed.notify_all();
         Ok(())
@@ -107,7 +111,7 @@ impl Listener {
     pub fn stop(&self) {
         let mut state = self.state();
         state.stopped = true;
-        // Fails where it is shut down already.
+        // This fails if the socket is already shut down.
         let _ = rustix::net::shutdown(&self.socket, rustix::net::Shutdown::Both);
         state.end_connections(Shutdown::Both);
         self.changed.notify_all();
@@ -116,12 +120,10 @@ impl Listener {
 
 impl State {
     fn end_connections(&mut self, how: Shutdown) {
-        for connection in self
-            .connections
-            .drain(..)
-            .filter_map(|connection| connection.upgrade())
-        {
-            let _ = connection.shutdown(how); // fails where the client has gone
+        for connection in self.connections.drain(..) {
+            if let Some(connection) = connection.upgrade() {
+                let _ = connection.shutdown(how); // fails if the client has disconnected
+            }
         }
     }
 }

@@ -5,13 +5,13 @@
 #[derive(Default)]
 pub(crate) struct Message {
     pub id: String,
-    /// Who gets its reports.
+    /// The account that gets its reports.
     pub account: String,
     pub recipient: String,
     /// BizPpurio's `type`.
     pub kind: String,
-    /// BizPpurio's code if there is something wrong with it.
+    /// BizPpurio's error code, if the message is invalid.
     pub refusal: Option<u16>,
-    /// Which request for this message it is, from 1.
+    /// The number of this request among those for the message, from 1.
     pub arrived: u32,
 }

@@ -8,11 +8,11 @@ use crate::fault::Fault;
 /// How the vendor behaves.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Where it listens. Port 0, the default, picks a free one.
+    /// The address to listen on. Port 0, the default, picks a free one.
     pub listen: SocketAddr,
-    /// Faults from the start.
+    /// The initial faults.
     pub faults: Vec<Fault>,
-    /// The only account and password that are right; any by default.
+    /// The only valid account and password. By default, any are accepted.
     pub login: Option<(String, String)>,
     /// URL that gets the delivery reports. By default they wait to be fetched.
     pub webhook: Option<String>,

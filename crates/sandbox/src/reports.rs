@@ -16,7 +16,7 @@ use crate::webhook::{Post, Poster};
 
 /// Older reports are forgotten, so that a long load test does not fill the memory.
 const WAITING_MAX: usize = 100_000;
-/// Reports in one answer, as documented.
+/// Maximum number of reports in one response, as BizPpurio documents it.
 const FETCHED_MAX: usize = 1_000;
 
 struct Report {
@@ -37,8 +37,8 @@ impl Webhook {
             .fields
             .iter()
             .map(|(name, value)| (name.to_uppercase(), value.clone()));
-        self.poster
-            .post_at(report.due, Post::json(&self.url, &fields.collect()));
+        let post = Post::json(&self.url, &fields.collect());
+        self.poster.post_at(report.due, post);
     }
 }
 
@@ -46,17 +46,22 @@ pub(crate) struct Reports {
     delay: Duration,
     waiting: Mutex<VecDeque<Report>>,
     webhook: Option<Webhook>,
-    /// Makes the vendor's keys. It begins with the time, so that they differ from those of an
-    /// earlier start.
+    /// The counter for the vendor's message keys. It starts at the current time, so that keys
+    /// differ from those of an earlier run.
     next_key: AtomicU64,
 }
 
 impl Reports {
     pub fn new(delay: Duration, webhook: Option<String>) -> io::Result<Self> {
-        let webhook = webhook
-            .map(|url| Poster::start().map(|poster| Webhook { url, poster }))
-            .transpose()?;
+        let webhook = match webhook {
+            Some(url) => Some(Webhook {
+                url,
+                poster: Poster::start()?,
+            }),
+            None => None,
+        };
         let next_key = AtomicU64::new(Timestamp::now().as_microsecond().unsigned_abs());
+
         Ok(Self {
             delay,
             waiting: Mutex::default(),
@@ -69,7 +74,7 @@ impl Reports {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Prepares the reports of a message that was accepted, and gives the vendor's key for it.
+    /// Prepares the reports of an accepted message, and returns the vendor's key for it.
     pub fn add(&self, message: &Message, plan: ReportPlan) -> String {
         let key = format!("sandbox-{}", self.next_key.fetch_add(1, Ordering::Relaxed));
         let (media, delivered) = match message.kind.as_str() {
@@ -80,6 +85,7 @@ impl Reports {
             "ntalk" => ("NTK", 5000),
             _ => ("KAT", 7000),
         };
+
         let report = |msgid: &str, media: &str, result: u16| {
             let fields = json!({
                 "device": media,
@@ -94,6 +100,7 @@ impl Reports {
             let Value::Object(fields) = fields else {
                 return;
             };
+
             let account = message.account.clone();
             self.deliver(Report {
                 due: Instant::now() + self.delay,
@@ -101,6 +108,7 @@ impl Reports {
                 fields,
             });
         };
+
         match plan {
             ReportPlan::None => {}
             ReportPlan::Delivered => report(&key, media, delivered),
@@ -121,6 +129,7 @@ impl Reports {
         if let Some(webhook) = &self.webhook {
             webhook.post(&report);
         }
+
         let mut waiting = self.waiting();
         if waiting.len() == WAITING_MAX {
             waiting.pop_front();
@@ -133,6 +142,7 @@ impl Reports {
         if self.webhook.is_some() {
             return Vec::new();
         }
+
         let waiting = self.waiting();
         let due = waiting
             .iter()
@@ -144,18 +154,22 @@ impl Reports {
 
     /// Posts the reports of a message to the webhook again. False if there are none.
     pub fn post_again(&self, account: &str, key: &str) -> bool {
-        let (Some(webhook), waiting) = (&self.webhook, self.waiting()) else {
+        let waiting = self.waiting();
+        let Some(webhook) = &self.webhook else {
             return false;
         };
+
         let found: Vec<&Report> = waiting
             .iter()
             .filter(|report| report.account == account && report.fields["cmsgid"] == key)
             .collect();
-        found.iter().for_each(|report| webhook.post(report));
+        for report in &found {
+            webhook.post(report);
+        }
         !found.is_empty()
     }
 
-    /// Forgets reports.
+    /// Deletes the reports that the client has confirmed.
     pub fn confirm(&self, msgids: HashSet<&str>) {
         let confirmed = |report: &Report| {
             report.fields["msgid"]

@@ -1,5 +1,5 @@
-//! What the vendor does with a request: counts it, lets a fault meet it, accepts the message,
-//! answers.
+//! Routes each request. A message is counted, matched against the faults, accepted and answered, in
+//! that order.
 
 use std::io;
 
@@ -52,7 +52,7 @@ impl Vendor {
         })
     }
 
-    /// The answer, and the fault that says how it is to be delivered.
+    /// The response to a request, and the fault that says how to deliver it.
     pub fn answer(&self, head: &Head, body: &[u8]) -> (Answer, Fault) {
         match head.method.as_str() {
             _ if let Some(protocol) = protocol::of(head.path()) => self.call(protocol, head, body),
@@ -60,14 +60,15 @@ impl Vendor {
             "GET" if let Some(id) = head.path().strip_prefix("/messages/") => {
                 let fault = self.faults.find(head.path(), None);
                 match fault.action {
-                    Action::Status(status) => (page(status), fault),
+                    Action::Status(status) => (proxy_page(status), fault),
                     _ => (generic::look_up(self.ledger.counts(id).accepted > 0), fault),
                 }
             }
-            method => (self.look(method, head.path(), body), Fault::default()),
+            method => (self.control(method, head.path(), body), Fault::default()),
         }
     }
 
+    /// Handles a request to Solapi, NHN Cloud or Twilio.
     fn call(&self, protocol: &'static dyn Protocol, head: &Head, body: &[u8]) -> (Answer, Fault) {
         let call = Call {
             protocol,
@@ -82,8 +83,9 @@ impl Vendor {
             }),
             _ => call.query(head),
         };
+
         if let Action::Status(status) = fault.action {
-            answer = page(status);
+            answer = proxy_page(status);
         }
         if let Some(seconds) = &fault.retry_after {
             answer = answer.header("Retry-After", seconds);
@@ -91,7 +93,8 @@ impl Vendor {
         (answer, fault)
     }
 
-    fn look(&self, method: &str, path: &str, body: &[u8]) -> Answer {
+    /// Handles the sandbox's own endpoints.
+    fn control(&self, method: &str, path: &str, body: &[u8]) -> Answer {
         match (method, path) {
             ("GET", "/") => Answer::text(200, WELCOME),
             ("GET", "/sandbox/arrivals") => {
@@ -127,6 +130,7 @@ impl Vendor {
         }
     }
 
+    /// Handles a POST request to BizPpurio or the generic API.
     fn post(&self, head: &Head, body: &[u8]) -> (Answer, Fault) {
         let path = head.path();
         let mut message = match path {
@@ -137,21 +141,25 @@ impl Vendor {
         if let Some(message) = &mut message {
             message.arrived = self.ledger.arrive(&message.id);
         }
+
         let fault = self.faults.find(path, message.as_ref());
-        let done = fault.accepts().then(|| match &message {
-            Some(message) => self.accept(path, message, &fault),
-            None if path == "/v1/token" => bizppurio::token(head, self.login.as_ref()),
-            None => bizppurio::results(head, body, &self.reports),
-        });
+        let usual_answer = match &message {
+            _ if !fault.accepts() => None,
+            Some(message) => Some(self.accept(path, message, &fault)),
+            None if path == "/v1/token" => Some(bizppurio::token(head, self.login.as_ref())),
+            None => Some(bizppurio::results(head, body, &self.reports)),
+        };
+
         let id = message.map(|message| message.id);
         let mut answer = match fault.action {
-            Action::Status(status) => page(status),
+            Action::Status(status) => proxy_page(status),
             Action::Code(code) => bizppurio::answer(code, json!({"refkey": id})),
-            _ => done.unwrap_or_else(|| Answer::json(200, "{}")),
+            _ => usual_answer.unwrap_or_else(|| Answer::json(200, "{}")),
         };
         if let Some(seconds) = &fault.retry_after {
             answer = answer.header("Retry-After", seconds);
         }
+
         if let Some(id) = id
             && fault.answers()
             && refuses(&answer, &fault)
@@ -165,6 +173,7 @@ impl Vendor {
         if let Some(code) = message.refusal {
             return bizppurio::answer(code, json!({"refkey": message.id}));
         }
+
         self.ledger
             .change(&message.id, |counts| counts.accepted += 1);
         if path == "/v3/message" {
@@ -193,13 +202,10 @@ fn refuses(answer: &Answer, fault: &Fault) -> bool {
     }
 }
 
-/// A page as proxies send it.
-fn page(status: u16) -> Answer {
-    let answer = Answer::new(
-        status,
-        "text/html",
-        format!("<html><body><h1>{status}</h1></body></html>\n"),
-    );
+/// An HTML response, as a proxy would send it.
+fn proxy_page(status: u16) -> Answer {
+    let html = format!("<html><body><h1>{status}</h1></body></html>\n");
+    let answer = Answer::new(status, "text/html", html);
     if (300..400).contains(&status) {
         answer.header("Location", "/redirected")
     } else {

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use ureq::{Agent, SendBody};
 
-/// How often a report is posted until the webhook answers 200, a second apart.
+/// Maximum number of attempts to post a report. They are a second apart, until the webhook
+/// answers 200.
 const POSTS_MAX: u32 = 3;
 
 #[derive(Clone)]
@@ -29,22 +30,23 @@ impl Post {
         }
     }
 
+    /// Sends the request, and returns whether the webhook answered 200.
     fn succeeds(&self, agent: &Agent) -> bool {
-        let request = self
-            .headers
-            .iter()
-            .fold(agent.post(&self.url), |request, (name, value)| {
-                request.header(*name, value)
-            });
-        let answer = match self.chunked {
-            true => request.send(SendBody::from_reader(&mut self.body.as_bytes())),
-            false => request.send(&self.body),
+        let mut request = agent.post(&self.url);
+        for (name, value) in &self.headers {
+            request = request.header(*name, value);
+        }
+
+        let answer = if self.chunked {
+            request.send(SendBody::from_reader(&mut self.body.as_bytes()))
+        } else {
+            request.send(&self.body)
         };
         answer.is_ok_and(|answer| answer.status() == 200)
     }
 }
 
-/// A thread that lives as long as this value.
+/// The thread that posts. It ends once this value is dropped and its queue is empty.
 pub(crate) struct Poster(Sender<(Instant, Post)>);
 
 impl Poster {
@@ -62,14 +64,14 @@ impl Poster {
 }
 
 fn run(posts: Receiver<(Instant, Post)>) {
-    let config = Agent::config_builder()
+    let agent = Agent::config_builder()
         .timeout_global(Some(Duration::from_secs(5)))
-        .max_redirects(0);
-    let agent = config
+        .max_redirects(0)
         .proxy(None)
         .http_status_as_error(false)
         .build()
         .new_agent();
+
     for (due, post) in posts {
         sleep(due.saturating_duration_since(Instant::now()));
         for _ in 0..POSTS_MAX {

@@ -30,11 +30,11 @@ pub struct Request {
 impl Request {
     /// The fields of a JSON body or of a form. Null if the body is neither.
     pub fn fields(&self) -> Value {
-        match self
+        let media_type = self
             .head
             .header("Content-Type")
-            .and_then(|media| media.split(';').next())
-        {
+            .and_then(|media| media.split(';').next());
+        match media_type {
             Some("application/json") => serde_json::from_slice(&self.body).unwrap_or_default(),
             Some("application/x-www-form-urlencoded") => Head::form(&self.body).collect(),
             _ => Value::Null,
@@ -56,7 +56,7 @@ pub(crate) enum Delivery {
 /// An accepted message.
 pub(crate) struct Record {
     protocol: &'static str,
-    /// Makes the vendor's id.
+    /// The number from which the vendor's id is made.
     pub serial: u64,
     pub message: Message,
     pub request: Request,
@@ -83,7 +83,8 @@ pub(crate) struct OptOut {
 
 pub(crate) struct State {
     records: VecDeque<Arc<Record>>,
-    /// Starts at the current time, so that ids differ from those of an earlier run.
+    /// The last record's serial number. It starts at the current time, so that ids differ from
+    /// those of an earlier run.
     serial: u64,
     pub balance: u32,
     pub opt_outs: Vec<OptOut>,
@@ -125,6 +126,7 @@ impl Account {
             .is_none_or(|(right_user, right_secret)| user == right_user && secret == right_secret)
     }
 
+    /// Replaces the opt-outs. A number that had already opted out keeps its time.
     pub fn set_opt_outs<'a>(&self, numbers: impl Iterator<Item = &'a str>) {
         let mut state = self.state();
         let since = |number| {
@@ -168,6 +170,7 @@ impl Account {
         let finished = created
             .checked_add(self.report_delay)
             .unwrap_or(Timestamp::MAX);
+
         let mut state = self.state();
         state.serial += 1;
         let record = Arc::new(Record {
@@ -179,6 +182,7 @@ impl Account {
             finished,
             result,
         });
+
         state.records.truncate(RECORDS_MAX - 1);
         state.records.push_front(record.clone());
         record

@@ -61,7 +61,8 @@ pub(crate) enum Refusal {
 }
 
 impl Refusal {
-    /// Faults name BizPpurio's codes, so that one fault works with every vendor.
+    /// The refusal that a fault asks for. Faults name BizPpurio's codes, so that one fault works
+    /// with every vendor.
     fn of(fault: &Fault) -> Option<Self> {
         let Action::Code(code) = fault.action else {
             return None;
@@ -90,19 +91,20 @@ impl Call<'_> {
     pub fn query(&self, head: &Head) -> (Answer, Fault) {
         let fault = self.faults.find(head.path(), None);
         let answer = match Refusal::of(&fault).or_else(|| self.authorize(head).err()) {
-            Some(refusal) => Some(self.protocol.refused(&refusal)),
-            None => self.protocol.query(head, self.account),
+            Some(refusal) => self.protocol.refused(&refusal),
+            None => self
+                .protocol
+                .query(head, self.account)
+                .unwrap_or_else(|| Answer::text(404, "Not found.\n")),
         };
-        (
-            answer.unwrap_or_else(|| Answer::text(404, "Not found.\n")),
-            fault,
-        )
+        (answer, fault)
     }
 
     pub fn submit(&self, request: Request) -> (Answer, Fault) {
         let mut message = self.protocol.read(&request);
         let id = message.id.clone();
         message.arrived = self.ledger.arrive(&id);
+
         let fault = self.faults.find(request.head.path(), Some(&message));
         let result = if fault.accepts() {
             self.accept(request, message, &fault)
@@ -110,8 +112,14 @@ impl Call<'_> {
             Err(Refusal::Server)
         };
         let is_accepted = result.is_ok();
-        let result = Refusal::of(&fault).map_or(result, Err);
-        let says_no = match fault.action {
+
+        // A fault can refuse a message in the response although it was accepted.
+        let result = match Refusal::of(&fault) {
+            Some(refusal) => Err(refusal),
+            None => result,
+        };
+
+        let is_definite_refusal = match fault.action {
             Action::Status(status) => matches!(status, 307 | 308 | 400..=407 | 409..500),
             _ => {
                 fault.answers()
@@ -120,26 +128,24 @@ impl Call<'_> {
                         .is_err_and(|refusal| *refusal != Refusal::Server)
             }
         };
-        if says_no && !is_accepted {
+        if is_definite_refusal && !is_accepted {
             self.ledger.change(&id, |counts| counts.refused += 1);
         }
-        (
-            result.unwrap_or_else(|refusal| self.protocol.refused(&refusal)),
-            fault,
-        )
+
+        let answer = result.unwrap_or_else(|refusal| self.protocol.refused(&refusal));
+        (answer, fault)
     }
 
     fn authorize(&self, head: &Head) -> Result<(), Refusal> {
-        require(
-            self.protocol.is_authorized(head, self.account),
-            Refusal::Login,
-        )
+        let is_authorized = self.protocol.is_authorized(head, self.account);
+        require(is_authorized, Refusal::Login)
     }
 
     fn accept(&self, request: Request, message: Message, fault: &Fault) -> Result<Answer, Refusal> {
         self.authorize(&request.head)?;
         self.protocol.validate(&request, self.account)?;
         require(self.account.state().balance > 0, Refusal::Credit)?;
+
         self.ledger
             .change(&message.id, |counts| counts.accepted += 1);
         let record = self

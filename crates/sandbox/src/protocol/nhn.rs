@@ -49,6 +49,7 @@ impl Protocol for Nhn {
         let to = &fields["recipientList"][0];
         let body = &fields["body"];
         let is_abroad = !matches!(text(&to["countryCode"]), "" | "82");
+
         let has_content = match (self, endpoint(&request.head)) {
             (Self::Sms, "sender/sms" | "sender/ad-sms") => is_abroad || fits(body, 90),
             (Self::Sms, "sender/mms" | "sender/ad-mms") => {
@@ -60,21 +61,17 @@ impl Protocol for Nhn {
             _ => false,
         };
         let has_sender = fields[self.pick("sendNo", "senderKey")].is_string();
-        require(
-            has_content && has_sender && is_digits(text(&to["recipientNo"])),
-            Refusal::Invalid,
-        )?;
+        let has_recipient = is_digits(text(&to["recipientNo"]));
+        require(has_content && has_sender && has_recipient, Refusal::Invalid)?;
+
         if endpoint(&request.head).contains("/ad-") {
             let body = text(body).replace(' ', "");
             let has_opt_out = body.contains("무료수신거부080") || body.contains("무료거부080");
-            require(
-                body.starts_with("(광고)") && has_opt_out,
-                Refusal::Code(-6003),
-            )?;
-            require(
-                !account.has_opted_out(text(&to["recipientNo"])),
-                Refusal::OptOut,
-            )?;
+            let is_labelled = body.starts_with("(광고)") && has_opt_out;
+            require(is_labelled, Refusal::Code(-6003))?;
+
+            let has_opted_out = account.has_opted_out(text(&to["recipientNo"]));
+            require(!has_opted_out, Refusal::OptOut)?;
         }
         Ok(())
     }
@@ -87,10 +84,8 @@ impl Protocol for Nhn {
         let code = match refusal {
             Refusal::Rate => return Answer::text(429, "Too many requests.\n"),
             Refusal::Invalid => {
-                return answer(
-                    self.pick(0, -1031),
-                    self.receipt(0, self.pick(-2019, -4019)),
-                );
+                let receipt = self.receipt(0, self.pick(-2019, -4019));
+                return answer(self.pick(0, -1031), receipt);
             }
             Refusal::OptOut => return answer(0, self.receipt(0, -6001)),
             Refusal::Login => self.pick(-1000, -1001),
@@ -123,10 +118,11 @@ impl Protocol for Nhn {
             }
             _ => return None,
         };
-        Some(body.map_or_else(
-            || answer(self.pick(-1005, -4000), json!({})),
-            |body| answer(0, body),
-        ))
+
+        match body {
+            Some(body) => Some(answer(0, body)),
+            None => Some(answer(self.pick(-1005, -4000), json!({}))),
+        }
     }
 
     fn webhook(&self, record: &Record, account: &Account) -> Option<Post> {
@@ -138,14 +134,13 @@ impl Protocol for Nhn {
             "senderGroupingKey": record.message.id,
         });
         let body = json!({"event": "MESSAGE_RESULT_UPDATE", "appKey": app_key(&record.request.head), "hooks": [hook]});
+
         let mut post = Post {
             chunked: true,
             ..Post::json(url, &body)
         };
-        post.headers.push((
-            "X-Toast-Webhook-Signature",
-            account.state().webhook_secret.clone(),
-        ));
+        let secret = account.state().webhook_secret.clone();
+        post.headers.push(("X-Toast-Webhook-Signature", secret));
         Some(post)
     }
 }
@@ -166,7 +161,7 @@ impl Nhn {
         }
     }
 
-    /// None if the period is missing, malformed or too long.
+    /// The period that a query asks for. None if it is missing, malformed or too long.
     fn period(self, head: &Head, name: &str, days_max: i64) -> Option<RangeInclusive<Timestamp>> {
         let format = self.pick("%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M");
         let time = |side: &str| {
@@ -175,10 +170,12 @@ impl Nhn {
                 .to_timestamp(DateTime::strptime(format, &*text).ok()?)
                 .ok()
         };
+
         let start = time("start")?;
         let end = time("end")?;
-        (start <= end && end.duration_since(start) <= SignedDuration::from_hours(24 * days_max))
-            .then_some(start..=end)
+        let length_max = SignedDuration::from_hours(24 * days_max);
+        let is_valid = start <= end && end.duration_since(start) <= length_max;
+        is_valid.then_some(start..=end)
     }
 
     fn results(self, head: &Head, account: &Account) -> Option<Value> {
@@ -186,6 +183,7 @@ impl Nhn {
         let is_updated = |record: &Record| {
             period.contains(&record.finished) && record.delivery() != Delivery::Open
         };
+
         let rows = page(head, &account.search(self.name(), is_updated), |record| {
             let mut row = self.row(record);
             if row["resendStatus"] == "RSC05" {
@@ -196,6 +194,7 @@ impl Nhn {
             }
             row
         });
+
         Some(match self {
             Self::Sms => json!({"body": {"data": rows}}),
             Self::Alimtalk => json!({"messages": rows}),
@@ -206,22 +205,19 @@ impl Nhn {
         let period = self.period(head, "CreateDate", 30)?;
         let key = head.parameter("senderGroupingKey");
         let list = endpoint(head);
-        let records = account.search(
-            self.name(),
-            |Record {
-                 message, created, ..
-             }| {
-                key.as_ref().is_none_or(|key| *key == message.id)
-                    && message.kind == list
-                    && period.contains(created)
-            },
-        );
+        let records = account.search(self.name(), |record| {
+            key.as_ref().is_none_or(|key| *key == record.message.id)
+                && record.message.kind == list
+                && period.contains(&record.created)
+        });
+
         let rows = page(head, &records, |record| {
             let mut row = self.row(record);
             row["senderGroupingKey"] = record.message.id.as_str().into();
             row[self.pick("msgStatus", "messageStatus")] = self.pick("3", "COMPLETED").into();
             row
         });
+
         Some(match self {
             Self::Sms => json!({"body": {"data": rows}}),
             Self::Alimtalk => json!({"messageSearchResultResponse": {"messages": rows}}),
@@ -255,10 +251,12 @@ impl Nhn {
 }
 
 fn fallback_status(record: &Record, delivery: Delivery) -> &'static str {
+    let fields = record.request.fields();
+    if fields["recipientList"][0]["resendParameter"]["isResend"] != true {
+        return "RSC01";
+    }
+
     match delivery {
-        _ if record.request.fields()["recipientList"][0]["resendParameter"]["isResend"] != true => {
-            "RSC01"
-        }
         Delivery::Open | Delivery::Delivered => "RSC02",
         Delivery::ByFallback => "RSC04",
         _ => "RSC05",
@@ -283,13 +281,10 @@ fn endpoint(head: &Head) -> &str {
 }
 
 fn page<T>(head: &Head, all: &[T], row: impl Fn(&T) -> Value) -> Value {
-    let mut pages = all.chunks(number(head, "pageSize", 15).clamp(1, 1000));
-    pages
-        .nth(number(head, "pageNum", 1).saturating_sub(1))
-        .unwrap_or_default()
-        .iter()
-        .map(row)
-        .collect()
+    let size = number(head, "pageSize", 15).clamp(1, 1000);
+    let index = number(head, "pageNum", 1).saturating_sub(1);
+    let entries = all.chunks(size).nth(index).unwrap_or_default();
+    entries.iter().map(row).collect()
 }
 
 fn answer(code: i32, mut body: Value) -> Answer {

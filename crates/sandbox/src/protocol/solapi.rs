@@ -29,6 +29,7 @@ impl Protocol for Solapi {
         let Some((key, secret)) = &account.login else {
             return true;
         };
+
         // The official SDKs capitalize the names differently.
         let field = |wanted: &str| {
             let mut fields = header
@@ -38,11 +39,11 @@ impl Protocol for Solapi {
                 .find(|(name, _)| name.eq_ignore_ascii_case(wanted))
                 .map_or("", |(_, value)| value)
         };
+
         let signed = [field("date"), field("salt")].concat();
-        let signature = hmac::sign(
-            &hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()),
-            signed.as_bytes(),
-        );
+        let signing_key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
+        let signature = hmac::sign(&signing_key, signed.as_bytes());
+
         field("apiKey") == key
             && field("signature") == hex::encode(signature)
             && (12..=64).contains(&field("salt").len())
@@ -65,6 +66,7 @@ impl Protocol for Solapi {
         let body = &message["text"];
         let subject = &message["subject"];
         let kakao = &message["kakaoOptions"];
+
         let has_content = match text(&message["type"]) {
             "ATA" => kakao["pfId"].is_string() && kakao["templateId"].is_string(),
             "SMS" if !matches!(text(&message["country"]), "" | "82") => body.is_string(),
@@ -73,14 +75,12 @@ impl Protocol for Solapi {
             _ => false,
         };
         let has_numbers = is_digits(text(&message["to"])) && is_digits(text(&message["from"]));
-        require(
-            request.head.path() == "/messages/v4/send-many/detail" && has_content && has_numbers,
-            Refusal::Invalid,
-        )?;
-        require(
-            !(text(body).starts_with("(광고)") && account.has_opted_out(text(&message["to"]))),
-            Refusal::OptOut,
-        )
+        let is_send_path = request.head.path() == "/messages/v4/send-many/detail";
+        require(is_send_path && has_content && has_numbers, Refusal::Invalid)?;
+
+        let is_advertising = text(body).starts_with("(광고)");
+        let is_blocked = is_advertising && account.has_opted_out(text(&message["to"]));
+        require(!is_blocked, Refusal::OptOut)
     }
 
     fn accepted(&self, record: &Record) -> Answer {
@@ -93,11 +93,10 @@ impl Protocol for Solapi {
 
     fn refused(&self, refusal: &Refusal) -> Answer {
         let error = |status, code| {
-            Answer::json(
-                status,
-                json!({"errorCode": code, "errorMessage": "refused"}).to_string(),
-            )
+            let body = json!({"errorCode": code, "errorMessage": "refused"});
+            Answer::json(status, body.to_string())
         };
+
         let code = match refusal {
             Refusal::Login => return error(403, "SignatureDoesNotMatch"),
             Refusal::Rate => return error(429, "TooManyRequests"),
@@ -107,14 +106,13 @@ impl Protocol for Solapi {
             Refusal::OptOut => 1061,
             Refusal::Code(code) => *code,
         };
+
         let failed = json!({
             "messageId": "M4V0", "statusCode": code.to_string(), "statusMessage": "refused",
             "to": "", "from": "", "type": "SMS", "country": "82", "accountId": "sandbox",
         });
-        Answer::json(
-            200,
-            json!({"failedMessageList": [failed], "groupInfo": group(1)}).to_string(),
-        )
+        let body = json!({"failedMessageList": [failed], "groupInfo": group(1)});
+        Answer::json(200, body.to_string())
     }
 
     fn query(&self, head: &Head, account: &Account) -> Option<Answer> {
@@ -138,10 +136,10 @@ impl Protocol for Solapi {
     }
 
     fn webhook(&self, record: &Record, account: &Account) -> Option<Post> {
-        let mut post = Post::json(
-            account.webhook.as_ref()?,
-            &json!([{"data": row(record, record.result)}]),
-        );
+        let url = account.webhook.as_ref()?;
+        let body = json!([{"data": row(record, record.result)}]);
+        let mut post = Post::json(url, &body);
+
         let hash = digest::digest(
             &digest::SHA1_FOR_LEGACY_USE_ONLY,
             account.state().webhook_secret.as_bytes(),
@@ -162,10 +160,12 @@ fn filter(head: &Head) -> impl Fn(&Record) -> bool {
     let serials: Vec<Option<u64>> = ids
         .map(|(_, id)| id.strip_prefix("M4V")?.parse().ok())
         .collect();
+
     let time = |name| head.parameter(name)?.parse::<Timestamp>().ok();
     let period =
         time("startDate").unwrap_or(Timestamp::MIN)..=time("endDate").unwrap_or(Timestamp::MAX);
     let to = head.parameter("to");
+
     move |record| {
         (serials.is_empty() || serials.contains(&Some(record.serial)))
             && to.as_ref().is_none_or(|to| *to == record.message.recipient)
@@ -180,7 +180,9 @@ where
     let start = number(head, "startKey", 0).min(all.len());
     let limit = number(head, "limit", 20).min(500);
     let rows: Value = all[start..].iter().take(limit).map(row).collect();
-    json!({name: rows, "limit": limit, "nextKey": (start + limit < all.len()).then(|| (start + limit).to_string())})
+    let end = start + limit;
+    let next_key = (end < all.len()).then(|| end.to_string());
+    json!({name: rows, "limit": limit, "nextKey": next_key})
 }
 
 fn row(record: &Record, delivery: Delivery) -> Value {
@@ -191,6 +193,7 @@ fn row(record: &Record, delivery: Delivery) -> Value {
         Delivery::NoCredit => 2230,
         Delivery::Code(code) => code,
     };
+
     let mut row = record.request.fields()["messages"][0].take();
     row["messageId"] = id(record).into();
     row["statusCode"] = code.to_string().into();

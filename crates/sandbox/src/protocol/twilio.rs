@@ -36,6 +36,7 @@ impl Protocol for Twilio {
         let id = Head::form(query.as_bytes())
             .find(|(name, _)| name == "id")
             .map(|(_, id)| id.into_owned());
+
         let recipient = text(&fields["To"]).to_owned();
         Message {
             id: id.unwrap_or_else(|| format!("{recipient} {}", text(&fields["Body"]))),
@@ -46,22 +47,15 @@ impl Protocol for Twilio {
 
     fn validate(&self, request: &Request, account: &Account) -> Result<(), Refusal> {
         let fields = request.fields();
-        require(
-            endpoint(&request.head) == "Messages.json",
-            Refusal::Code(20404),
-        )?;
-        require(
-            text(&fields["To"]).strip_prefix('+').is_some_and(is_digits),
-            Refusal::Invalid,
-        )?;
-        require(
-            fields["From"].is_string() || fields["MessagingServiceSid"].is_string(),
-            Refusal::Code(21603),
-        )?;
-        require(
-            (1..=1600).contains(&text(&fields["Body"]).encode_utf16().count()),
-            Refusal::Code(21617),
-        )?;
+        let is_send_path = endpoint(&request.head) == "Messages.json";
+        let has_recipient = text(&fields["To"]).strip_prefix('+').is_some_and(is_digits);
+        let has_sender = fields["From"].is_string() || fields["MessagingServiceSid"].is_string();
+        let length = text(&fields["Body"]).encode_utf16().count();
+
+        require(is_send_path, Refusal::Code(20404))?;
+        require(has_recipient, Refusal::Invalid)?;
+        require(has_sender, Refusal::Code(21603))?;
+        require((1..=1600).contains(&length), Refusal::Code(21617))?;
         require(!account.has_opted_out(text(&fields["To"])), Refusal::OptOut)
     }
 
@@ -80,10 +74,8 @@ impl Protocol for Twilio {
             Refusal::Code(20404) => (404, 20404),
             Refusal::Code(code) => (400, *code),
         };
-        Answer::json(
-            status,
-            json!({"code": code, "message": "refused", "status": status}).to_string(),
-        )
+        let body = json!({"code": code, "message": "refused", "status": status});
+        Answer::json(status, body.to_string())
     }
 
     fn query(&self, head: &Head, account: &Account) -> Option<Answer> {
@@ -98,10 +90,8 @@ impl Protocol for Twilio {
                     .strip_suffix(".json")?
                     .parse()
                     .ok();
-                match account
-                    .search(self.name(), |record| Some(record.serial) == serial)
-                    .first()
-                {
+                let records = account.search(self.name(), |record| Some(record.serial) == serial);
+                match records.first() {
                     Some(record) => resource(record, record.delivery()),
                     None => return Some(self.refused(&Refusal::Code(20404))),
                 }
@@ -110,15 +100,17 @@ impl Protocol for Twilio {
         Some(Answer::json(200, body.to_string()))
     }
 
-    /// The request names the URL, so only this machine is called. `Options::webhook` stands in for
-    /// a reverse proxy.
+    /// The signed status callback. The request names its URL, so only loopback addresses are
+    /// called. `Options::webhook` stands in for a reverse proxy.
     fn webhook(&self, record: &Record, account: &Account) -> Option<Post> {
         let request = record.request.fields();
         let public_url = request["StatusCallback"].as_str()?;
         let url = match &account.webhook {
             Some(url) => format!("{url}?{}", public_url.split_once('?').unwrap_or_default().1),
-            None => is_loopback(public_url).then(|| public_url.to_owned())?,
+            None if is_loopback(public_url) => public_url.to_owned(),
+            None => return None,
         };
+
         let (account_sid, token) = login(&record.request.head)?;
         let (status, error) = status(record.result);
         let mut fields = vec![
@@ -127,26 +119,27 @@ impl Protocol for Twilio {
             ("MessageSid", sid(record)),
             ("AccountSid", account_sid),
         ];
-        fields.extend(error.map(|code| ("ErrorCode", code.to_string())));
+        if let Some(code) = error {
+            fields.push(("ErrorCode", code.to_string()));
+        }
         let body = form_urlencoded::Serializer::new(String::new())
             .extend_pairs(&fields)
             .finish();
+
+        // The signature covers the public URL and the sorted fields.
         fields.sort();
-        let signed = fields
-            .iter()
-            .fold(public_url.to_owned(), |signed, (name, value)| {
-                signed + name + value
-            });
+        let mut signed = public_url.to_owned();
+        for (name, value) in &fields {
+            signed.push_str(name);
+            signed.push_str(value);
+        }
         let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, token.as_bytes());
+        let signature = BASE64.encode(hmac::sign(&key, signed.as_bytes()));
+
+        let content_type = "application/x-www-form-urlencoded".to_owned();
         let headers = vec![
-            (
-                "Content-Type",
-                "application/x-www-form-urlencoded".to_owned(),
-            ),
-            (
-                "X-Twilio-Signature",
-                BASE64.encode(hmac::sign(&key, signed.as_bytes())),
-            ),
+            ("Content-Type", content_type),
+            ("X-Twilio-Signature", signature),
         ];
         Some(Post {
             url,
@@ -162,6 +155,7 @@ impl Twilio {
         let records = account.search(self.name(), |record| {
             passes(head, "To", &record.message.recipient)
         });
+
         let page = number(head, "Page", 0);
         let mut pages = records
             .chunks(number(head, "PageSize", 50).clamp(1, 1000))
@@ -172,6 +166,7 @@ impl Twilio {
             .iter()
             .map(|record| resource(record, record.delivery()))
             .collect();
+
         let next = pages.next().map(|_| {
             let mut query = form_urlencoded::Serializer::new(String::new());
             query.extend_pairs(head.parameters().filter(|(name, _)| name != "Page"));
@@ -183,14 +178,10 @@ impl Twilio {
 
 /// The account SID and the token.
 fn login(head: &Head) -> Option<(String, String)> {
-    let text = String::from_utf8(
-        BASE64
-            .decode(head.header("Authorization")?.strip_prefix("Basic ")?)
-            .ok()?,
-    )
-    .ok()?;
-    text.split_once(':')
-        .map(|(sid, token)| (sid.to_owned(), token.to_owned()))
+    let encoded = head.header("Authorization")?.strip_prefix("Basic ")?;
+    let text = String::from_utf8(BASE64.decode(encoded).ok()?).ok()?;
+    let (sid, token) = text.split_once(':')?;
+    Some((sid.to_owned(), token.to_owned()))
 }
 
 /// The path after the account SID.
