@@ -1,9 +1,9 @@
-//! The C side: SQLite's callbacks as thin shells around `Disk`. All the unsafe code of the
+//! The C side: SQLite's callbacks, as thin wrappers around `Disk`. All the unsafe code of the
 //! simulation is here.
 //!
-//! Sound because SQLite calls an open file's methods only between its `xOpen` and its `xClose`,
-//! with buffers of the length it says; regions of shared memory live in boxes that stay until every
-//! handle that mapped them has unmapped.
+//! It is sound because SQLite calls an open file's methods only between its `xOpen` and its
+//! `xClose`, with buffers of the stated length. Regions of shared memory live in boxes that are
+//! kept until every handle that mapped them has unmapped.
 
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::Once;
@@ -67,6 +67,7 @@ pub(super) fn register() {
             xGetSystemCall: None,
             xNextSystemCall: None,
         }));
+
         // SAFETY: the VFS is leaked, so it lives as long as SQLite; all callbacks are static
         // functions.
         let result = unsafe { ffi::sqlite3_vfs_register(vfs, 1) };
@@ -74,22 +75,20 @@ pub(super) fn register() {
     });
 }
 
-/// SQLite draws its random numbers anew from this disk.
+/// Makes SQLite seed its random number generator again from this disk.
 pub(super) fn reseed() {
     // SAFETY: documented: N < 1 resets the generator.
     unsafe { ffi::sqlite3_randomness(0, std::ptr::null_mut()) };
 }
 
-fn code(refusal: Refusal, io: c_int) -> c_int {
-    match refusal {
-        Refusal::Io => io,
-        Refusal::Full => ffi::SQLITE_FULL,
-        Refusal::Busy => ffi::SQLITE_BUSY,
+/// SQLite's result code for an outcome. `io_code` is the operation's own code for an I/O error.
+fn result(done: super::Done, io_code: c_int) -> c_int {
+    match done {
+        Ok(()) => ffi::SQLITE_OK,
+        Err(Refusal::Io) => io_code,
+        Err(Refusal::Full) => ffi::SQLITE_FULL,
+        Err(Refusal::Busy) => ffi::SQLITE_BUSY,
     }
-}
-
-fn result(done: super::Done, io: c_int) -> c_int {
-    done.map_or_else(|refusal| code(refusal, io), |()| ffi::SQLITE_OK)
 }
 
 /// SAFETY (of all callers): `file` is what `open` filled in and `close` has not been called.
@@ -111,6 +110,7 @@ unsafe extern "C" fn open(
 ) -> c_int {
     let path = unsafe { name(path) };
     let opened = disk().open(path, flags & ffi::SQLITE_OPEN_CREATE != 0);
+
     // SAFETY: `file` has szOsFile bytes.
     unsafe {
         let file = file.cast::<OpenFile>();
@@ -142,18 +142,21 @@ unsafe extern "C" fn read(
 ) -> c_int {
     // SAFETY: `to` has `amount` bytes.
     let to = unsafe { std::slice::from_raw_parts_mut(to.cast::<u8>(), amount as usize) };
+
     let disk = disk();
     let Ok(handle) = disk.handle(unsafe { id(file) }) else {
         return ffi::SQLITE_IOERR_READ;
     };
+
     let live = &disk.files[handle.file].live;
     let from = (at as usize).min(live.len());
-    let there = (live.len() - from).min(to.len());
-    to[..there].copy_from_slice(&live[from..from + there]);
-    if there == to.len() {
+    let available = (live.len() - from).min(to.len());
+    to[..available].copy_from_slice(&live[from..from + available]);
+    if available == to.len() {
         return ffi::SQLITE_OK;
     }
-    to[there..].fill(0);
+
+    to[available..].fill(0);
     ffi::SQLITE_IOERR_SHORT_READ
 }
 
@@ -237,8 +240,8 @@ unsafe extern "C" fn sector_size(_file: *mut ffi::sqlite3_file) -> c_int {
     4096
 }
 
-/// As SQLite's own VFS says of Unix files: a write changes no byte beside it, even when power is
-/// cut.
+/// The same guarantee as SQLite's Unix VFS gives: a write changes no neighbouring byte, even in a
+/// power cut.
 unsafe extern "C" fn characteristics(_file: *mut ffi::sqlite3_file) -> c_int {
     ffi::SQLITE_IOCAP_POWERSAFE_OVERWRITE
 }
@@ -253,6 +256,7 @@ unsafe extern "C" fn shm_map(
     if size as usize != super::REGION {
         return ffi::SQLITE_IOERR_SHMMAP;
     }
+
     // SAFETY: SQLite gives a place.
     match disk().region(unsafe { id(file) }, number as usize, extend != 0) {
         Ok(region) => unsafe {
@@ -275,6 +279,7 @@ unsafe extern "C" fn shm_lock(
     let mask = (((1u16 << n) - 1) << first) as u8;
     let lock = flags & ffi::SQLITE_SHM_LOCK != 0;
     let exclusive = flags & ffi::SQLITE_SHM_EXCLUSIVE != 0;
+
     result(
         disk().shm_lock(unsafe { id(file) }, mask, lock, exclusive),
         ffi::SQLITE_IOERR_SHMLOCK,
@@ -295,6 +300,7 @@ unsafe extern "C" fn delete(
 ) -> c_int {
     let path = unsafe { name(path) }.unwrap_or_default();
     let mut disk = disk();
+
     if !disk.names.contains_key(path) {
         return ffi::SQLITE_IOERR_DELETE_NOENT;
     }
@@ -310,11 +316,11 @@ unsafe extern "C" fn access(
     _flags: c_int,
     found: *mut c_int,
 ) -> c_int {
-    let there = disk()
+    let exists = disk()
         .names
         .contains_key(unsafe { name(path) }.unwrap_or_default());
     // SAFETY: SQLite gives a place.
-    unsafe { *found = c_int::from(there) };
+    unsafe { *found = c_int::from(exists) };
     ffi::SQLITE_OK
 }
 
@@ -342,6 +348,7 @@ unsafe extern "C" fn randomness(
 ) -> c_int {
     // SAFETY: `to` has `amount` bytes.
     let to = unsafe { std::slice::from_raw_parts_mut(to.cast::<u8>(), amount as usize) };
+
     let mut disk = disk();
     for chunk in to.chunks_mut(8) {
         let bytes = disk.random().to_le_bytes();
@@ -366,7 +373,7 @@ unsafe extern "C" fn last_error(
     0
 }
 
-/// Milliseconds of the Julian day.
+/// The current time as a Julian day number, in milliseconds.
 unsafe extern "C" fn current_time(
     _vfs: *mut ffi::sqlite3_vfs,
     to: *mut ffi::sqlite3_int64,

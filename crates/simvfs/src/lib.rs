@@ -1,47 +1,53 @@
-//! A disk in memory under the real SQLite: it can lose power, tear sectors, fill up, fail, and lie
+//! An in-memory disk under the real SQLite. It can lose power, tear writes, fill up, fail, and lie
 //! about a sync.
 //!
-//! One disk for the process, registered as SQLite's default VFS, so whatever opens a database opens
-//! it here. Every file keeps what is *live* (the page cache: what a reader sees) and what is
-//! *durable* (after a power cut), with the writes in between in their order. [`revive`] makes the
-//! disk of the next start: after a kill all that is live, after a power cut what is durable and,
-//! for each file by itself, any subset of the writes that were not synced, the last of them torn at
-//! a sector. Shared memory and locks are in memory too, so several connections work as in real
-//! life.
+//! The process has one disk, which is registered as SQLite's default VFS, so every database is
+//! opened on it. Each file has *live* contents (the page cache, which readers see), *durable*
+//! contents (which survive a power cut), and the ordered list of unsynced changes between them
+//! (`files.rs`). [`revive`] derives the disk that the next process finds (`crash.rs`). Locks and
+//! shared memory are simulated too, so several connections work as they do on a real disk
+//! (`locks.rs`).
 //!
-//! Made for one thread: calls are serialised by one lock, the time stands still unless somebody
-//! moves it, and a wait for a lock is told to a hook. `ffi.rs` holds the C side and all the unsafe
+//! It is made for one thread: one mutex serialises all calls, time stands still unless a test
+//! sets it, and a wait for a lock calls a hook. `ffi.rs` holds the C side and all the unsafe
 //! code.
 
+mod crash;
 mod ffi;
+mod files;
+mod locks;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Bytes that are written whole or not at all.
+pub use crash::revive;
+
+use crash::Dice;
+
+/// Size of a sector, which is written completely or not at all.
 const SECTOR: usize = 512;
 /// Size of a region of shared memory; SQLite asks for no other.
 const REGION: usize = 32 * 1024;
 
-/// What goes wrong, at a counted call (each write, truncation, sync and deletion is one).
+/// A failure of one counted call. Each write, truncation, sync and deletion is counted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fault {
-    /// From here on nothing is done any more: the process is dead, whatever its code still tries.
+    /// The process dies: this call and all later ones have no effect.
     Die,
-    /// Nothing is done, and the call fails.
+    /// The call has no effect, and fails.
     Fails,
-    /// Half of a write is done, and the call fails.
+    /// Part of a write is done, and the call fails.
     Torn,
-    /// It is done, and the call says that it failed.
+    /// The call takes effect, but reports a failure.
     Lies,
-    /// As on a full disk, once.
+    /// The call fails once, as on a full disk.
     Full,
-    /// A sync fails, and the system takes what it could not write for written (as Linux does): only
-    /// a power cut shows that it is not there.
+    /// A sync fails, and the system marks the unwritten pages as clean, as Linux does. Only
+    /// a power cut reveals that they are missing.
     Forgets,
 }
 
-/// How the disk goes on after the end of a process.
+/// How a process has ended, which decides what survives on the disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum End {
     /// The process was killed: the operating system still writes all that it was given.
@@ -70,13 +76,16 @@ impl Change {
         }
     }
 
-    /// What of it reached the platter before the power went: whole sectors, `keep` of them.
+    /// The part of a write that reached the disk before a power cut. `keep` selects the number of
+    /// whole sectors.
     fn torn(&self, keep: u64) -> Option<Self> {
         let Self::Write { at, bytes } = self else {
             return None;
         };
-        let first = SECTOR - at % SECTOR;
-        let cut = (first + keep as usize % (bytes.len() / SECTOR + 1) * SECTOR).min(bytes.len());
+
+        let first_sector = SECTOR - at % SECTOR;
+        let more_sectors = keep as usize % (bytes.len() / SECTOR + 1);
+        let cut = (first_sector + more_sectors * SECTOR).min(bytes.len());
         Some(Self::Write {
             at: *at,
             bytes: bytes[..cut].to_vec(),
@@ -89,9 +98,9 @@ impl Change {
 struct File {
     live: Vec<u8>,
     durable: Vec<u8>,
-    /// Since the last sync.
+    /// The changes since the last sync, in order.
     unsynced: Vec<Change>,
-    /// Its name is in a folder that was synced.
+    /// Whether its directory entry is durable.
     named: bool,
     regions: Vec<Box<[u8; REGION]>>,
 }
@@ -100,9 +109,9 @@ struct File {
 #[derive(Clone, Copy, Default)]
 struct Handle {
     file: usize,
-    /// Of a process that is dead.
+    /// Whether it belongs to a dead process.
     dead: bool,
-    /// Of another process, which survives [`End::Kill`].
+    /// Whether it belongs to another process, which survives [`End::Kill`].
     foreign: bool,
     level: i32,
     shm_shared: u8,
@@ -114,7 +123,7 @@ struct Handle {
 struct Disk {
     files: Vec<File>,
     names: BTreeMap<String, usize>,
-    /// Deleted, and the folder not synced since: a power cut may bring them back.
+    /// Files that were deleted since the folder was last synced. A power cut may bring them back.
     ghosts: BTreeMap<String, usize>,
     handles: HashMap<u64, Handle>,
     next_handle: u64,
@@ -138,8 +147,19 @@ struct Disk {
     garbles_rewrites: Option<&'static str>,
 }
 
+/// Why a call fails.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Refusal {
+    Io,
+    Full,
+    Busy,
+}
+
+type Done<T = ()> = Result<T, Refusal>;
+
 static DISK: Mutex<Option<Disk>> = Mutex::new(None);
 
+/// The locked disk.
 struct Held(MutexGuard<'static, Option<Disk>>);
 
 impl std::ops::Deref for Held {
@@ -148,6 +168,7 @@ impl std::ops::Deref for Held {
         self.0.as_ref().expect("filled in by disk()")
     }
 }
+
 impl std::ops::DerefMut for Held {
     fn deref_mut(&mut self) -> &mut Disk {
         self.0.as_mut().expect("filled in by disk()")
@@ -160,13 +181,13 @@ fn disk() -> Held {
     Held(held)
 }
 
-/// Makes this SQLite's default VFS. Once for the process, before any connection.
+/// Makes this SQLite's default VFS. Call it before the process opens any connection.
 pub fn install() {
     ffi::register();
 }
 
-/// An empty disk with these files, synced; `random` seeds what SQLite asks for. All connections
-/// must be closed.
+/// Replaces the disk with one that has only these files, synced. `random` seeds SQLite's random
+/// numbers. All connections must be closed.
 pub fn reset(files: &[(&str, &[u8])], random: u64) {
     let mut disk = disk();
     assert!(
@@ -174,6 +195,7 @@ pub fn reset(files: &[(&str, &[u8])], random: u64) {
         "{} files are still open",
         disk.handles.len()
     );
+
     *disk = Disk {
         random,
         next_handle: 1,
@@ -182,6 +204,7 @@ pub fn reset(files: &[(&str, &[u8])], random: u64) {
         now_ms: disk.now_ms,
         ..Disk::default()
     };
+
     for (name, bytes) in files {
         let file = File {
             live: bytes.to_vec(),
@@ -193,11 +216,12 @@ pub fn reset(files: &[(&str, &[u8])], random: u64) {
         let number = disk.files.len() - 1;
         disk.names.insert((*name).to_owned(), number);
     }
+
     drop(disk);
     ffi::reseed();
 }
 
-/// What a reader of the file would see now, if it is there.
+/// The live contents of a file, if it exists.
 pub fn content(name: &str) -> Option<Vec<u8>> {
     let disk = disk();
     disk.names
@@ -238,7 +262,7 @@ pub fn garble_rewrites(suffix: Option<&'static str>) {
     disk().garbles_rewrites = suffix;
 }
 
-/// Takes back all faults that have not struck, and makes room.
+/// Cancels all faults that have not struck, and ends a full disk.
 pub fn heal() {
     let mut disk = disk();
     disk.faults.clear();
@@ -246,7 +270,7 @@ pub fn heal() {
     disk.full = false;
 }
 
-/// While it is set no file can grow.
+/// Makes the disk full, so that no file can grow, or ends that.
 pub fn set_full(full: bool) {
     disk().full = full;
 }
@@ -261,452 +285,30 @@ pub fn is_dead() -> bool {
     disk().dead
 }
 
-/// Counted calls so far, and faults that struck.
+/// The numbers of counted calls and of faults that have struck.
 pub fn figures() -> (u64, u64) {
     let disk = disk();
     (disk.calls, disk.struck)
 }
 
-/// These files are never really synced from now on (a test of the test: a mistake that must be
-/// found).
+/// Makes syncs of this file succeed without any effect, to check that a test detects a missing
+/// sync.
 pub fn forget_syncs_of(name: &str) {
     disk().unsynced_names.push(name.to_owned());
 }
 
-/// [`Fault::Forgets`] forgets only in files whose name contains this (at first: in all); elsewhere
-/// the sync only fails.
+/// Limits [`Fault::Forgets`] to files whose name contains `part`. In other files, the sync only
+/// fails. By default it applies to all files.
 pub fn forgets_only_in(part: &'static str) {
     disk().forgetful = part;
 }
 
-/// The wall clock as SQLite sees it, UTC milliseconds.
+/// Sets the wall clock that SQLite sees, in UTC milliseconds.
 pub fn set_time(now_ms: i64) {
     disk().now_ms = now_ms;
 }
 
-/// Called, with microseconds, whenever SQLite waits for a lock.
+/// Sets a hook that is called, with microseconds, whenever SQLite waits for a lock.
 pub fn on_sleep(hook: fn(i64)) {
     disk().on_sleep = Some(hook);
-}
-
-/// The disk as the next start finds it. Whoever still holds a file from before gets nothing but
-/// errors, except another process after a kill.
-pub fn revive(end: End, seed: u64) {
-    let mut disk = disk();
-    let mut dice = Dice(seed);
-    let mut names = std::mem::take(&mut disk.names);
-    let ghosts = std::mem::take(&mut disk.ghosts);
-    if end == End::Power {
-        for (name, number) in ghosts {
-            if !names.contains_key(&name) && dice.below(2) == 0 {
-                names.insert(name, number);
-            }
-        }
-        names.retain(|_, number| disk.files[*number].named || dice.below(2) == 0);
-    }
-    for handle in disk
-        .handles
-        .values_mut()
-        .filter(|handle| end == End::Power || !handle.foreign)
-    {
-        *handle = Handle {
-            file: handle.file,
-            mapped: handle.mapped,
-            dead: true,
-            ..Handle::default()
-        };
-    }
-    for number in names.values_mut() {
-        if disk
-            .handles
-            .values()
-            .any(|handle| handle.file == *number && !handle.dead)
-        {
-            continue;
-        }
-        let old = &disk.files[*number];
-        let bytes = match end {
-            End::Kill => old.live.clone(),
-            End::Power => after_power_cut(old, &mut dice),
-        };
-        // After a kill the system goes on to write: what was unsynced may still be lost to a later
-        // power cut.
-        let (durable, unsynced) = match end {
-            End::Kill => (old.durable.clone(), old.unsynced.clone()),
-            End::Power => (bytes.clone(), Vec::new()),
-        };
-        let named = old.named || end == End::Power;
-        disk.files.push(File {
-            live: bytes,
-            durable,
-            unsynced,
-            named,
-            regions: Vec::new(),
-        });
-        *number = disk.files.len() - 1;
-    }
-    disk.names = names;
-    disk.faults.clear();
-    disk.dead = false;
-    disk.free_the_unused();
-}
-
-fn after_power_cut(file: &File, dice: &mut Dice) -> Vec<u8> {
-    let mut bytes = file.durable.clone();
-    let mode = dice.below(4);
-    let last = dice.below(file.unsynced.len() as u64 + 1) as usize;
-    for (place, change) in file.unsynced.iter().enumerate() {
-        let keeps = match mode {
-            0 => false,
-            1 => true,
-            2 => place < last, // in order, up to a moment
-            _ => dice.below(2) == 0,
-        };
-        if keeps {
-            change.apply(&mut bytes);
-        } else if ((mode == 2 && place == last) || (mode == 3 && dice.below(4) == 0))
-            && let Some(torn) = change.torn(dice.next())
-        {
-            torn.apply(&mut bytes);
-        }
-    }
-    bytes
-}
-
-/// SplitMix64.
-struct Dice(u64);
-
-impl Dice {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        z ^ (z >> 31)
-    }
-    fn below(&mut self, bound: u64) -> u64 {
-        self.next() % bound.max(1)
-    }
-}
-
-/// Why a call fails.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Refusal {
-    Io,
-    Full,
-    Busy,
-}
-type Done<T = ()> = Result<T, Refusal>;
-
-impl Disk {
-    fn handle(&self, id: u64) -> Done<Handle> {
-        match self.handles.get(&id) {
-            Some(handle) if !handle.dead && !self.dead => Ok(*handle),
-            _ => Err(Refusal::Io),
-        }
-    }
-
-    fn has_suffix(&self, file: usize, suffix: Option<&str>) -> bool {
-        suffix.is_some_and(|suffix| {
-            self.names
-                .iter()
-                .any(|(name, number)| *number == file && name.ends_with(suffix))
-        })
-    }
-
-    /// Counts the call; the fault that strikes at it, if one does.
-    fn strike(&mut self) -> Done<Option<Fault>> {
-        if self.dead {
-            return Err(Refusal::Io);
-        }
-        let now = self.calls;
-        self.calls += 1;
-        let Some(place) = self.faults.iter().position(|(at, _)| *at <= now) else {
-            return Ok(None);
-        };
-        let (_, fault) = self.faults.remove(place);
-        self.struck += 1;
-        match fault {
-            Fault::Die => {
-                self.dead = true;
-                Err(Refusal::Io)
-            }
-            Fault::Fails => Err(Refusal::Io),
-            Fault::Full => Err(Refusal::Full),
-            Fault::Torn | Fault::Lies | Fault::Forgets => Ok(Some(fault)),
-        }
-    }
-
-    fn change(&mut self, id: u64, mut change: Change) -> Done {
-        let file = self.handle(id)?.file;
-        if let Change::Write { at, bytes } = &change
-            && self.has_suffix(file, self.drops_rewrites)
-            && self.files[file].live.get(*at..at + bytes.len()) == Some(bytes)
-        {
-            return Ok(());
-        }
-        if let Change::Write { at, bytes } = &change
-            && self.has_suffix(file, self.garbles_rewrites)
-            && self.files[file].live.get(*at..at + bytes.len()) == Some(bytes)
-        {
-            Change::Write {
-                at: *at,
-                bytes: vec![0; bytes.len()],
-            }
-            .apply(&mut self.files[file].durable);
-            self.dead = true;
-            return Err(Refusal::Io);
-        }
-        let grows = match &change {
-            Change::Write { at, bytes } => at + bytes.len() > self.files[file].live.len(),
-            Change::Truncate(_) => false,
-        };
-        let struck = self.strike()?;
-        if self.full && grows {
-            return Err(Refusal::Full);
-        }
-        if struck == Some(Fault::Forgets) {
-            return Err(Refusal::Io); // no sync: it only fails
-        }
-        if struck == Some(Fault::Torn) {
-            let seed = self.calls;
-            match change.torn(seed) {
-                Some(torn) => change = torn,
-                None => return Err(Refusal::Io),
-            }
-        }
-        let file = &mut self.files[file];
-        change.apply(&mut file.live);
-        file.unsynced.push(change);
-        if struck.is_some() {
-            Err(Refusal::Io)
-        } else {
-            Ok(())
-        }
-    }
-
-    fn sync(&mut self, id: u64) -> Done {
-        let file = self.handle(id)?.file;
-        if self.has_suffix(file, self.failing_sync) {
-            self.failing_sync = None;
-            self.faults.insert(0, (self.calls, Fault::Forgets));
-        }
-        let struck = self.strike()?;
-        if struck == Some(Fault::Torn) {
-            return Err(Refusal::Io);
-        }
-        if struck == Some(Fault::Forgets) {
-            let forgetful = self
-                .names
-                .iter()
-                .any(|(name, number)| *number == file && name.contains(self.forgetful));
-            if forgetful {
-                self.files[file].unsynced.clear();
-            }
-            return Err(Refusal::Io);
-        }
-        let forgotten = self.names.iter().any(|(name, number)| {
-            *number == file && self.unsynced_names.iter().any(|known| known == name)
-        });
-        let file = &mut self.files[file];
-        file.named = true;
-        if !forgotten {
-            for change in file.unsynced.drain(..) {
-                change.apply(&mut file.durable);
-            }
-        }
-        if struck.is_some() {
-            Err(Refusal::Io)
-        } else {
-            Ok(())
-        }
-    }
-
-    fn open(&mut self, name: Option<&str>, create: bool) -> Done<u64> {
-        if self.dead {
-            return Err(Refusal::Io);
-        }
-        let known = name.and_then(|name| self.names.get(name).copied());
-        let file = match known {
-            Some(number) => number,
-            None if create || name.is_none() => {
-                self.files.push(File::default());
-                let number = self.files.len() - 1;
-                if let Some(name) = name {
-                    self.names.insert(name.to_owned(), number);
-                }
-                number
-            }
-            None => return Err(Refusal::Io),
-        };
-        let id = self.next_handle;
-        self.next_handle += 1;
-        self.handles.insert(
-            id,
-            Handle {
-                file,
-                foreign: self.opens_foreign,
-                ..Handle::default()
-            },
-        );
-        Ok(id)
-    }
-
-    fn close(&mut self, id: u64) {
-        self.handles.remove(&id);
-        self.free_the_unused();
-    }
-
-    fn delete(&mut self, name: &str, sync_folder: bool) -> Done {
-        if self.strike()?.is_some() {
-            return Err(Refusal::Io);
-        }
-        if let Some(number) = self.names.remove(name)
-            && self.files[number].named
-        {
-            self.ghosts.insert(name.to_owned(), number);
-        }
-        if sync_folder {
-            self.ghosts.clear();
-        }
-        self.free_the_unused();
-        Ok(())
-    }
-
-    fn sync_folder(&mut self) -> Done {
-        if self.strike()?.is_some() {
-            return Err(Refusal::Io);
-        }
-        self.ghosts.clear();
-        self.names
-            .values()
-            .for_each(|number| self.files[*number].named = true);
-        self.free_the_unused();
-        Ok(())
-    }
-
-    /// Contents nobody can reach any more go; numbers stay.
-    fn free_the_unused(&mut self) {
-        let mut used = vec![false; self.files.len()];
-        let open = self.handles.values().map(|handle| handle.file);
-        for number in open
-            .chain(self.names.values().copied())
-            .chain(self.ghosts.values().copied())
-        {
-            used[number] = true;
-        }
-        for (file, used) in self.files.iter_mut().zip(used) {
-            if !used {
-                *file = File::default();
-            }
-        }
-        let files_mapped: Vec<usize> = self
-            .handles
-            .values()
-            .filter(|handle| handle.mapped)
-            .map(|handle| handle.file)
-            .collect();
-        for (number, file) in self.files.iter_mut().enumerate() {
-            if !files_mapped.contains(&number) {
-                file.regions.clear();
-            }
-        }
-    }
-
-    fn others(&self, id: u64, file: usize) -> impl Iterator<Item = &Handle> {
-        self.handles
-            .iter()
-            .filter(move |(other, handle)| **other != id && handle.file == file)
-            .map(|(_, h)| h)
-    }
-
-    /// SQLite's levels: 1 SHARED, 2 RESERVED, 3 PENDING, 4 EXCLUSIVE.
-    fn lock(&mut self, id: u64, level: i32) -> Done {
-        let handle = self.handle(id)?;
-        if handle.level >= level {
-            return Ok(());
-        }
-        let highest = self
-            .others(id, handle.file)
-            .map(|other| other.level)
-            .max()
-            .unwrap_or(0);
-        let free = match level {
-            1 => highest < 3,
-            2 => highest < 2,
-            _ => highest == 0,
-        };
-        if free {
-            self.set_level(id, level);
-            return Ok(());
-        }
-        // On the way to EXCLUSIVE, PENDING keeps new readers out.
-        if level == 4 && highest <= 1 {
-            self.set_level(id, 3);
-        }
-        Err(Refusal::Busy)
-    }
-
-    fn set_level(&mut self, id: u64, level: i32) {
-        if let Some(handle) = self.handles.get_mut(&id) {
-            handle.level = level;
-        }
-    }
-
-    fn reserved(&self, id: u64) -> Done<bool> {
-        let handle = self.handle(id)?;
-        Ok(handle.level >= 2 || self.others(id, handle.file).any(|other| other.level >= 2))
-    }
-
-    fn region(&mut self, id: u64, number: usize, extend: bool) -> Done<*mut u8> {
-        let file = self.handle(id)?.file;
-        if let Some(handle) = self.handles.get_mut(&id) {
-            handle.mapped = true;
-        }
-        let regions = &mut self.files[file].regions;
-        if regions.len() <= number && !extend {
-            return Ok(std::ptr::null_mut());
-        }
-        while regions.len() <= number {
-            regions.push(Box::new([0; REGION]));
-        }
-        Ok(regions[number].as_mut_ptr())
-    }
-
-    fn shm_lock(&mut self, id: u64, mask: u8, lock: bool, exclusive: bool) -> Done {
-        let handle = self.handle(id)?;
-        if lock {
-            let taken = self.others(id, handle.file).any(|other| {
-                other.shm_exclusive & mask != 0 || (exclusive && other.shm_shared & mask != 0)
-            });
-            if taken {
-                return Err(Refusal::Busy);
-            }
-        }
-        if let Some(handle) = self.handles.get_mut(&id) {
-            let held = if exclusive {
-                &mut handle.shm_exclusive
-            } else {
-                &mut handle.shm_shared
-            };
-            if lock { *held |= mask } else { *held &= !mask }
-        }
-        Ok(())
-    }
-
-    fn unmap(&mut self, id: u64) {
-        if let Some(handle) = self.handles.get_mut(&id) {
-            handle.mapped = false;
-            handle.shm_shared = 0;
-            handle.shm_exclusive = 0;
-        }
-        self.free_the_unused();
-    }
-
-    fn random(&mut self) -> u64 {
-        let mut dice = Dice(self.random);
-        let number = dice.next();
-        self.random = dice.0;
-        number
-    }
 }
