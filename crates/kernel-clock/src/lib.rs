@@ -1,7 +1,8 @@
-//! Whether the system's clock is synchronised. A crate of its own, because the question needs one
-//! line of unsafe code.
+//! Asks the kernel whether the system's clock is synchronised. This is a separate crate because the
+//! system call needs unsafe code.
 
-/// As `timedatectl` shows it: chrony, ntpd and systemd-timesyncd all tell the kernel.
+/// Whether the clock is synchronised, as `timedatectl` shows it. chrony, ntpd and systemd-timesyncd
+/// all report this to the kernel.
 pub fn is_synchronised() -> bool {
     means_synchronised(clock_state())
 }

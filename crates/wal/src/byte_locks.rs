@@ -28,13 +28,16 @@ pub fn is_locked_by_another_process(file: &File, bytes: Range<i32>) -> io::Resul
     Ok(control(file, libc::F_GETLK, libc::F_WRLCK, bytes)? != libc::F_UNLCK)
 }
 
-/// Returns the lock type that the kernel has left in the request.
+/// Runs a locking command of fcntl(2), and returns the lock type that the kernel has left in the
+/// request.
 fn control(file: &File, command: c_int, lock_type: c_int, bytes: Range<i32>) -> io::Result<c_int> {
     // SAFETY: `flock` is plain data, and zero is valid for each field.
     let mut request: libc::flock = unsafe { std::mem::zeroed() };
     request.l_type = lock_type as _;
     request.l_whence = libc::SEEK_SET as _;
-    (request.l_start, request.l_len) = (bytes.start.into(), (bytes.end - bytes.start).into());
+    request.l_start = bytes.start.into();
+    request.l_len = (bytes.end - bytes.start).into();
+
     // SAFETY: the descriptor is open, and each of these commands takes a pointer to a `flock`.
     match unsafe { libc::fcntl(file.as_raw_fd(), command, &raw mut request) } {
         -1 => Err(io::Error::last_os_error()),

@@ -30,7 +30,7 @@ pub struct SideFile<'a> {
 }
 
 impl<'a> DatabaseFile<'a> {
-    /// Takes no lock.
+    /// The main file of `connection`. This takes no lock.
     pub fn of(connection: &'a Connection) -> Result<Self> {
         Ok(Self {
             file: open_file(connection, ffi::SQLITE_FCNTL_FILE_POINTER)?,
@@ -51,8 +51,8 @@ impl<'a> DatabaseFile<'a> {
         unsafe { call!(self.file, xUnlock, ffi::SQLITE_LOCK_NONE) }
     }
 
-    /// Fails with SQLITE_BUSY if another connection has any lock. Needs the reader's lock, and a
-    /// writable file.
+    /// Checks that no other connection has a lock, or fails with SQLITE_BUSY. Needs the reader's
+    /// lock, and a writable file.
     pub fn require_sole_use(&self) -> Result<()> {
         // SAFETY: the file is open.
         unsafe {
@@ -84,12 +84,12 @@ impl<'a> DatabaseFile<'a> {
         }
     }
 
-    /// `None` if the WAL does not exist or cannot be opened.
+    /// Opens the WAL. Returns `None` if it does not exist or cannot be opened.
     pub fn wal(&self) -> Option<SideFile<'a>> {
         self.side_file(ffi::sqlite3_filename_wal)
     }
 
-    /// `None` if the rollback journal does not exist or cannot be opened.
+    /// Opens the rollback journal. Returns `None` if it does not exist or cannot be opened.
     pub fn journal(&self) -> Option<SideFile<'a>> {
         self.side_file(ffi::sqlite3_filename_journal)
     }
@@ -102,33 +102,30 @@ impl<'a> DatabaseFile<'a> {
         // owner.
         let flags = ffi::SQLITE_OPEN_READONLY | ffi::SQLITE_OPEN_SUPER_JOURNAL;
         let mut vfs: *mut ffi::sqlite3_vfs = ptr::null_mut();
+
         // SAFETY: the operation stores the connection's VFS. The name lives as long as the
         // connection, and the file object has the size that the VFS asks for.
         unsafe {
             let handle = self.connection.handle();
             let operation = ffi::SQLITE_FCNTL_VFS_POINTER;
-            check(ffi::sqlite3_file_control(
+            let code = ffi::sqlite3_file_control(
                 handle,
                 c"main".as_ptr(),
                 operation,
                 (&raw mut vfs).cast(),
-            ))
-            .ok()?;
+            );
+            check(code).ok()?;
+
             let name = name_of(ffi::sqlite3_db_filename(handle, c"main".as_ptr()));
             let memory = vec![0; ((*vfs).szOsFile as usize).div_ceil(size_of::<u128>())];
             let mut side = SideFile {
                 memory,
                 _connection: self.connection,
             };
-            check((*vfs).xOpen?(
-                vfs,
-                name,
-                side.file(),
-                flags,
-                ptr::null_mut(),
-            ))
-            .ok()
-            .map(|()| side)
+
+            let code = (*vfs).xOpen?(vfs, name, side.file(), flags, ptr::null_mut());
+            check(code).ok()?;
+            Some(side)
         }
     }
 }
@@ -165,7 +162,7 @@ impl Drop for SideFile<'_> {
     }
 }
 
-/// Reads 0 beyond the end. The file must be open.
+/// Reads one byte, which is 0 beyond the end of the file. The file must be open.
 unsafe fn byte_at(file: *mut ffi::sqlite3_file, offset: i64) -> Result<u8> {
     let mut byte = 0_u8;
     // SAFETY: the buffer has one byte.

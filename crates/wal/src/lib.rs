@@ -1,8 +1,14 @@
-//! Access to the files and locks of a SQLite database. A crate of its own, because calling SQLite's
-//! VFS needs unsafe code.
+//! Access to the files and locks of a SQLite database. This is a separate crate because calling
+//! SQLite's VFS needs unsafe code.
 //!
-//! It uses the connection's file handles: closing any other descriptor for the wal-index would
-//! release SQLite's POSIX locks.
+//! `LockedWal` reads, rewrites and syncs a WAL under the write lock. `DatabaseFile` locks and syncs
+//! a database without running SQL. `byte_locks` takes and queries locks on a caller's descriptor.
+//!
+//! # Invariants
+//!
+//! - **Only SQLite opens database files.** This crate uses the connection's file handles and its
+//!   VFS, because closing any other descriptor for the database or its wal-index would release
+//!   SQLite's POSIX locks.
 
 /// Calls a VFS method of an open file, and converts its result code.
 macro_rules! call {
@@ -51,8 +57,8 @@ pub struct LockedWal<'a> {
 }
 
 impl<'a> LockedWal<'a> {
-    /// Waits for a writer until the connection's busy timeout. The database must be in WAL mode,
-    /// with normal locking.
+    /// Takes the write lock, waiting for another writer until the connection's busy timeout. The
+    /// database must be in WAL mode, with normal locking.
     pub fn new(connection: &'a mut Connection) -> Result<Self> {
         let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         let pragma = |name| {
@@ -61,12 +67,14 @@ impl<'a> LockedWal<'a> {
         if pragma("journal_mode")? != "wal" || pragma("locking_mode")? != "normal" {
             return Err(failure(ffi::SQLITE_MISUSE));
         }
+
         let database = open_file(&transaction, ffi::SQLITE_FCNTL_FILE_POINTER)?;
         let file = open_file(&transaction, ffi::SQLITE_FCNTL_JOURNAL_POINTER)?;
         let mut index = ptr::null_mut();
         // SAFETY: the file is open, and WAL mode with normal locking implies that it has shared
         // memory methods.
         unsafe { call!(database, xShmMap, 0, INDEX_REGION_BYTES, 0, &raw mut index)? };
+
         let wal = Self {
             file,
             index,
@@ -140,6 +148,8 @@ impl<'a> LockedWal<'a> {
     }
 }
 
+/// The file object that SQLite has open for the database (`SQLITE_FCNTL_FILE_POINTER`) or for its
+/// journal or WAL (`SQLITE_FCNTL_JOURNAL_POINTER`).
 fn open_file(connection: &Connection, operation: c_int) -> Result<*mut ffi::sqlite3_file> {
     let mut file: *mut ffi::sqlite3_file = ptr::null_mut();
     // SAFETY: both operations store a pointer to a file object of the connection. A closed file has
@@ -151,6 +161,7 @@ fn open_file(connection: &Connection, operation: c_int) -> Result<*mut ffi::sqli
             operation,
             (&raw mut file).cast(),
         ))?;
+
         if file.is_null() || (*file).pMethods.is_null() {
             Err(failure(ffi::SQLITE_MISUSE))
         } else {
@@ -159,7 +170,7 @@ fn open_file(connection: &Connection, operation: c_int) -> Result<*mut ffi::sqli
     }
 }
 
-/// SQLite's Unix VFS transfers less than 128 KiB in one call.
+/// The length of a valid read or write. SQLite's Unix VFS transfers less than 128 KiB in one call.
 fn length(bytes: &[u8], offset: i64) -> Result<c_int> {
     if bytes.len() < 1 << 17 && offset >= 0 {
         Ok(bytes.len() as c_int)

@@ -1,8 +1,8 @@
-//! An answer, before it is written.
+//! An HTTP response, and its serialization.
 
 use std::io::Write as _;
 
-/// Status, headers and body.
+/// An HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     /// The HTTP status.
@@ -14,7 +14,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// An answer whose body has this media type.
+    /// A response whose body has this media type.
     pub fn new(status: u16, content_type: &str, body: impl Into<Vec<u8>>) -> Self {
         Self {
             status,
@@ -24,12 +24,12 @@ impl Answer {
         .header("Content-Type", content_type)
     }
 
-    /// Plain text.
+    /// A plain text response.
     pub fn text(status: u16, body: impl Into<Vec<u8>>) -> Self {
         Self::new(status, "text/plain; charset=utf-8", body)
     }
 
-    /// JSON, already as text.
+    /// A response whose body is already serialized JSON.
     pub fn json(status: u16, body: impl Into<Vec<u8>>) -> Self {
         Self::new(status, "application/json", body)
     }
@@ -43,20 +43,19 @@ impl Answer {
         self
     }
 
-    /// Status line and headers.
+    /// Serializes the status line and the headers. The buffer has room for the body too.
     pub fn head(&self, keep_alive: bool) -> Vec<u8> {
-        let mut out = Vec::with_capacity(256 + self.body.len());
         let phrase = http::StatusCode::from_u16(self.status)
             .ok()
-            .and_then(|status| status.canonical_reason());
+            .and_then(|status| status.canonical_reason())
+            .unwrap_or_default();
+
+        let mut out = Vec::with_capacity(256 + self.body.len());
         let mut line = |line: std::fmt::Arguments| {
-            let _ = write!(out, "{line}\r\n"); // a Vec takes everything
+            let _ = write!(out, "{line}\r\n"); // writing to a Vec cannot fail
         };
-        line(format_args!(
-            "HTTP/1.1 {} {}",
-            self.status,
-            phrase.unwrap_or_default()
-        ));
+
+        line(format_args!("HTTP/1.1 {} {}", self.status, phrase));
         for (name, value) in &self.headers {
             line(format_args!("{name}: {value}"));
         }

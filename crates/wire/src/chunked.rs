@@ -21,6 +21,7 @@ impl<S: Socket> Connection<S> {
                 .write_all(CONTINUE)
                 .map_err(|_| NoRequest::Gone)?;
         }
+
         let mut length = 0;
         loop {
             let size = chunk_size(self.take_line()?).ok_or_else(malformed)?;
@@ -30,13 +31,16 @@ impl<S: Socket> Connection<S> {
             if size > BODY_BYTES_MAX - length {
                 return Err(NoRequest::Bad(body_too_large(BODY_BYTES_MAX)));
             }
+
             let data = self.take(size)?;
             self.buffer.copy_within(data, head.bytes + length);
             length += size;
+
             if !self.take_line()?.is_empty() {
                 return Err(malformed());
             }
         }
+
         self.skip_trailers()?;
         Ok(length)
     }
@@ -47,6 +51,7 @@ impl<S: Socket> Connection<S> {
             if line.is_empty() {
                 return Ok(());
             }
+
             let colon = line
                 .iter()
                 .position(|byte| *byte == b':')
@@ -62,10 +67,10 @@ impl<S: Socket> Connection<S> {
             let at = self.take(1)?.start;
             if self.buffer[at] == b'\n' {
                 let is_text = |byte: &u8| *byte == b'\t' || !byte.is_ascii_control();
-                let line = self.buffer[start..at].strip_suffix(b"\r");
-                return line
-                    .filter(|line| line.iter().all(is_text))
-                    .ok_or_else(malformed);
+                return match self.buffer[start..at].strip_suffix(b"\r") {
+                    Some(line) if line.iter().all(is_text) => Ok(line),
+                    _ => Err(malformed()),
+                };
             }
         }
         Err(malformed())
@@ -77,6 +82,7 @@ impl<S: Socket> Connection<S> {
         if taken.end > ENCODED_BYTES_MAX {
             return Err(NoRequest::Bad(body_too_large(BODY_BYTES_MAX)));
         }
+
         while self.filled < taken.end {
             self.read_more().map_err(|_| NoRequest::Gone)?;
         }
@@ -92,6 +98,7 @@ fn chunk_size(line: &[u8]) -> Option<usize> {
     if !digits.iter().all(u8::is_ascii_hexdigit) {
         return None;
     }
+
     usize::from_str_radix(str::from_utf8(digits).ok()?, 16).ok()
 }
 

@@ -1,8 +1,8 @@
-//! The client's side, for one request.
+//! A minimal HTTP client, for one request per connection.
 
 use std::io::{self, Read, Write};
 
-/// POSTs JSON and returns the answer's status and body. The connection is used up.
+/// POSTs JSON, and returns the response's status and body. The connection cannot be reused.
 pub fn post(
     mut socket: impl Read + Write,
     path: &str,
@@ -18,8 +18,10 @@ pub fn post(
         json.len()
     );
     socket.write_all(&[request.as_bytes(), json].concat())?;
+
     let mut answer = Vec::new();
     socket.read_to_end(&mut answer)?;
+
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut head = httparse::Response::new(&mut headers);
     match head.parse(&answer) {

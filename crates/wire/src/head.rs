@@ -1,12 +1,13 @@
-//! What stands before a request's body.
+//! Parses and validates the head of a request: its request line and headers.
 
 use std::borrow::Cow;
 
 use crate::Answer;
 
-/// Largest request head, bytes.
+/// Maximum size of a request's head, in bytes.
 pub const HEAD_BYTES_MAX: usize = 16 * 1024;
-/// Largest request body, bytes. A server may allow less by looking at [`Head::body_bytes`].
+/// Maximum size of a request's body, in bytes. A server may allow less by checking
+/// [`Head::body_bytes`].
 pub const BODY_BYTES_MAX: usize = 1024 * 1024;
 const HEADERS_MAX: usize = 64;
 
@@ -15,7 +16,7 @@ const HEADERS_MAX: usize = 64;
 pub struct Head {
     /// `GET`, `POST` and so on.
     pub method: String,
-    /// Path and query, as they came.
+    /// The path and query, not decoded.
     pub target: String,
     headers: Vec<(String, String)>,
     /// Length of the body.
@@ -24,18 +25,19 @@ pub struct Head {
     pub keep_alive: bool,
     pub(crate) expects_continue: bool,
     pub(crate) chunked: bool,
+    /// Length of the head itself.
     pub(crate) bytes: usize,
 }
 
 impl Head {
-    /// The path without the query, as it came (not percent-decoded).
+    /// The path without the query, not percent-decoded.
     pub fn path(&self) -> &str {
         self.target
             .split_once('?')
             .map_or(self.target.as_str(), |(path, _)| path)
     }
 
-    /// The query, as it came; empty where there is none.
+    /// The query, not decoded. It is empty if there is none.
     pub fn query(&self) -> &str {
         self.target.split_once('?').map_or("", |(_, query)| query)
     }
@@ -62,7 +64,7 @@ impl Head {
         &self.headers
     }
 
-    /// A header's value; upper and lower case are the same in its name.
+    /// A header's value. The name is case-insensitive.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers
             .iter()
@@ -70,10 +72,11 @@ impl Head {
             .map(|(_, value)| value.as_str())
     }
 
-    /// Reads a head once it is whole. What is no request, or cannot be told apart from the next one
-    /// with certainty, gives the answer to refuse it with.
+    /// Parses a head, or returns `None` while it is incomplete. The error is the response for an
+    /// invalid request, or for one whose end is ambiguous.
     pub(crate) fn parse(bytes: &[u8], body_limit: usize) -> Result<Option<Self>, Answer> {
         let refuse = |status, why: &str| Err(Answer::text(status, format!("{why}\n")));
+
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
         let mut request = httparse::Request::new(&mut headers);
         let length = match request.parse(bytes) {
@@ -81,6 +84,7 @@ impl Head {
             Ok(httparse::Status::Partial) => return Ok(None),
             Err(_) => return refuse(400, "This is not an HTTP/1.1 request."),
         };
+
         let value = |bytes| String::from_utf8_lossy(bytes).trim_ascii().to_owned();
         let mut head = Self {
             method: request.method.unwrap_or_default().to_owned(),
@@ -88,11 +92,12 @@ impl Head {
             headers: request
                 .headers
                 .iter()
-                .map(|h| (h.name.to_owned(), value(h.value)))
+                .map(|header| (header.name.to_owned(), value(header.value)))
                 .collect(),
             bytes: length,
             ..Self::default()
         };
+
         if let Some(encoding) = head.header("transfer-encoding") {
             if head.header("content-length").is_some() || request.version != Some(1) {
                 return refuse(
@@ -105,28 +110,30 @@ impl Head {
             }
             head.chunked = true;
         }
+
         for once in ["content-length", "host", "transfer-encoding"] {
-            if head
+            let count = head
                 .headers
                 .iter()
                 .filter(|(name, _)| name.eq_ignore_ascii_case(once))
-                .count()
-                > 1
-            {
+                .count();
+            if count > 1 {
                 return refuse(400, &format!("The header {once} appears more than once."));
             }
         }
+
         if let Some(length) = head.header("content-length") {
-            // `parse` would take "+5" as well
-            let digits = length.bytes().all(|byte| byte.is_ascii_digit());
+            // `parse` would also accept "+5".
+            let is_digits = length.bytes().all(|byte| byte.is_ascii_digit());
             head.body_bytes = match length.parse() {
-                Ok(length) if digits => length,
+                Ok(length) if is_digits => length,
                 _ => return refuse(400, "The Content-Length is not a number."),
             };
         }
         if head.body_bytes > body_limit {
             return Err(body_too_large(body_limit));
         }
+
         let connection = head
             .header("connection")
             .unwrap_or_default()
@@ -135,7 +142,8 @@ impl Head {
         head.keep_alive = !says("close") && (request.version == Some(1) || says("keep-alive"));
         head.expects_continue = head
             .header("expect")
-            .is_some_and(|e| e.eq_ignore_ascii_case("100-continue"));
+            .is_some_and(|value| value.eq_ignore_ascii_case("100-continue"));
+
         Ok(Some(head))
     }
 }

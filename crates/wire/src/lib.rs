@@ -1,4 +1,4 @@
-//! HTTP/1.1 on one connection: read a request, write its answer, and again.
+//! The server side of an HTTP/1.1 connection: it reads requests and writes their responses in turn.
 //!
 //! ```no_run
 //! # use std::{net::TcpListener, time::Duration};
@@ -20,6 +20,15 @@
 //! ```
 //!
 //! Everything is bounded in size and time. A request body has a `Content-Length` or is chunked.
+//!
+//! One buffer holds the current request from its first byte, followed by any bytes of the next. The
+//! head is parsed before the body is read, so that a server can refuse a request early.
+//!
+//! # Invariants
+//!
+//! - A request whose end is ambiguous is refused, so that a proxy cannot split the stream
+//!   differently (`head.rs`, `chunked.rs`).
+//! - A request is read only if the whole body of the previous one was received.
 
 mod answer;
 mod chunked;
@@ -37,7 +46,7 @@ pub use head::{BODY_BYTES_MAX, HEAD_BYTES_MAX, Head};
 
 const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
 
-/// What a connection runs over: TCP, a unix socket, or bytes in a test.
+/// The transport of a connection: TCP, a Unix socket, or bytes in a test.
 pub trait Socket: Read + Write {
     /// As [`TcpStream::set_read_timeout`].
     fn set_read_timeout(&self, timeout: Option<Duration>) -> io::Result<()>;
@@ -64,34 +73,36 @@ impl Socket for UnixStream {
 /// Why there is no request to answer.
 #[derive(Debug)]
 pub enum NoRequest {
-    /// The client closed the connection, broke off or took too long.
+    /// The client closed the connection, was disconnected or timed out.
     Gone,
-    /// It sent something that is no acceptable request: [`Connection::refuse`] with this.
+    /// The request is invalid. Pass this response to [`Connection::refuse`].
     Bad(Answer),
 }
 
 /// The server's side of one connection.
 pub struct Connection<S> {
-    /// The socket itself, for what goes beyond plain answers.
+    /// The socket, for responses that [`Connection::answer`] cannot write.
     pub socket: S,
     buffer: Vec<u8>,
+    /// Number of bytes in `buffer` that were received.
     filled: usize,
-    /// Length of the last request, which leaves the buffer when the next one is asked for.
+    /// Length of the last request, which is removed from the buffer before the next one is read.
     used: usize,
     idle: Duration,
     whole_request: Duration,
-    /// Set by a request's first byte.
+    /// When the current request must be complete. Its first byte sets this.
     deadline: Option<Instant>,
+    /// The socket's current read timeout.
     timeout: Option<Duration>,
-    /// The answer to a HEAD request has no body.
+    /// Whether the current request is a HEAD request, whose response has no body.
     without_body: bool,
     body_limit: usize,
 }
 
 impl<S: Socket> Connection<S> {
-    /// `idle` is the longest silence between two requests, `whole_request` the longest time from a
-    /// request's first byte to its last. A limit for writing is the socket's own
-    /// (`set_write_timeout`).
+    /// Wraps a socket. `idle` is the longest wait between two requests, and `whole_request` the
+    /// longest time from a request's first byte to its last. Set a write timeout on the socket
+    /// itself (`set_write_timeout`).
     pub fn new(socket: S, idle: Duration, whole_request: Duration) -> Self {
         Self {
             socket,
@@ -125,20 +136,21 @@ impl<S: Socket> Connection<S> {
     /// read. A chunked body is read here as well, because its length is not known otherwise.
     pub fn head(&mut self) -> Result<Head, NoRequest> {
         if self.used > self.filled {
-            // nobody read the last body, so the next request cannot be found
+            // The last body was not read, so the start of the next request is unknown.
             return Err(NoRequest::Gone);
         }
+
         self.buffer.copy_within(self.used..self.filled, 0);
         self.filled -= self.used;
         self.used = 0;
         self.without_body = false;
         self.deadline = (self.filled > 0).then(|| Instant::now() + self.whole_request);
+
         loop {
             // An earlier body may have made the buffer larger than a head may be.
             let readable = self.filled.min(HEAD_BYTES_MAX);
-            if let Some(mut head) =
-                Head::parse(&self.buffer[..readable], self.body_limit).map_err(NoRequest::Bad)?
-            {
+            let parsed = Head::parse(&self.buffer[..readable], self.body_limit);
+            if let Some(mut head) = parsed.map_err(NoRequest::Bad)? {
                 self.used = head.bytes + head.body_bytes;
                 self.without_body = head.method == "HEAD";
                 if head.chunked {
@@ -146,11 +158,10 @@ impl<S: Socket> Connection<S> {
                 }
                 return Ok(head);
             }
+
             if self.filled >= HEAD_BYTES_MAX {
-                return Err(NoRequest::Bad(Answer::text(
-                    431,
-                    "The request headers are too large.\n",
-                )));
+                let answer = Answer::text(431, "The request headers are too large.\n");
+                return Err(NoRequest::Bad(answer));
             }
             self.read_more().map_err(|_| NoRequest::Gone)?;
         }
@@ -162,13 +173,14 @@ impl<S: Socket> Connection<S> {
         if self.filled < end && head.expects_continue {
             self.socket.write_all(CONTINUE)?;
         }
+
         while self.filled < end {
             self.read_more()?;
         }
         Ok(&self.buffer[head.bytes..end])
     }
 
-    /// Writes an answer. With `keep_alive` false it announces the end of the connection, which the
+    /// Writes a response. With `keep_alive` false it announces the end of the connection, which the
     /// caller then drops.
     pub fn answer(&mut self, answer: &Answer, keep_alive: bool) -> io::Result<()> {
         let mut bytes = answer.head(keep_alive);
@@ -180,19 +192,21 @@ impl<S: Socket> Connection<S> {
 
     /// Answers a request whose body was not read; the caller then drops the connection.
     ///
-    /// Closing a socket over unread bytes resets it, and the client may lose the answer. So this
-    /// reads on for a moment.
+    /// Closing a socket that has unread bytes resets the connection, and the client may lose the
+    /// response. So this discards the client's input for a short time.
     pub fn refuse(&mut self, answer: &Answer) {
-        let reading = self
+        let timeout_set = self
             .socket
             .set_read_timeout(Some(Duration::from_millis(100)));
-        if self.answer(answer, false).is_err() || reading.is_err() {
+        if self.answer(answer, false).is_err() || timeout_set.is_err() {
             return;
         }
+
         let until = Instant::now() + Duration::from_millis(500);
         while Instant::now() < until && matches!(self.socket.read(&mut self.buffer), Ok(1..)) {}
     }
 
+    /// Appends at least one byte from the socket to the buffer, or fails.
     fn read_more(&mut self) -> io::Result<()> {
         let timeout = match self.deadline {
             None => self.idle,
@@ -201,7 +215,9 @@ impl<S: Socket> Connection<S> {
         if timeout.is_zero() {
             return Err(ErrorKind::TimedOut.into());
         }
-        // A small request on a kept connection comes in one piece and needs no change.
+
+        // A small request on a keep-alive connection arrives in one read, so the timeout rarely
+        // changes.
         if self.timeout != Some(timeout) {
             self.socket.set_read_timeout(Some(timeout))?;
             self.timeout = Some(timeout);
@@ -209,6 +225,7 @@ impl<S: Socket> Connection<S> {
         if self.filled == self.buffer.len() {
             self.buffer.resize(self.filled * 2, 0);
         }
+
         let count = loop {
             match self.socket.read(&mut self.buffer[self.filled..]) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
@@ -218,6 +235,7 @@ impl<S: Socket> Connection<S> {
         if count == 0 {
             return Err(ErrorKind::UnexpectedEof.into());
         }
+
         self.filled += count;
         self.deadline
             .get_or_insert_with(|| Instant::now() + self.whole_request);
