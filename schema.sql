@@ -354,7 +354,7 @@ BEGIN
   SELECT RAISE(ABORT, 'onceward: this change of status is not allowed; use onceward hold, release, cancel or settle');
 END;
 
--- Messages with the same ordering_key are sent one at a time, in insertion order. The first unfinished one has behind = 0 or 2.
+-- Messages with the same ordering_key are sent one at a time, in insertion order. All but the first unfinished one have bit 1 of behind.
 CREATE TRIGGER inbox_line_enter AFTER INSERT ON inbox WHEN NEW.ordering_key IS NOT NULL
 BEGIN
   UPDATE inbox SET behind = 1 WHERE id = NEW.id AND EXISTS (
@@ -392,7 +392,7 @@ END;
 -- ==== 2. Attempts and doubt ======================================================================================================
 -- What was sent, and what may have been sent. Both refer to a message by inbox.id.
 
--- One row per request to the vendor.
+-- One row per recorded outcome. A request that a crash has cut off has none.
 CREATE TABLE attempt (
   message       INTEGER NOT NULL,             -- inbox.id
   number        INTEGER NOT NULL,

@@ -9,7 +9,8 @@
 //!
 //! # Why a message cannot go twice
 //!
-//! Each step is on disk before the next one begins. A crash therefore leaves one of these states:
+//! Nothing leaves the agent before it is on disk, and every step except the request can be
+//! repeated. A crash therefore leaves one of these states:
 //!
 //! | The crash comes | On disk | After the restart |
 //! |---|---|---|
@@ -21,6 +22,10 @@
 //!
 //! Without a crash, a message returns to the queue only with proof that the vendor does not have
 //! it, or if the vendor deduplicates requests. See `dispatcher/outcome.rs`.
+//!
+//! A second agent cannot use the same inbox (`src/store/lock.rs`). A restored or copied inbox,
+//! which may lack the record of a request, sends nothing until an operator has reviewed it
+//! (`src/store/inbox/recovery/mod.rs`).
 
 pub mod destination;
 pub mod dispatcher;

@@ -60,7 +60,7 @@ pub(crate) fn original_key(stored_key: &str) -> Option<&str> {
 pub(crate) fn random<const BYTES: usize>() -> String {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes).expect("the system gives random numbers");
-    hex::encode(&bytes)
+    hex::encode(bytes)
 }
 
 /// Normalizes JSON: sorted keys, no whitespace. The text is left unchanged if it is invalid, or if

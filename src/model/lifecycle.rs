@@ -1,5 +1,5 @@
 //! Message states and their legal transitions. The trigger `inbox_move` in `schema.sql` enforces
-//! the same table.
+//! them.
 
 use std::fmt;
 
@@ -106,7 +106,10 @@ impl Status {
     }
 }
 
-/// The legal transitions: from, to, cause. A message that was CANCELLED in doubt can also become
+/// The legal transitions: from, to, and the usual cause. A limit or an application can also hold or
+/// cancel a message, and a vendor that deduplicates allows a retry without certainty.
+///
+/// The trigger allows a few more. A message that was CANCELLED in doubt can also become
 /// SENT, FAILED or ERROR, and one that an update of its list has removed can become PENDING again.
 pub const MOVES: &[(Status, &[Status], &str)] = &[
     (

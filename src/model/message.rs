@@ -260,7 +260,7 @@ pub enum Outcome {
 }
 
 /// Proof that a message was not sent: the HTTP client wrote no bytes, the vendor returned a
-/// documented refusal, or the worker's final check stopped the request. No other code may create
+/// documented refusal, or the worker stopped before the request. No other code may create
 /// one, so that no message is retried on a guess.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NotSentProof {
@@ -281,7 +281,8 @@ impl NotSentProof {
         Self { _private: () }
     }
 
-    /// The proof that no request was started. Only the worker's final check may call this.
+    /// The proof that no request was started. Only the worker may call this, before it calls
+    /// `Vendor::send`.
     pub(crate) fn before_the_request() -> Self {
         Self { _private: () }
     }

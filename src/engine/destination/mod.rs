@@ -6,7 +6,7 @@
 //!
 //! | Breaker | Trips when | Its trial |
 //! |---|---|---|
-//! | link | connecting or logging in fails | a *probe*, which connects and logs in without a message |
+//! | link | connecting or logging in fails | a *probe*, a login or a harmless request without a message |
 //! | account (`account.rs`) | the vendor denies the account | one message |
 //! | outcomes (`unknown.rs`) | consecutive outcomes are unknown | one message, of another kind if possible |
 //! | one per kind (`unknown.rs`) | only that kind has unknown outcomes | one message of that kind |

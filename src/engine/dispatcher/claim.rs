@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::Job;
-use super::gates::Admission;
+use super::gates::Gated;
 use super::plan::{Plan, Planner};
 use super::vendor::Poll;
 use crate::base::clock;
@@ -86,8 +86,8 @@ impl Planner<'_> {
                     .find(|lease| lease.source == waiting.source);
                 let lease_end = lease.map(|lease| lease.until);
 
-                let admission = self.claim_one(at, destination, waiting, lease_end)?;
-                if let Admission::Claimed(claim) = admission {
+                let gated = self.claim_one(at, destination, waiting, lease_end)?;
+                if let Gated::Claimed(claim) = gated {
                     destination.start_message(&claim.waiting.message.kind, self.mono);
                     plan.claims.push(claim);
                 }

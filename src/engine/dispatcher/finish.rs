@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::FinishedRequest;
-use super::outcome::{Unknown, next_status, within_window};
+use super::outcome::{OnUnknown, next_status, within_window};
 use super::plan::{Plan, Planner};
 use crate::base::clock;
 use crate::engine::destination::Destination;
@@ -19,9 +19,8 @@ impl Planner<'_> {
         let finished = self.review_html(destination, &done.finished)?;
         let reply = &finished.reply;
 
-        // Two rules can replace a refusal by another outcome: the message is to blame for what
-        // looks like account trouble, or it must live on for a failover. The attempt keeps the
-        // reply.
+        // A refusal is reinterpreted if the message caused it rather than the account, or if a
+        // fallback can still send the message. The table `attempt` gets the original reply.
         let own_fault = destination
             .account
             .blame_message(done.id, done.began, &finished);
@@ -32,21 +31,21 @@ impl Planner<'_> {
         destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
         destination.forget_look_ups(done.id);
 
-        let unknown = if !self.workers[done.destination].vendor.deduplicates() {
-            Unknown::Error
+        let on_unknown = if !self.workers[done.destination].vendor.deduplicates() {
+            OnUnknown::Error
         } else if destination.is_unclear() {
-            Unknown::FreeRetry
+            OnUnknown::FreeRetry
         } else {
-            Unknown::Retry
+            OnUnknown::Retry
         };
-        if unknown != Unknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
+        if on_unknown != OnUnknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
             let elapsed = self.mono.saturating_duration_since(done.began);
             let doubt = destination.receiver.doubt(elapsed, self.moment());
             self.turn.add_retry_doubt(done.id, doubt)?;
         }
 
         let retry = &self.rules.retry;
-        let mut next = next_status(outcome, unknown, done.attempt, retry, self.now.ms);
+        let mut next = next_status(outcome, on_unknown, done.attempt, retry, self.now.ms);
         if next.status == Status::Pending
             && let Some(window) = self.retry_window(done.id, destination)?
         {

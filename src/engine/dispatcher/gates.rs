@@ -1,4 +1,5 @@
-//! The checks that a due message must pass to be claimed, in their order.
+//! The checks that a due message must pass to be claimed, in their order. Two of them also prepare
+//! the message: `can_be_rendered` and `keeps_its_number`.
 //!
 //! They run in the claim's transaction, so nothing that they have read can change before the claim
 //! is committed. A new gate needs a case in the view `wait_reason`, which tells operators why a
@@ -26,7 +27,7 @@ const GATES: [Gate; 12] = [
     lease_is_valid,
     not_cancelled_in_flight,
     requests_were_read,
-    not_in_doubt,
+    doubt_allows_it,
     copy_is_still_needed,
     can_be_rendered,
     keeps_its_number,
@@ -67,8 +68,9 @@ impl Decision {
     }
 }
 
+/// What the gates have made of a message.
 #[expect(clippy::large_enum_variant, reason = "nearly every message is claimed")]
-pub(super) enum Admission {
+pub(super) enum Gated {
     Claimed(Claim),
     /// The message is not sent now, and its new state is stored.
     Stopped,
@@ -101,7 +103,7 @@ impl Planner<'_> {
         destination: &Destination,
         waiting: Waiting,
         lease_end: Option<Instant>,
-    ) -> rusqlite::Result<Admission> {
+    ) -> rusqlite::Result<Gated> {
         let id = waiting.id;
         let mut candidate = Candidate {
             waiting,
@@ -123,15 +125,15 @@ impl Planner<'_> {
                 }
                 Decision::Recorded => {}
             }
-            return Ok(Admission::Stopped);
+            return Ok(Gated::Stopped);
         }
 
         let cleared_at = opt_outs::cursor(self.turn)?;
         if !self.turn.claim(id)? {
-            return Ok(Admission::Stopped);
+            return Ok(Gated::Stopped);
         }
 
-        Ok(Admission::Claimed(Claim {
+        Ok(Gated::Claimed(Claim {
             destination: at,
             waiting: candidate.waiting,
             begin_before: candidate.begin_before,
@@ -222,7 +224,7 @@ fn requests_were_read(
 }
 
 /// Lets a message in doubt pass only if the vendor would still deduplicate the request.
-fn not_in_doubt(
+fn doubt_allows_it(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {

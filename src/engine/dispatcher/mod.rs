@@ -109,7 +109,7 @@ pub struct Dispatcher {
     inbox: Inbox,
     events: Receiver<Event>,
     handle: ToDispatcher,
-    /// One entry for each destination, in the order of the settings. So are the next two fields.
+    /// `workers`, `destinations` and `stored_states` share one index: the order of the settings.
     workers: Vec<Workers>,
     destinations: Vec<Destination>,
     /// What `inbox.db` currently shows of each destination.

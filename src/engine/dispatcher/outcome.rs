@@ -4,8 +4,13 @@
 //! |---|---|
 //! | The vendor accepted it | SENT |
 //! | The vendor rejected it for good | FAILED |
-//! | Provably not sent | PENDING again, and PARKED after the last attempt. SKIPPED or EXPIRED if the final check forbade it. |
+//! | Not sent: the vendor refused it for now | PENDING again, and PARKED after the last attempt |
+//! | Not sent: the destination is at fault | PENDING again, without using up an attempt |
+//! | Not sent: the worker's final check stopped it | SKIPPED, EXPIRED, or PENDING again |
 //! | Unknown | ERROR |
+//!
+//! `Turn::finish` can overrule this: a report wins, and a message in doubt ends only as SENT or
+//! ERROR.
 //!
 //! # Invariant
 //!
@@ -28,7 +33,7 @@ const POSTPONED_MS: i64 = 1_000;
 
 /// What to do about an unknown outcome.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Unknown {
+pub(super) enum OnUnknown {
     /// Leave the message to a report, a lookup or a person.
     Error,
     /// Retry the message, which is safe because the vendor deduplicates requests.
@@ -39,7 +44,7 @@ pub(super) enum Unknown {
 
 pub(super) fn next_status(
     outcome: &Outcome,
-    unknown: Unknown,
+    on_unknown: OnUnknown,
     attempt: u32,
     retry: &RetrySettings,
     now_ms: i64,
@@ -63,10 +68,10 @@ pub(super) fn next_status(
     match outcome {
         Outcome::Accepted { .. } => spent_attempt(Status::Sent, now_ms),
         Outcome::Rejected { .. } => spent_attempt(Status::Failed, now_ms),
-        Outcome::Unknown { .. } => match unknown {
-            Unknown::Error => spent_attempt(Status::Error, now_ms),
-            Unknown::Retry => retry_or_park(),
-            Unknown::FreeRetry => keep_its_place,
+        Outcome::Unknown { .. } => match on_unknown {
+            OnUnknown::Error => spent_attempt(Status::Error, now_ms),
+            OnUnknown::Retry => retry_or_park(),
+            OnUnknown::FreeRetry => keep_its_place,
         },
         Outcome::NotSent { kind, .. } => match kind {
             NotSentKind::Refused => retry_or_park(),
@@ -137,14 +142,21 @@ mod tests {
             reason: String::new(),
         };
         for (outcome, handling, attempt, status, wait_s, counts) in [
-            (&unknown, Unknown::Error, 1, Status::Error, 0, true),
-            (&unknown, Unknown::Retry, 1, Status::Pending, 1, true),
-            (&unknown, Unknown::Retry, 6, Status::Parked, 0, true),
+            (&unknown, OnUnknown::Error, 1, Status::Error, 0, true),
+            (&unknown, OnUnknown::Retry, 1, Status::Pending, 1, true),
+            (&unknown, OnUnknown::Retry, 6, Status::Parked, 0, true),
             // An outage parks nothing, however long it lasts.
-            (&unknown, Unknown::FreeRetry, 100, Status::Pending, 0, false),
+            (
+                &unknown,
+                OnUnknown::FreeRetry,
+                100,
+                Status::Pending,
+                0,
+                false,
+            ),
             (
                 &not_sent(NotSentKind::Unreachable),
-                Unknown::Error,
+                OnUnknown::Error,
                 100,
                 Status::Pending,
                 0,
@@ -152,7 +164,7 @@ mod tests {
             ),
             (
                 &not_sent(NotSentKind::Throttled(None)),
-                Unknown::Error,
+                OnUnknown::Error,
                 100,
                 Status::Pending,
                 0,
@@ -160,7 +172,7 @@ mod tests {
             ),
             (
                 &not_sent(NotSentKind::Denied),
-                Unknown::Error,
+                OnUnknown::Error,
                 100,
                 Status::Pending,
                 0,
@@ -168,7 +180,7 @@ mod tests {
             ),
             (
                 &not_sent(NotSentKind::Refused),
-                Unknown::Error,
+                OnUnknown::Error,
                 3,
                 Status::Pending,
                 600,
@@ -176,7 +188,7 @@ mod tests {
             ),
             (
                 &not_sent(NotSentKind::Refused),
-                Unknown::Error,
+                OnUnknown::Error,
                 6,
                 Status::Parked,
                 0,
@@ -184,7 +196,7 @@ mod tests {
             ),
             (
                 &not_sent(NotSentKind::Postponed),
-                Unknown::Error,
+                OnUnknown::Error,
                 100,
                 Status::Pending,
                 1,
@@ -192,7 +204,7 @@ mod tests {
             ),
             (
                 &not_sent(NotSentKind::NotAllowed),
-                Unknown::Error,
+                OnUnknown::Error,
                 1,
                 Status::Skipped,
                 0,
@@ -200,7 +212,7 @@ mod tests {
             ),
             (
                 &not_sent(NotSentKind::Expired),
-                Unknown::Error,
+                OnUnknown::Error,
                 1,
                 Status::Expired,
                 0,

@@ -17,7 +17,7 @@ pub(super) struct Recovered {
 }
 
 /// Commits the clean-up. Its heart is `Turn::recover`: a message that is still SENDING may have
-/// been sent, so it never returns to the queue.
+/// been sent, so it becomes ERROR, unless a report settles it.
 pub(super) fn clean_up(
     inbox: &mut Inbox,
     settings: &Settings,

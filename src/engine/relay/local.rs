@@ -1,4 +1,6 @@
 //! One round of the relay, for an outbox that belongs to this agent alone.
+//!
+//! `serve` has the steps. `round` calls it, and adds only what a followed source needs.
 
 use super::follow::Mirrored;
 use super::initial_status::Judged;
@@ -11,42 +13,7 @@ use crate::store::outbox::follow::TABLE;
 use crate::store::outbox::{self, Row};
 
 impl Link {
-    /// Runs one round. A followed source is served only once its mirror has the whole log. Any
-    /// other outbox has nothing to copy.
-    pub(super) fn round(&mut self, stopping: bool) -> Result<NextRound, RelayError> {
-        let began = RequestProgress::now();
-
-        match self.copy_log() {
-            Ok(Mirrored::All) => self.serve(began, stopping),
-            Ok(Mirrored::Part) if stopping => {
-                self.write_back_only()?;
-                Ok(NextRound::Now)
-            }
-            Ok(Mirrored::Part) => {
-                self.report_catching_up()?;
-                Ok(NextRound::Now)
-            }
-            Err(trouble) => {
-                self.report_progress(RequestProgress::Unreadable)?;
-                let _ = self.write_back_only();
-                Err(trouble)
-            }
-        }
-    }
-
-    /// Writes results back and claims nothing, for a mirror that may lack a cancellation.
-    fn write_back_only(&mut self) -> Result<(), RelayError> {
-        let mut last_change = self.look_without_answering()?.last_change;
-        loop {
-            let updates = self.take_updates(last_change)?;
-            self.exchange(&updates, 0, &[])?;
-            if updates.is_last_with(&[]) {
-                return Ok(());
-            }
-            last_change = updates.last_change;
-        }
-    }
-
+    /// The steps of a round.
     fn serve(&mut self, began: RequestProgress, stopping: bool) -> Result<NextRound, RelayError> {
         // 1. Look at the outbox, and apply its requests to cancel or reschedule.
         let look = self.look_and_answer(began)?;
@@ -87,6 +54,42 @@ impl Link {
             }
         }
         Ok(next)
+    }
+
+    /// Runs one round. A followed source is served only once its mirror has the whole log. Any
+    /// other outbox has nothing to copy.
+    pub(super) fn round(&mut self, stopping: bool) -> Result<NextRound, RelayError> {
+        let began = RequestProgress::now();
+
+        match self.copy_log() {
+            Ok(Mirrored::All) => self.serve(began, stopping),
+            Ok(Mirrored::Part) if stopping => {
+                self.write_back_only()?;
+                Ok(NextRound::Now)
+            }
+            Ok(Mirrored::Part) => {
+                self.report_catching_up()?;
+                Ok(NextRound::Now)
+            }
+            Err(trouble) => {
+                self.report_progress(RequestProgress::Unreadable)?;
+                let _ = self.write_back_only();
+                Err(trouble)
+            }
+        }
+    }
+
+    /// Writes results back and claims nothing, for a mirror that may lack a cancellation.
+    fn write_back_only(&mut self) -> Result<(), RelayError> {
+        let mut last_change = self.look_without_answering()?.last_change;
+        loop {
+            let updates = self.take_updates(last_change)?;
+            self.exchange(&updates, 0, &[])?;
+            if updates.is_last_with(&[]) {
+                return Ok(());
+            }
+            last_change = updates.last_change;
+        }
     }
 
     fn ingest(&mut self, rows: Vec<Row>) -> Result<(), RelayError> {

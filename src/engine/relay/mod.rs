@@ -16,6 +16,8 @@
 //! `local.rs` has the round for an outbox file, and `shared/` the round for a shared outbox. Both
 //! use `exchange.rs` and `ingest.rs`. `follow.rs` has what a followed source adds.
 //!
+//! Public names and stored columns say *take over* for ingest, as in `Taken` and `taken_at_ms`.
+//!
 //! # Invariants
 //!
 //! - A row is marked PUBLISHED only once its message is durable in the inbox.

@@ -7,7 +7,7 @@
 //!
 //! - **The inbox decides an update of a list.** `src/store/inbox/lists/update.rs` changes a message
 //!   in the same turn in which it finds it unclaimed, and the relay copies the change to the outbox
-//!   row. Only such an update can return a CANCELLED message to the queue.
+//!   row.
 //! - **A slot that was reminded meanwhile gets no second reminder.** If the removal, move or
 //!   renaming of a message is missed, no row is moved or added to its slot (`Writer::reached`).
 

@@ -1,9 +1,9 @@
 //! The agent's database, `inbox.db`. Only the dispatcher writes to it, in one transaction per
 //! [`Turn`].
+//!
 //! A message is one row of the table `inbox`, from its ingest until retention deletes it. This file
 //! opens the database and has the transaction. The folders add the statements, as methods of
 //! `Turn`:
-//!
 //!
 //! - `queue`: ingest, scheduling, claims and outcomes.
 //! - `results`: delivery reports, lookups and the state of vendor accounts.

@@ -3,7 +3,7 @@
 //! # Invariants
 //!
 //! - **A message that a vendor had is sent again only as a copy, with stored proof of its
-//!   failure.** `doubt/objection.rs` checks that proof.
+//!   failure.** `src/store/inbox/doubt/objection.rs` checks that proof.
 //! - **A message has at most one copy.** The copy's id derives from its parent's (see
 //!   `relation.rs`), which makes a second one impossible.
 //! - **A waiting copy is cancelled if its original is delivered after all,** or if a correction is

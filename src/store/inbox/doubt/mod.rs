@@ -9,13 +9,13 @@
 //! # Invariants
 //!
 //! - **One function decides whether a message may go again:** `objection`. Release, settle, resend,
-//!   lookups, failover and hand-back all call it.
+//!   lookups, failover and hand-back all call it. Automatic retries have their own proof.
 //! - **Doubt is separate from holds.** The table `doubt` records it, and `inbox.reason` has the
 //!   holds, so lifting a hold does not end the doubt. The claim puts a message on hold if its
 //!   history is incomplete.
 //! - **A message with a report is not sent again,** whatever the report says and whenever it
-//!   arrives. `objection` refuses to requeue it, and `results/reports/apply.rs` settles one that is
-//!   already queued.
+//!   arrives. `objection` refuses to requeue it, and `src/store/inbox/results/reports/apply.rs`
+//!   settles one that is already queued.
 
 mod objection;
 pub(crate) mod retries;

@@ -1,5 +1,6 @@
-//! The one place that decides whether a message may be sent when a vendor may already have it, or
-//! have another message of its event.
+//! Decides whether a message may be sent when the customer may already have it, a copy of it, or a
+//! correction of it. Only the dispatcher's automatic retries do not come here: see
+//! `src/engine/dispatcher/outcome.rs`.
 //!
 //! The caller states its `Grounds` for believing that the customer does not have the message.
 //! `objection` checks them against the message's attempts, reports, facts and doubt, and against
@@ -91,6 +92,7 @@ pub(crate) fn objection(
         Grounds::FinalFailure => history.proves_failure(&record),
     };
 
+    // If several objections apply, the first is reported.
     let objection = match record.doubt {
         _ if lineage.has_copy(inbox)? => Objection::Copied,
         _ if history.has_report && grounds != Grounds::FinalFailure => {

@@ -6,8 +6,8 @@
 //! # Invariants
 //!
 //! - **A wiped message never returns to the queue.** `erase` can wipe a message of any age,
-//!   including one in ERROR. A waiting message is cancelled first, and `doubt/objection.rs` refuses
-//!   to requeue or copy a wiped one.
+//!   including one in ERROR. A waiting message is cancelled first, and
+//!   `src/store/inbox/doubt/objection.rs` refuses to requeue or copy a wiped one.
 
 pub(crate) mod erase;
 pub(super) mod hash_key;

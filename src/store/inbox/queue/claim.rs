@@ -19,7 +19,8 @@ use crate::store::inbox::doubt::retries;
 use crate::store::inbox::{ADD_TO_TALLY, Turn};
 
 /// All values of `inbox.urgency`, for an SQL `IN`. Listing them lets SQLite walk an index in order,
-/// without sorting.
+/// without sorting. The queries of `due.rs`, which run in every turn, avoid even the cost of this
+/// list.
 pub(in crate::store::inbox) const URGENCIES: &str =
     "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19";
 

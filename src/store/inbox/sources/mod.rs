@@ -1,4 +1,5 @@
-//! Writes the table `source`, which lists this agent's outboxes. `queries/overview.rs` reads it.
+//! Writes the table `source`, which lists this agent's outboxes.
+//! `src/store/inbox/queries/overview.rs` reads it.
 
 pub(crate) mod drift;
 pub(crate) mod followed_path;

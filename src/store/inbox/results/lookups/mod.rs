@@ -2,7 +2,7 @@
 //!
 //! A message in ERROR is due for a lookup at its `due_ms`, with a growing backoff. If the vendor
 //! has the message, the answer settles it and is stored as a report. If the vendor never received
-//! it, it is requeued, unless `doubt/objection.rs` objects.
+//! it, it is requeued, unless `src/store/inbox/doubt/objection.rs` objects.
 
 mod findings;
 
