@@ -4,7 +4,8 @@
 //!
 //! - `finish` records the worker's outcome.
 //! - `take_back` undoes a claim that no worker has received.
-//! - `recover` finds it after a crash. Nobody knows the outcome then, so it becomes ERROR.
+//! - `recover` finds it after a crash. Nobody knows the outcome then, so it becomes ERROR, unless a
+//!   report has settled it.
 
 use rusqlite::{OptionalExtension, params};
 

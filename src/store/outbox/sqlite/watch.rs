@@ -128,7 +128,7 @@ impl Watch {
         }
     }
 
-    /// Schedules a look after the shortest pause, as if a hint had arrived.
+    /// Schedules a look after the first pause, as if a hint had arrived.
     pub(super) fn look_soon(&mut self) {
         self.next_look = Some(self.first_pause);
     }
