@@ -6,8 +6,8 @@
 //!
 //! # Invariants
 //!
-//! - **A drifted outbox sends nothing**, except a SQLite outbox of format 1 that has only lost
-//!   triggers, constraints or defaults (`sqlite/tolerated_drift.rs`). A missing or changed index
+//! - **A drifted outbox sends nothing**, except for drift with which release 0.1.0 worked
+//!   (`sqlite/tolerated_drift.rs`). A missing or changed index
 //!   stops nothing.
 //! - **After a repair, the queued messages are compared with their rows** by
 //!   `src/engine/relay/drift.rs`. `inbox.former_options` tells the agent's own changes from the
