@@ -180,7 +180,7 @@ impl DestinationSettings {
         {
             section.problem(
                 "low_balance",
-                "has no effect, because this vendor does not tell its balance. Remove it",
+                "has no effect, because this vendor does not report a balance. Remove it",
             );
         }
 

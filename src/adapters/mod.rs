@@ -45,7 +45,7 @@ use crate::net::pace;
 use crate::settings::proxy;
 
 /// What a probe says if the vendor has accepted credentials that cannot reach a phone.
-pub(crate) const TEST_CREDENTIALS: &str = "the vendor accepted test credentials, which send to no phone, and can read no reports, messages or balance";
+pub(crate) const TEST_CREDENTIALS: &str = "the vendor accepted test credentials, which cannot send real messages or read reports, messages or the balance";
 
 /// Maximum length of a vendor's id or code.
 const SHORT_TEXT_CHARS_MAX: usize = 200;

@@ -8,11 +8,11 @@ use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved};
 
 #[derive(clap::Args)]
 pub struct AdoptArgs {
-    /// State that the data is from `backup --final`, and that no server has run from that backup.
+    /// Confirm that the data comes from `backup --final` and that no server has run from it.
     /// Nothing is put on hold
     #[arg(long)]
     moved: bool,
-    /// State that nothing of the period that a restore has lost is left to repeat. New messages of
+    /// Confirm that you have redone everything from the period lost in a restore. New messages from
     /// lists and jobs are then no longer held
     #[arg(long, conflicts_with = "moved")]
     accounted: bool,
@@ -51,14 +51,14 @@ fn account_for_period(context: &Context, yes: bool) -> Result<(), Refusal> {
     };
 
     let warning = format!(
-        "A list that was sent {period}, and is uploaded again after this, reaches its customers twice. \
-         So does a --job that has not run since the restore."
+        "If a list that was sent {period} is uploaded again after this, its customers get the message twice. The \
+         same applies to a --job that has not run since the restore."
     );
     input::confirm(&warning, yes)?;
 
     context.ask(&AccountForPeriod { dry_run: false })?;
     outln!(
-        "The period is accounted for. New messages of lists and jobs are no longer held. Those that are on hold stay on hold."
+        "The period is accounted for. New messages from lists and jobs are no longer held. Messages already on hold stay on hold."
     );
     Ok(())
 }

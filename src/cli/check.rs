@@ -20,17 +20,17 @@ pub struct Args {
     /// Only test the connection and login to this destination
     #[arg(value_name = "DESTINATION")]
     destination: Option<String>,
-    /// Prove the destination with one real message to this number: login, sender, acceptance,
-    /// report, lookup and balance
+    /// Test the destination by sending one real message to this number. Checks login, sender,
+    /// acceptance, report, lookup and balance
     #[arg(long, value_name = "NUMBER", requires = "destination")]
     send_to: Option<String>,
-    /// Instead of a text, send the Alimtalk of this template in the settings, without its fallback
+    /// Send this template's Alimtalk instead of a text, without its fallback
     #[arg(long, value_name = "NAME", requires = "send_to")]
     template: Option<String>,
     /// Value for the placeholder #{NAME} in --template; repeat for each variable
     #[arg(long = "var", value_name = "NAME=VALUE", requires = "template")]
     variables: Vec<String>,
-    /// Send that message without asking
+    /// Send the test message without asking
     #[arg(long, requires = "send_to")]
     yes: bool,
     /// Only verify that no message is lost: each has exactly one state, and all databases agree

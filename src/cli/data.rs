@@ -20,14 +20,14 @@ pub struct BackupArgs {
     /// Backup directory; it must be new or empty, except with --keep
     #[arg(required_unless_present = "offsite")]
     folder: Option<PathBuf>,
-    /// Store the databases, settings and secrets in the restic repository that restic.env, beside
-    /// the settings, names
+    /// Store the databases, settings and secrets in the restic repository named in restic.env, next
+    /// to the settings file
     #[arg(long, conflicts_with_all = ["folder", "keep", "is_final"])]
     offsite: bool,
     /// Create a dated backup inside the directory, and keep only the newest N of them
     #[arg(long, value_name = "N", value_parser = backups_to_keep)]
     keep: Option<NonZeroUsize>,
-    /// Retire this server, and make the backup from which another one continues; stop the agent
+    /// Retire this server and make a final backup for its replacement; stop the agent
     /// first
     #[arg(long = "final", conflicts_with = "keep")]
     is_final: bool,
@@ -43,11 +43,11 @@ pub struct RestoreArgs {
     /// Backup directory
     #[arg(required_unless_present = "offsite")]
     folder: Option<PathBuf>,
-    /// Restore the settings and databases from the restic repository that restic.env names: a
-    /// branch's newest snapshot, or one by its id
+    /// Restore the settings and databases from the restic repository named in restic.env. Give a
+    /// branch for its newest snapshot, or a snapshot ID
     #[arg(long, value_name = "BRANCH", conflicts_with = "folder")]
     offsite: Option<Option<String>>,
-    /// Merge another server's branch into this one's messages without asking
+    /// Merge another server's backup with this server's messages without asking
     #[arg(long, requires = "offsite")]
     yes: bool,
 }
@@ -66,7 +66,7 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
         moving::final_backup(state_dir, zone, folder)?;
         outln!(
             "This server is retired: it sends nothing, and outbox.db refuses new messages. Its final backup is in {}.\n\
-             Restore that on the new server, and run `onceward adopt --moved` there. To call the move off, do the same here.",
+             Restore that on the new server, and run `onceward adopt --moved` there. To cancel the move, do the same here.",
             folder.display()
         );
         return Ok(());
@@ -116,7 +116,7 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
 /// Explains a permission error to root, who does not expect one.
 pub fn explain_to_root(mut refusal: Refusal) -> Refusal {
     if user::is_root() && refusal.kind == Kind::NotPermitted {
-        refusal.text += ". Root opens the state as the owner of state_dir, who must be able to reach it and must own its files";
+        refusal.text += ". When run as root, this command switches to the owner of state_dir, who needs access to that directory and must own its files";
     }
     refusal
 }

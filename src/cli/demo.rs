@@ -243,7 +243,7 @@ fn end_outage_once_noticed(operator: &Operator, vendor: &Sandbox) -> Result<(), 
             .any(|destination| destination.condition() == Some(DestinationCondition::Closed));
         if is_noticed {
             outln!(
-                "The vendor is down, so the first message waits on the disk. Now the vendor comes back.\n"
+                "The vendor is down, so the first message waits on disk. Bringing the vendor back up.\n"
             );
             return Ok(vendor.refuse(false)?);
         }

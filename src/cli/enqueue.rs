@@ -194,7 +194,7 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if let Some(input) = input {
         let input = input.inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, None)))?;
         let result = from_file(context, input, json, &mut tally, &mut unused).inspect_err(|_| {
-            let cause = "the file could not be read to its end";
+            let cause = "the file could not be read completely";
             unused.add_if_first(UnusedInput::new(ORIGIN, None, "", cause));
         });
 
@@ -458,7 +458,7 @@ fn put(
                 let key = &message.dedup_key;
                 let text = format!(
                     "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
-                     '{key}'`. If it corrects a message that has not gone, `onceward release --replace '{key}'` sends it instead"
+                     '{key}'`. If it corrects a message that has not been sent, `onceward release --replace '{key}'` sends it instead"
                 );
                 print_at_line(line, Refusal::new(Kind::No, text));
             }

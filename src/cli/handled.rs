@@ -8,8 +8,8 @@ use crate::operations::{Kind, MarkHandled, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
-This applies to messages that were rejected, expired, were not delivered or have no result, to unused input, and to customers who must be \
-called after an update of a list. It changes no status. An unknown outcome needs `onceward settle` instead.
+Use this for messages that were rejected, expired, undelivered or never reported on, for input that could not be \
+queued, and for customers to call after a list update. It does not change any status. An unknown outcome needs `onceward settle` instead.
 
 Examples:
   onceward handled ORDER_READY:7 --note 'told by phone'
@@ -21,7 +21,7 @@ pub(super) struct Args {
     /// Apply to all such messages that match the filters; implied by any filter
     #[arg(long)]
     all: bool,
-    /// Apply to all input that `status` lists as unused
+    /// Apply to all input that could not be queued
     #[arg(long, conflicts_with_all = ["all", "messages", "Filters"])]
     unused: bool,
     #[command(flatten)]

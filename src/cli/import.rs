@@ -36,10 +36,10 @@ pub struct Args {
     /// Read only this sheet of a workbook [default: all sheets]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
-    /// Import only the rows with this value, or with != those without it; can be repeated
+    /// Import only the rows that have this value (or, with !=, that do not); can be repeated
     #[arg(long = "where", value_name = "COLUMN=VALUE")]
     conditions: Vec<String>,
-    /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
+    /// Ignore this column, even if it looks like consent or phone numbers; can be repeated
     #[arg(long = "ignore-column", value_name = "COLUMN")]
     ignored: Vec<String>,
     /// Check the file and print the summary without changing anything

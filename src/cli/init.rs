@@ -22,7 +22,7 @@ use crate::store::outbox::sqlite;
 By default, the settings file is /etc/onceward/onceward.toml and the databases are in /var/lib/onceward. If --config or \
 ONCEWARD_CONFIG names another settings file, new files are created in its directory. Existing files are never overwritten.")]
 pub struct Args {
-    /// Create all files in this directory, for example for a trial
+    /// Create all files in this directory, for example to try Onceward out
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Write the settings for this vendor [default: bizppurio]
@@ -80,8 +80,8 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
 
     if initialised.had_witness && made.inbox && made.outbox {
         errln!(
-            "\nWarning: an agent has used {} before, and its databases are gone. Its keys would be sent again. \
-             If that is a disk or a volume that is not mounted, mount it. If there is a backup, run `onceward restore` before you start the agent.",
+            "\nWarning: an agent has used {} before, and its databases are gone. Messages that it already sent could be \
+             sent again. If a disk or volume is not mounted, mount it. If there is a backup, run `onceward restore` before you start the agent.",
             state_dir.display()
         );
     }
@@ -103,7 +103,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     }
     if made.outbox && !made.inbox {
         outln!(
-            "\nThe agent restores the opt-outs that inbox.db has at its next start. Check them with `onceward suppress list`."
+            "\nAt its next start, the agent restores the opt-outs from inbox.db. Check them with `onceward suppress list`."
         );
     }
 

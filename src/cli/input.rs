@@ -64,7 +64,7 @@ pub(super) fn confirm(warning: &str, yes: bool) -> Result<(), Refusal> {
         ));
     }
 
-    errln!("{warning}{}", if yes { "" } else { "\nGo on? [y/N]" });
+    errln!("{warning}{}", if yes { "" } else { "\nContinue? [y/N]" });
     if yes || reads_yes()? {
         Ok(())
     } else {

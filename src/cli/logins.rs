@@ -15,7 +15,7 @@ pub(super) enum Command {
         #[arg(long)]
         json: bool,
     },
-    /// End logins immediately
+    /// Revoke logins immediately
     Revoke(RevokeLogins),
 }
 

@@ -13,10 +13,10 @@ pub(super) struct Args {
     /// The new send time, such as 2h, 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'
     #[arg(long, value_name = "TIME")]
     at: String,
-    /// The outbox, if several have this key
+    /// Source to use if the key exists in several outboxes
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// A note for the audit log
+    /// Reason, recorded in the audit log
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
 }

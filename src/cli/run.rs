@@ -64,7 +64,7 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
     if died {
         return Err(Refusal::new(
             Kind::Io,
-            "the dispatcher has crashed. This is a bug: please report it with the log lines above",
+            "the dispatcher crashed. This is a bug: please report it with the log lines above",
         ));
     }
     log::info!("stopped");

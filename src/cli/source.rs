@@ -47,14 +47,13 @@ pub enum Source {
     },
     /// Take over the messages of a permanently lost agent in a shared PostgreSQL outbox
     Reassign(Reassign),
-    /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves
-    /// there
+    /// Copy a source's deduplication keys to the PostgreSQL outbox that replaces it
     ImportKeys(ImportKeys),
-    /// Stop reading an outbox, whose database file is not changed; or stop watching a job
+    /// Stop reading an outbox or watching a job. The database file is not changed
     Remove {
         #[command(flatten)]
         source: RemoveSource,
-        /// NAME is a retired job of `enqueue --job` or `send --job`
+        /// Remove a job (from `enqueue --job` or `send --job`) instead of an outbox
         #[arg(long)]
         job: bool,
     },

@@ -111,13 +111,13 @@ fn print_summary(done: &Settlements) {
         "Settled"
     };
     outln!(
-        "{verb} {sent} as SENT and {failed} as FAILED. Still open: {unclear} unclear, {proposed} proposed, {} not in the list.",
+        "{verb} {sent} as SENT and {failed} as FAILED. Not settled: {unclear} unclear, {proposed} proposed, {} not in the list.",
         done.absent
     );
 
     if proposed > 0 {
         errln!(
-            "A proposal matches by number, not by id. Check the row, then run `onceward settle ID --sent` or `--failed`. A release would send it again."
+            "A proposed match is based on the phone number, not the ID. Check the row, then run `onceward settle ID --sent` or `--failed`. A release would send it again."
         );
     }
     if done.mangled_ids > 0 {

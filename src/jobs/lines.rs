@@ -263,7 +263,7 @@ fn check_can_queue(operator: &Operator) -> Result<(), Refusal> {
     let state_dir = &operator.settings.agent.state_dir;
     if disk::is_low(state_dir) {
         return Err(Refusal::try_again(
-            "the disk is nearly full, and nothing is taken until there is room",
+            "the disk is nearly full, so nothing can be queued until space is freed",
         ));
     }
 

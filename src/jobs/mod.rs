@@ -6,7 +6,6 @@
 
 mod lines;
 mod list;
-pub(crate) mod restore;
 mod review;
 mod run;
 mod session;
@@ -87,7 +86,7 @@ impl Request for RemoveJob {
             return Err(unknown_job(&self.name));
         }
         Ok(format!(
-            "Removed the job {}. Its messages and keys stay, and waiting ones are still sent. If it runs again, it is a new job.",
+            "Removed the job {}. Its messages and keys are kept, and queued messages will still be sent. If it runs again, it is treated as a new job.",
             self.name
         ))
     }

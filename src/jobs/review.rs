@@ -92,7 +92,7 @@ impl Review {
 
         let review = reviewer.review;
         if review.has_lines() && !review.has_json {
-            let text = "the program printed text but no JSON. It must print one JSON object in each line. Nothing was queued";
+            let text = "the program printed text but no JSON. It must print one JSON object per line. Nothing was queued";
             return Err(Refusal::new(Kind::No, text));
         }
         Ok(review)
@@ -119,7 +119,8 @@ impl Review {
             return Ok(());
         }
 
-        let text = "the query selects keys that will soon expire and be sent again, so narrow the query to a recent period. \
+        let text = "the query selects keys that will soon expire, and their messages would then be \
+            sent again; narrow the query to a recent period. \
                     Nothing was queued";
         Err(Refusal::new(Kind::Conflict, text))
     }

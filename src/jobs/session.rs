@@ -32,8 +32,8 @@ impl Session {
         }
 
         let text = format!(
-            "the clock is {} behind the job's last success, so its query may select old events. Nothing was queued. Set the clock. \
-             If it is right now and was wrong before, run `onceward source remove --job {}`",
+            "the clock is {} behind the job's last success, so its query may select old events. Nothing was queued. \
+             Correct the clock. If it is already correct and was wrong earlier, run `onceward source remove --job {}`",
             words::span(success_ms - queried_ms),
             job.name
         );

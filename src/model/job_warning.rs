@@ -18,27 +18,27 @@ pub(crate) const ALARMING: [&str; 2] = [DAMAGED_TEXT, MISREAD_ROWS];
 pub(crate) fn explain(code: &str) -> String {
     let text = match code {
         DAMAGED_TEXT => {
-            "a text looks damaged, as by question marks for letters, a literal \\n, base64 or colour codes. It is sent like that"
+            "a text looks damaged (question marks in place of letters, a literal \\n, base64 or colour codes). It is sent as is"
         }
         MISREAD_ROWS => {
-            "a quotation mark or a carriage return joins or cuts rows, so texts may be missing or cut short. `onceward job` reads them exactly"
+            "a quotation mark or a carriage return has merged or split rows, so texts may be missing or cut short. Use `onceward job`, which reads them correctly"
         }
         NEVER_PRINTED => {
-            "this job has never printed a line. If there are events, check its query's conditions and its account's rights"
+            "this job has never printed a line. If there are events, check its query's conditions and its account's permissions"
         }
         INVALID_INPUT => "some lines or rows are invalid, and are not sent",
-        ERROR_OUTPUT => "the program has written to its error output",
-        DOUBTFUL_TEXT => "a text has characters or parts that may not arrive as they are meant",
+        ERROR_OUTPUT => "the program wrote to standard error",
+        DOUBTFUL_TEXT => "a text has characters or parts that may not arrive as intended",
         ROWS_LEFT_OUT => "some upcoming rows get no message",
         ZONE_CHANGED => {
-            "its time_zone has changed, so events that were sent may have new keys. The job is new again. Cancel its held messages if they are such repeats"
+            "its time_zone has changed, so events that were already sent may have new keys. Its next messages are held for review. Cancel any that are duplicates"
         }
-        "SENT_AT_ONCE" => "some reminders were overdue, and went at once",
-        "QUIET_HOURS" => "some reminders were overdue, and wait until the quiet hours end",
+        "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
+        "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",
         "NIGHT" => "some messages are due at night",
         _ => {
             return format!(
-                "its list has had the warning {code}, which a dry run explains while rows wait to be queued"
+                "its list raised the warning {code}. A dry run explains it if there are still rows to queue"
             );
         }
     };

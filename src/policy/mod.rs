@@ -195,10 +195,11 @@ impl Policy {
                 }
             }
             Hours::Opens(_) => Verdict::Expire(
-                ReasonCode::Window.with("its deadline comes before advertising may be sent again"),
+                ReasonCode::Window.with("it would expire before the advertising hours begin again"),
             ),
             Hours::Over => Verdict::Expire(
-                ReasonCode::Window.with("it could not be sent on its day or the next"),
+                ReasonCode::Window
+                    .with("it could not be sent on the day it was due or the day after"),
             ),
         }
     }

@@ -60,7 +60,7 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
     let is_confirmed =
         Witness::open_to_read(state_dir).is_ok_and(|witness| witness.confirms(&agent, last_turn));
     if !is_confirmed || inbox::needs_adopt(&turn)?.is_some() {
-        let text = "these databases are restored or copied, so they may lack sends. Run `onceward adopt` first";
+        let text = "these databases were restored or copied, so some sent messages may be missing from them. Run `onceward adopt` first";
         return Err(Refusal::new(Kind::Conflict, text));
     }
 
@@ -129,12 +129,12 @@ pub(super) fn call_off(folder: &Path) -> String {
 
     if user::as_caller(remove_mark).is_ok() {
         format!(
-            "The move is called off, and {} is an ordinary backup now. Delete every copy of it.",
+            "The move is cancelled, and {} is now an ordinary backup. Delete every copy of it.",
             folder.display()
         )
     } else {
         format!(
-            "The move is called off. {} is read-only and still marked as final: delete it and every copy.",
+            "The move is cancelled. {} is read-only and still marked as final: delete it and every copy.",
             folder.display()
         )
     }

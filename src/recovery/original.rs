@@ -56,7 +56,7 @@ impl Original {
             Some(ErrorCode::DiskFull) => {
                 let folder = to.parent().unwrap_or(to).display();
                 let text = format!(
-                    "the disk of {folder} has no room for a copy of {}",
+                    "the disk that holds {folder} has no room for a copy of {}",
                     self.path.display()
                 );
                 Refusal::new(Kind::Io, text)

@@ -116,7 +116,10 @@ fn template(section: &Section<'_>) -> Template {
         );
     }
     if section.has("alimtalk") && section.has("brand") {
-        section.problem("brand", "cannot stand beside alimtalk; use two templates");
+        section.problem(
+            "brand",
+            "cannot be combined with alimtalk; use two templates",
+        );
     }
 
     let body = section.optional("text", "", with_placeholders);

@@ -78,6 +78,6 @@ fn init_warns_if_the_witness_has_outlasted_the_databases() {
     assert!(
         world
             .exits(0, &["init"])
-            .contains("Its keys would be sent again")
+            .contains("already sent could be sent again")
     );
 }

@@ -8,7 +8,7 @@ fn a_missing_accepted_and_a_template_in_a_url_are_warnings() {
     let said = World::with(other).exits(0, &["check"]);
     for (warning, name) in [
         ("`accepted` is not set", "gateway"),
-        ("posted as it stands", "other"),
+        ("sent literally", "other"),
     ] {
         let lines: Vec<&str> = said.lines().filter(|line| line.contains(warning)).collect();
         assert!(lines.len() == 1 && lines[0].contains(name), "{said}");

@@ -314,9 +314,7 @@ fn a_late_cancel_follows_a_reassigned_message() {
     reassign(&server, &worlds[0], &worlds[1]);
     wait("the heir has it", || worlds[1].count("ERROR") == 1);
     let settle = ["settle", "order:1", "--not-sent", "--note", "asked"];
-    assert!(
-        refusal(&worlds[1], &settle).contains("the application or an operator has cancelled it")
-    );
+    assert!(refusal(&worlds[1], &settle).contains("it was cancelled, so it cannot be sent again"));
 }
 
 #[test]

@@ -61,7 +61,7 @@ pub fn check_fallback(kind: &str, part: &Map<String, Value>, abroad: bool) -> Re
 pub fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     match text(main, "message")? {
         Some(message) => check_bytes(
-            "the main text, which the sms fallback takes over,",
+            "the main text, which the sms fallback reuses,",
             message,
             limits(abroad).sms,
             abroad,
@@ -169,7 +169,7 @@ fn buttons(
     };
     if buttons.len() > count_max {
         return Err(Unfit::payload(format!(
-            "{kind} has {} of {key}, {count_max} are allowed",
+            "{kind} has {} entries in {key}; the limit is {count_max}",
             buttons.len()
         )));
     }
@@ -196,7 +196,7 @@ fn files(part: &Map<String, Value>, role: Role) -> Result<(), Unfit> {
     };
     if !(1..=FILES_MAX).contains(&files.len()) {
         return Err(Unfit::payload(format!(
-            "mms has {} files, 1 to {FILES_MAX} are allowed",
+            "mms has {} files; it needs 1 to {FILES_MAX}",
             files.len()
         )));
     }

@@ -22,7 +22,7 @@ pub(super) fn prepare(
         let bytes = id.len();
         let limit = settings.reference_bytes_max;
         return Err(Unfit::new(ReasonCode::TooLong.with(format_args!(
-            "message id has {bytes} bytes, {limit} are allowed"
+            "message id has {bytes} bytes; the limit is {limit}"
         ))));
     }
 

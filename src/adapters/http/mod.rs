@@ -291,7 +291,7 @@ impl Vendor for Http {
             Some("login accepted")
         } else if let Some(lookup) = &self.settings.lookup {
             let was_answered = self.lookup_probe.review(self.test_link(lookup))?;
-            was_answered.then_some("a lookup was answered")
+            was_answered.then_some("the lookup succeeded")
         } else {
             None
         };

@@ -95,7 +95,7 @@ pub(super) const SMS_RESULTS: Results = Results(&[
 #[rustfmt::skip]
 pub(super) const ALIMTALK_RESULTS: Results = Results(&[
     (OPEN, Open, Report, "on its way"),
-    (REFUSED, Failed, VendorRejected, "NHN refused the Alimtalk, and went on to its fallback"),
+    (REFUSED, Failed, VendorRejected, "NHN refused the Alimtalk and switched to its fallback"),
     ("1000 MRC01", Arrived, Delivered, "delivered"),
     ("2001 3000 3005 3010 3012 4000 4001 9998 9999", Uncertain, DeliveryUncertain, "Kakao did not confirm the delivery"),
     ("1002 1003 1006 1007 1011 1014 1016 1021 1022 1023 1024 1025 1027", Failed, InvalidSender, "the Kakao channel is invalid or blocked"),

@@ -98,7 +98,7 @@ fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
     {
         return Err(rest::cannot_carry(
             "NHN Cloud",
-            format_args!("buttons[{index}], of the type MP"),
+            format_args!("buttons[{index}], of type MP"),
         ));
     }
     if alimtalk.quick_replies.len() > QUICK_REPLIES_MAX {

@@ -214,7 +214,7 @@ pub(crate) fn unclear(answer: &Answer, code: Option<String>) -> Outcome {
         .map(|code| format!(" with code {code}"))
         .unwrap_or_default();
     let reason = ReasonCode::UnclearResponse.with(format_args!(
-        "HTTP {status}{with_code} does not tell whether the message was sent"
+        "HTTP {status}{with_code} does not show whether the message was sent"
     ));
     Outcome::Unknown {
         code: code.or_else(|| Some(status.to_string())),

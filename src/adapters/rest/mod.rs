@@ -86,7 +86,7 @@ pub(super) fn message_id(value: &Value) -> Option<MessageId> {
 /// The error for a part that the vendor does not support. `part` begins with its name in the
 /// payload's `alimtalk`.
 pub(super) fn cannot_carry(vendor: &str, part: impl std::fmt::Display) -> Unfit {
-    Unfit::payload(format!("{vendor} cannot carry alimtalk.{part}"))
+    Unfit::payload(format!("{vendor} does not support alimtalk.{part}"))
 }
 
 /// Fails if a button has one of the `fields`, which the vendor does not support.

@@ -63,7 +63,7 @@ pub(super) const RESULTS: Results = Results(&[
     ("3041 3042 3043 3044 3045 3046 3050 3051", Failed, Undelivered, "the phone could not receive it"),
     ("3031 3052 3053 3056 3057 3060", Failed, Undelivered, "the network did not deliver it"),
     ("3047", Failed, RecipientBlocked, "the recipient refused it"),
-    ("3059", Failed, InvalidSender, "the network took the sender number for a forgery"),
+    ("3059", Failed, InvalidSender, "the network treated the sender number as spoofed"),
     ("3101 3106", Failed, InvalidSender, "the Kakao channel is not valid"),
     ("3102 3104 3107", Failed, NoKakaotalk, "the recipient cannot be reached on KakaoTalk"),
     ("3103", Failed, TemplateMismatch, "the text does not match the template"),

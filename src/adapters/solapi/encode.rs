@@ -102,7 +102,7 @@ fn check_buttons(part: &str, buttons: &[Button]) -> Result<(), Unfit> {
         if !["WL", "AL", "BK", "MD", "DS", "BC", "BT", "AC"].contains(&button.kind) {
             return Err(rest::cannot_carry(
                 "Solapi",
-                format_args!("{part}[{index}], of the type {}", button.kind),
+                format_args!("{part}[{index}], of type {}", button.kind),
             ));
         }
     }

@@ -32,7 +32,7 @@ pub(super) const REFUSALS: Refusals = Refusals(&[
     ("10001", Account, NoBalance, "the account is not active; check its balance at Twilio"),
     ("21660", Account, InvalidSender, "the sender does not belong to this account; check from"),
     ("21701 21705", Account, InvalidSender, "the account has no such Messaging Service; check from"),
-    (DAILY_LIMIT, Account, AccountLimit, "the limit for 24 hours is used up; ask Twilio to raise it"),
+    (DAILY_LIMIT, Account, AccountLimit, "the 24-hour limit has been reached; ask Twilio to raise it"),
     ("20429", Rate, VendorBusy, "too many requests"),
     ("21611", Rate, VendorBusy, "the sender's queue is full; lower rate, or use a Messaging Service"),
     ("21212 21606 21659", Setup, InvalidSender, "the sender cannot text this number; check from"),
@@ -53,7 +53,7 @@ pub(super) const STATUSES: Results = Results(&[
 #[rustfmt::skip]
 pub(super) const ERRORS: Results = Results(&[
     ("30002", AccountFailed, NoBalance, "the account is suspended; check its balance at Twilio"),
-    (DAILY_LIMIT, AccountFailed, AccountLimit, "the limit for 24 hours is used up; ask Twilio to raise it"),
+    (DAILY_LIMIT, AccountFailed, AccountLimit, "the 24-hour limit has been reached; ask Twilio to raise it"),
     (OPTED_OUT, OptedOut(OptOutScope::TEXTS), RecipientBlocked, "the recipient has replied STOP"),
     ("30003", Failed, Undelivered, "the phone could not be reached"),
     ("30004", Failed, RecipientBlocked, "the recipient or the network blocked it"),

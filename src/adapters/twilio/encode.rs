@@ -27,13 +27,13 @@ pub(super) fn form(settings: &TwilioSettings, message: &Message) -> Result<Strin
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;
     let text = content.text.ok_or_else(|| {
-        Unfit::missing_field("Twilio sends no Alimtalk, so the payload needs a text")
+        Unfit::missing_field("Twilio cannot send Alimtalk, so the payload needs a text")
     })?;
 
     let text = normalize::for_unicode(&text);
     let length = text.encode_utf16().count();
     if length > BODY_CHARS_MAX {
-        let detail = format!("the text has {length} characters, {BODY_CHARS_MAX} are allowed");
+        let detail = format!("the text has {length} characters; the limit is {BODY_CHARS_MAX}");
         return Err(Unfit::new(ReasonCode::TooLong.with(detail)));
     }
 

@@ -29,8 +29,12 @@ pub(super) fn query(file: &JobFile) -> Result<Command, Refusal> {
     };
 
     // MySQL 9 has no `source` command, so the query is the standard input.
-    let input = in_memory(&file.sql)
-        .map_err(|error| Refusal::new(Kind::Io, format!("cannot pass on the query: {error}")))?;
+    let input = in_memory(&file.sql).map_err(|error| {
+        Refusal::new(
+            Kind::Io,
+            format!("cannot pass the query to the client: {error}"),
+        )
+    })?;
     command.stdin(input);
     Ok(command)
 }

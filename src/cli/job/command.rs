@@ -28,7 +28,7 @@ pub(in crate::cli) struct Args {
     /// The job, whose file is NAME.sql
     #[arg(value_parser = name)]
     name: String,
-    /// Show what a run would queue. For root, the query runs as the job's service would run it
+    /// Show what a run would queue. As root, run the query the same way as the job's service
     #[arg(long)]
     dry_run: bool,
     /// Print JSON

@@ -43,11 +43,11 @@ const OVERDUE_MAX: Duration = Duration::from_secs(400 * 86_400);
 
 #[derive(clap::Args)]
 pub(super) struct JobArgs {
-    /// Take the input from the program after --, and watch its runs under this name
+    /// Read input from the program after --, and monitor it as a job with this name
     #[arg(long, value_name = "NAME", value_parser = name)]
     pub(super) job: Option<String>,
-    /// Raise an alert if no run of the job succeeds for this long, such as 15m. A run may take as
-    /// long, but at most 10m
+    /// Raise an alert if the job has no successful run for this long, such as 15m. This is also the
+    /// time limit for a run, up to 10m
     #[arg(long, value_name = "SPAN", requires = "job", value_parser = overdue)]
     overdue: Option<Duration>,
 }
@@ -207,7 +207,7 @@ impl Job<'_> {
                 lists::print_preview(report, &context.settings.agent.timezone)
             }
             Some(report) => print_list(report),
-            None => outln!("A later run has finished first, so this one has changed nothing."),
+            None => outln!("A later run finished first, so this run changed nothing."),
         }
 
         // The list's own warnings are already printed.
@@ -238,23 +238,19 @@ impl Job<'_> {
 
         if report.is_new_job && report.new == 0 {
             say(&format!(
-                "The job {name} is new, so its first messages will be held for a review."
+                "The job {name} is new, so its first messages will be held for review."
             ));
         } else if report.is_new_job {
             say(&format!(
                 "The job {name} is new, so {held} HELD. Later runs need no review."
             ));
-            say(&format!(
-                "  To send them:       onceward release --job {name}"
-            ));
-            say(&format!(
-                "  Never to send them: onceward cancel --job {name}"
-            ));
+            say(&format!("  To send them:   onceward release --job {name}"));
+            say(&format!("  To cancel them: onceward cancel --job {name}"));
         }
 
         if report.is_in_doubt && report.new > 0 {
             say(&format!(
-                "{held} HELD in doubt, because a restore has lost a period. See `onceward status`."
+                "{held} HELD as possible duplicates, because a restore lost some history. See `onceward status`."
             ));
         }
     }
@@ -272,7 +268,7 @@ fn submit<T>(
 
     if let Some(gap_ms) = succeeded.gap_ms {
         errln!(
-            "This run ends a gap of {}. If the query covers a shorter period, it has missed events.",
+            "This is the first successful run in {}. If the query covers a shorter period, it has missed events.",
             words::span(gap_ms)
         );
     }
@@ -331,6 +327,6 @@ fn print_list(report: &ListReport) {
     }
     if !report.warnings.is_empty() {
         let codes = Vec::from_iter(report.warnings.iter().map(|warning| warning.code.as_str()));
-        outln!("Warnings, which --dry-run explains: {}.", codes.join(", "));
+        outln!("Warnings: {}. Use --dry-run for details.", codes.join(", "));
     }
 }

@@ -28,20 +28,20 @@ const ERROR_BYTES_MAX: usize = 64 << 10;
 pub(super) enum Failure {
     #[error("the program was not found")]
     NotFound,
-    #[error("the program cannot be run, because of the error {}", .0.kind())]
+    #[error("the program could not be run: {}", .0.kind())]
     Io(#[from] io::Error),
-    #[error("the program did not end within {}, and was killed", format::span(clock::ms(*.0)))]
+    #[error("the program did not finish within {} and was killed", format::span(clock::ms(*.0)))]
     Timeout(Duration),
     #[error("the program printed more than {}, and was killed", limits::UPLOAD)]
     TooMuchOutput,
     #[error("the program exited with {0}")]
     Exit(i32),
-    #[error("the program was ended by a signal")]
+    #[error("the program was killed by a signal")]
     Signal,
     #[error("the program reported an SQL error, although it exited with 0")]
     SqlError,
     #[error(
-        "the program reported a connection error or another failure of a database client, although it exited with 0"
+        "the program reported a connection error or another database client error, although it exited with 0"
     )]
     ConnectionError,
 }

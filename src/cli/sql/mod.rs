@@ -26,8 +26,8 @@ use crate::store::outbox::sqlite;
 #[derive(clap::Args)]
 #[command(after_help = "\
 Start with the views v_problem, v_record, v_queue, v_history and v_day; docs/operators/sql.md describes them all. outbox.db is attached \
-as `producers`. The results include full phone numbers. If sqlite3 is missing or older than 3.37, the bundled SQLite answers \
-instead, without a prompt or dot commands.
+as `producers`. The results include full phone numbers. If sqlite3 is missing or older than 3.37, the bundled \
+SQLite is used instead, without a prompt or dot commands.
 
 Example:
   onceward sql 'SELECT * FROM v_problem'")]

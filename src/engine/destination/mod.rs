@@ -134,7 +134,7 @@ impl Destination {
     pub fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
         let gap = rate::gap(settings);
         let outcomes = if was_closed && settings.close_after_unknown > 0 {
-            let reason = "the circuit breaker had tripped when the agent stopped";
+            let reason = "it was failing when the agent last stopped";
             CircuitBreaker::tripped(reason, now)
         } else {
             CircuitBreaker::default()

@@ -114,9 +114,10 @@ impl Link {
                     held.push((*id, "the content of its row was changed"));
                     corrections.push((self.correction(row), self.named_destination(&row.message)));
                 }
-                Some(row) if has_same_options(&row.message, message, former) => {}
-                Some(_) => {
-                    held.push((*id, "the time, class or destination of its row was changed"))
+                Some(row) => {
+                    if let Some(change) = changed_option(&row.message, message, former) {
+                        held.push((*id, change));
+                    }
                 }
             }
         }
@@ -154,9 +155,13 @@ impl Link {
     }
 }
 
-/// Whether the row's time, destination, expiry and class match the queued message. The message's
-/// former times and destinations, which are in `known`, also count as a match.
-fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) -> bool {
+/// Names the first of the row's options that differs from the queued message. The message's former
+/// times and destinations, which are in `known`, also count as a match.
+fn changed_option(
+    row: &Message,
+    queued: &Message,
+    mut known: Vec<Options>,
+) -> Option<&'static str> {
     known.push(Options {
         not_before_ms: queued.not_before_ms,
         destination: queued.destination.to_string(),
@@ -170,8 +175,15 @@ fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) ->
     let has_destination =
         |one: &Options| ["", &one.destination].contains(&row.destination.as_str());
 
-    known.iter().any(has_time)
-        && known.iter().any(has_destination)
-        && row.expires_at_ms == queued.expires_at_ms
-        && row.class == queued.class
+    if !known.iter().any(has_time) {
+        Some("the send time of its row was changed")
+    } else if !known.iter().any(has_destination) {
+        Some("the destination of its row was changed")
+    } else if row.expires_at_ms != queued.expires_at_ms {
+        Some("the deadline of its row was changed")
+    } else if row.class != queued.class {
+        Some("the class of its row was changed")
+    } else {
+        None
+    }
 }

@@ -17,7 +17,7 @@ pub(super) enum RelayError {
     InboxRead(#[from] rusqlite::Error),
     #[error("{}", InboxFailed.with(describe(.0)))]
     InboxWrite(#[from] WriteError),
-    #[error("{}", SourceUnusable.with("the disk is nearly full, so no row is copied"))]
+    #[error("{}", SourceUnusable.with("the disk is nearly full, so no rows are copied"))]
     DiskLow,
     #[error("{}", OptOuts.with(.0))]
     OptOutSync(#[from] SyncError),
@@ -33,7 +33,7 @@ pub(super) enum RelayError {
 
 fn describe(error: &WriteError) -> String {
     match error {
-        WriteError::NotNow(why) => format!("inbox.db takes nothing now: {why}"),
-        WriteError::Refused(error) => format!("inbox.db refuses a row: {error}"),
+        WriteError::NotNow(why) => format!("inbox.db cannot accept writes right now: {why}"),
+        WriteError::Refused(error) => format!("inbox.db rejected a row: {error}"),
     }
 }

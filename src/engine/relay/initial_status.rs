@@ -50,8 +50,8 @@ impl Intake {
         // Hold the key conflict here. The inbox cannot detect it if the application deleted the
         // original row before the ingest.
         if matches!(row.place, Place::Conflict(_)) && initial == InitialStatus::Wait {
-            let reason =
-                ReasonCode::OtherContent.with("its dedup_key was used before, with other content");
+            let reason = ReasonCode::OtherContent
+                .with("its dedup_key was used before, with different content");
             initial = InitialStatus::Hold(reason);
         }
 

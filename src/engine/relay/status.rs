@@ -46,7 +46,7 @@ impl Link {
                 reason.as_deref().map_or(state.as_str(), reason::detail)
             );
         } else if has_changed && before.is_some() {
-            log::info!("source {name}: works again");
+            log::info!("source {name}: working again");
         }
 
         let stored =

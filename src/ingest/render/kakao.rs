@@ -28,7 +28,7 @@ pub(crate) fn notes(settings: &Settings, input: &Message) -> Vec<Remark> {
     if drops_kakao_part(settings, name, content) {
         return vec![remark!(
             "ONLY_FALLBACK",
-            "{name} cannot send the Kakao part, so it gets only the fallback, and sends that to every recipient as a text message",
+            "{name} cannot send the Kakao part, so every recipient gets only the fallback text",
             "{name} 채널은 이 카카오 메시지를 보낼 수 없어, 모든 고객에게 대체 문자만 발송합니다"
         )];
     }
@@ -72,7 +72,7 @@ pub(crate) fn partial_audience(content: &Neutral) -> Option<Remark> {
     let name = audience.name();
     Some(remark!(
         "PARTIAL_AUDIENCE",
-        "the audience {name} is only a part of the recipients, and all others get the advertisement as a text message. \
+        "the audience {name} covers only some recipients, and the rest get the advertisement as a text message. \
          To reach only the audience, send it without a fallback: put the text in brand.text, and leave out the outer text",
         "브랜드 메시지는 대상({name})에게만 가고, 나머지 고객은 같은 광고를 문자로 받습니다. 대상에게만 보내려면 대체 문자가 없는 문구를 사용해 주세요"
     ))

@@ -332,7 +332,7 @@ fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Res
         if content.kakao_type().is_none() && content.text.is_none() {
             let field = if channels.text { "text" } else { "alimtalk" };
             let detail = format!(
-                "the destination {} lacks the message's channel, and the message has no {field:?} to send instead",
+                "the destination {} does not support the message's channel, and the message has no {field:?} to send instead",
                 destination.name
             );
             return Err(Unfit::new(ReasonCode::MissingField.with(detail)));

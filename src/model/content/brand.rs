@@ -160,7 +160,7 @@ impl Brand {
             }
             if button.kind == ADD_CHANNEL && (position > 0 || is_for_friends) {
                 return Err(ContentError::invalid(
-                    "a button of the type AC must be the first, and needs an audience that is not only friends",
+                    "a button of type AC must come first, and needs an audience that includes non-friends",
                 ));
             }
         }

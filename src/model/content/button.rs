@@ -93,7 +93,7 @@ impl Button {
                 format!("{needed} of ")
             };
             return Err(ContentError::missing(format_args!(
-                "a button of the type {kind} needs {count}{}",
+                "a button of type {kind} needs {count}{}",
                 names[..choices].join(", ")
             )));
         }
@@ -125,7 +125,7 @@ impl Button {
 
         let names = names.join(" or ");
         Err(ContentError::invalid(format_args!(
-            "a button of the type {} must have the name {names}",
+            "a button of type {} must be named {names}",
             self.kind
         )))
     }

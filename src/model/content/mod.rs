@@ -63,7 +63,7 @@ fn check_size(what: &str, size: usize, unit: &str, limit: usize) -> Result<(), C
     }
     Err(ContentError::new(
         ReasonCode::TooLong,
-        format_args!("{what} has {size} {unit}, {limit} are allowed"),
+        format_args!("{what} has {size} {unit}; the limit is {limit}"),
     ))
 }
 

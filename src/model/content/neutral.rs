@@ -113,8 +113,8 @@ impl Neutral {
                 if error.code == ReasonCode::InvalidCharacter && self.kakao_type().is_some() =>
             {
                 let detail = format!(
-                    "only the fallback cannot be sent: {}. Remove that character, or leave out the outer text, \
-                     which sends the Kakao message without a fallback",
+                    "the fallback text cannot be sent: {}. Remove that character, or omit the outer \
+                     text to send the Kakao message without a fallback",
                     reason::detail(&error.reason)
                 );
                 Err(ContentError::new(error.code, detail))

@@ -22,7 +22,7 @@ impl Number {
             })
         });
         number.ok_or_else(|| {
-            let detail = format!("recipient: is not a phone number of region {region}; write other numbers with + and the country code");
+            let detail = format!("recipient: is not a valid phone number for region {region}; write foreign numbers with + and the country code");
             ContentError::new(ReasonCode::InvalidRecipient, detail)
         })
     }

@@ -64,7 +64,7 @@ fn first_placeholder(text: &str) -> Result<Option<Placeholder<'_>>, ContentError
             }))
         }
         _ => Err(ContentError::invalid(
-            "a placeholder is empty or not closed; write it as #{name}",
+            "a placeholder is empty or has no closing brace; write it as #{name}",
         )),
     }
 }

@@ -68,26 +68,25 @@ codes! {
     OptOuts = "OPT_OUTS",
     /// This is a test system, and the recipient is not in `allowed_recipients`.
     Environment = "ENVIRONMENT",
-    /// `expires_at_ms` has passed.
+    /// The message's deadline (`expires_at_ms`) has passed.
     Deadline = "DEADLINE",
-    /// Advertising is outside its sending hours.
+    /// Advertising cannot be sent at this time of day.
     Window = "WINDOW",
     /// The message is late, and would arrive during the quiet hours.
     QuietHours = "QUIET_HOURS",
-    /// The message is older than its route's `max_age`, or nobody decided within
-    /// `[retention] undecided`.
+    /// The message waited longer than `max_age` or `[retention] undecided` allows.
     MaxAge = "MAX_AGE",
-    /// The server's clock is not trusted.
+    /// The server's clock may be wrong.
     Clock = "CLOCK",
     /// Recent messages of the same kind had unknown outcomes.
     KindWaits = "KIND_WAITS",
     /// The recipient was recently sent the same content.
     LimitSameText = "LIMIT_SAME_TEXT",
-    /// The recipient's quota of messages is used up.
+    /// The limit on messages per recipient has been reached.
     LimitPerRecipient = "LIMIT_PER_RECIPIENT",
-    /// The server's quota of messages is used up.
+    /// The server's total message limit has been reached.
     LimitTotal = "LIMIT_TOTAL",
-    /// The job is new, so a person must decide whether its first messages are sent.
+    /// The job is new, so its first messages need review.
     NewJob = "NEW_JOB",
     /// No route matches the message's kind.
     NoRoute = "NO_ROUTE",
@@ -117,11 +116,11 @@ codes! {
     NoTemplate = "NO_TEMPLATE",
     /// The payload has no value for a placeholder.
     MissingVariable = "MISSING_VARIABLE",
-    /// The marks that advertising requires by law could not be added.
+    /// The legally required advertising label and opt-out notice could not be added.
     AdvertisingMarks = "ADVERTISING_MARKS",
 
     // Requests to the vendor
-    /// Name resolution or the connection failed.
+    /// The vendor could not be reached.
     Unreachable = "UNREACHABLE",
     /// The TLS handshake or certificate verification failed.
     TlsFailed = "TLS_FAILED",
@@ -133,7 +132,7 @@ codes! {
     Timeout = "TIMEOUT",
     /// The response was missing or incomplete.
     ConnectionLost = "CONNECTION_LOST",
-    /// The response proves neither acceptance nor refusal.
+    /// The vendor's response does not show whether it accepted the message.
     UnclearResponse = "UNCLEAR_RESPONSE",
     /// The response was a web page, such as a captive portal's.
     HtmlResponse = "HTML_RESPONSE",
@@ -141,7 +140,7 @@ codes! {
     VendorBusy = "VENDOR_BUSY",
     /// The vendor refused the credentials, the account or the server's address.
     AccessDenied = "ACCESS_DENIED",
-    /// The vendor did not take the request, but a retry may succeed.
+    /// The vendor did not accept the request, but a retry may succeed.
     VendorRefused = "VENDOR_REFUSED",
     /// The vendor rejected the message permanently.
     VendorRejected = "VENDOR_REJECTED",
@@ -159,7 +158,7 @@ codes! {
     Adopted = "ADOPTED",
     /// A lost agent owned the message and may have sent it.
     Reassigned = "REASSIGNED",
-    /// The source cannot rule out that another agent sent the message.
+    /// Another agent may have sent the message.
     MayBeSent = "MAY_BE_SENT",
     /// Another agent owns the message now.
     GivenAway = "GIVEN_AWAY",
@@ -179,7 +178,7 @@ codes! {
     // Cancelling and rescheduling
     /// The application cancelled the message.
     Withdrawn = "WITHDRAWN",
-    /// An update of its list no longer has the message's row. A later update can bring it back.
+    /// A list update removed the message's row. A later update can bring it back.
     RowRemoved = "ROW_REMOVED",
     /// A copy from `resend` was cancelled, because its original was delivered after all.
     OriginalDelivered = "ORIGINAL_DELIVERED",
@@ -188,9 +187,9 @@ codes! {
     AlreadyStarted = "ALREADY_STARTED",
     /// A message that ended without being sent cannot be rescheduled.
     AlreadyEnded = "ALREADY_ENDED",
-    /// A message cannot be rescheduled to or past `expires_at_ms`.
+    /// The new send time is not before the message's deadline (`expires_at_ms`).
     PastDeadline = "PAST_DEADLINE",
-    /// A request named a key that no message had.
+    /// No message had the key given in the request.
     UnknownKey = "UNKNOWN_KEY",
 
     // Lookups and delivery reports
@@ -208,7 +207,7 @@ codes! {
     DeliveryUncertain = "DELIVERY_UNCERTAIN",
     /// The report is unreadable or has an unknown code.
     UnknownReport = "UNKNOWN_REPORT",
-    /// The vendor accepted the message, but had not reported its delivery a day later.
+    /// The vendor accepted the message, but sent no delivery report within a day.
     NoResult = "NO_RESULT",
     /// The message was blocked as spam.
     Spam = "SPAM",
@@ -245,7 +244,7 @@ codes! {
     /// The message's row was changed or deleted while the schema had drifted, or was edited in a
     /// followed table.
     RowChanged = "ROW_CHANGED",
-    /// An update of its list went on without an invalid row, which may be this message's.
+    /// A list update skipped an invalid row, which may belong to this message.
     RowInvalid = "ROW_INVALID",
     /// Rows of a followed table were deleted before they were read, or are older than the retained
     /// keys.
@@ -264,7 +263,7 @@ codes! {
     InboxFailed = "INBOX_FAILED",
 
     // Anything else
-    /// The reason has no code that this release knows.
+    /// This release does not recognise the reason.
     #[serde(other)]
     Other = "OTHER",
 }

@@ -159,14 +159,18 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
 
         let number = digits(&number)?;
         return match number.len() {
-            _ if !number.starts_with('0') => Err("does not begin with 0, as numbers in Korea do (spreadsheets \
-                                                  take it away); a foreign one needs \"country\" in the payload"
-                .into()),
-            length if number.starts_with("010") && length != 11 => {
-                Err(format!("has {length} digits; numbers that begin with 010 have 11"))
-            }
+            _ if !number.starts_with('0') => Err(
+                "does not begin with 0, as Korean numbers do (spreadsheets often \
+                drop it); a foreign number needs \"country\" in the payload"
+                    .into(),
+            ),
+            length if number.starts_with("010") && length != 11 => Err(format!(
+                "has {length} digits; numbers that begin with 010 have 11"
+            )),
             9..=12 => Ok(number),
-            length => Err(format!("has {length} digits; numbers in Korea have 9 to 12")),
+            length => Err(format!(
+                "has {length} digits; numbers in Korea have 9 to 12"
+            )),
         };
     };
 
@@ -248,11 +252,11 @@ fn domestic(plain: &str) -> String {
 fn digits(number: &str) -> Result<String, String> {
     let length = number.chars().count();
     if !number.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err("is not a phone number: it has more than digits in it".into());
+        return Err("is not a phone number: it contains characters other than digits".into());
     }
     if !(DIGITS_MIN..=DIGITS_MAX).contains(&length) {
         return Err(format!(
-            "has {length} digits, {DIGITS_MIN} to {DIGITS_MAX} are allowed"
+            "has {length} digits; it needs {DIGITS_MIN} to {DIGITS_MAX}"
         ));
     }
     Ok(number.to_owned())

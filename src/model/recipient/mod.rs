@@ -49,7 +49,7 @@ pub(crate) enum RecipientError {
     #[error("is not valid UTF-8")]
     Encoding,
     #[error(
-        "is in scientific notation: the spreadsheet has cut digits off. Format the column as text and export it again"
+        "is in scientific notation: the spreadsheet has dropped digits. Format the column as text and export it again"
     )]
     DigitsLost,
     #[error("is a masked phone number; use the full number")]

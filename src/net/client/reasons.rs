@@ -149,7 +149,7 @@ fn certificate_reason(error: &CertificateError) -> String {
             "the certificate's issuer is unknown; check `ca_file`, and that the server sends its intermediate certificates"
         }
         E::NotValidForNameContext { presented, .. } if presented.is_empty() => {
-            "the certificate has no subjectAltName, and its common name does not count; issue it again with one"
+            "the certificate has no subjectAltName, and its common name does not count; reissue it with one"
         }
         E::NotValidForName | E::NotValidForNameContext { .. } => {
             "the certificate does not match the host name"
@@ -158,21 +158,21 @@ fn certificate_reason(error: &CertificateError) -> String {
             "the certificate is not signed by the issuer that it names, or that issuer's RSA key has fewer than 2048 bits; check `ca_file`"
         }
         E::UnsupportedSignatureAlgorithmContext { .. } => {
-            "the certificate is signed with an unsupported algorithm, such as SHA-1; issue it again with SHA-256"
+            "the certificate is signed with an unsupported algorithm, such as SHA-1; reissue it with SHA-256"
         }
         E::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
             "the issuer's key does not fit the certificate's signature, or is of an unsupported type such as P-521; check `ca_file`"
         }
         E::InvalidPurpose | E::InvalidPurposeContext { .. } => {
-            "the certificate is not for servers; issue it again with the extended key usage serverAuth"
+            "the certificate is not for servers; reissue it with the extended key usage serverAuth"
         }
         E::Revoked => "the certificate has been revoked",
         E::Other(other) => match other.0.downcast_ref() {
             Some(webpki::Error::UnsupportedCertVersion) => {
-                "an X.509 version 1 certificate cannot be verified; issue it again with a subjectAltName"
+                "an X.509 version 1 certificate cannot be verified; reissue it with a subjectAltName"
             }
             Some(webpki::Error::CaUsedAsEndEntity) => {
-                "the server's certificate is marked as a CA; issue it again with CA:FALSE, or add it to `ca_file`"
+                "the server's certificate is marked as a CA; reissue it with CA:FALSE, or add it to `ca_file`"
             }
             Some(cause) => {
                 return format!(

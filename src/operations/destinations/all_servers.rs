@@ -126,7 +126,7 @@ fn broadcast(operator: &Operator, order: &PauseOrder) -> AllServersState {
     state.confirmed = state.unconfirmed.is_empty() && state.failed_sources.is_empty();
     if !state.unconfirmed.is_empty() {
         state.text += &format!(
-            " Not confirmed by: {}. A stopped or disconnected agent follows when it reconnects; release 0.1.0 never does.",
+            " Not confirmed by: {}. A stopped or disconnected agent applies the change when it reconnects; release 0.1.0 never does.",
             state.unconfirmed.join(", ")
         );
     } else if state.confirmed && !operator.settings.sources.is_empty() {

@@ -127,7 +127,7 @@ impl Request for Probe {
             };
 
             if names.iter().all(is_tried) {
-                return Ok(obstacles.describe("Tried.", &names));
+                return Ok(obstacles.describe("Checked.", &names));
             }
             if clock::mono() > deadline {
                 return Ok(obstacles.describe(
@@ -153,7 +153,7 @@ impl Obstacles<'_> {
             text.push_str(&format!(" {why}"));
         }
         if sends && names.len() == 1 {
-            text.push_str(&format!(" {} is open.", names[0]));
+            text.push_str(&format!(" {} is ready to send.", names[0]));
         }
 
         Flow { text, sends }

@@ -145,10 +145,10 @@ impl Review {
         };
 
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
-            format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
+            format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released until then.")
         }));
         if let Some(period) = &self.period {
-            steps.push(format!("Repeat the opt-outs and the list uploads of the missing period, {period}, in their order. Run every job once, also one that is newer than the backup. New rows of lists and jobs are held."));
+            steps.push(format!("Repeat the opt-outs and list uploads from the missing period ({period}) in their original order. Run every job once, including any added since the backup. New rows from lists and jobs are held."));
             steps.push("Only then repeat that period's cancellations and erasures, because a job or an upload would bring their messages back.".into());
         }
         if self.unverifiable > 0 {
@@ -177,7 +177,7 @@ impl Review {
         }
         if self.other_holds > 0 && !self.is_cut {
             steps.push(format!(
-                "Review {} on hold with other reasons: `onceward queue --state HELD`",
+                "Review {} on hold for other reasons: `onceward queue --state HELD`",
                 self.other_holds
             ));
         }
@@ -188,7 +188,7 @@ impl Review {
             ));
         }
         if self.period.is_some() {
-            steps.push("When nothing of that period is left to repeat, stop holding new rows of lists: `onceward adopt --accounted`".into());
+            steps.push("When you have redone everything from that period, stop holding new list rows: `onceward adopt --accounted`".into());
         }
         if steps.is_empty() {
             return Vec::new();
@@ -219,7 +219,7 @@ impl fmt::Display for Review {
         }
         if self.in_doubt > self.unverifiable {
             f.write_str(
-                " The running agent now asks the vendor, and settles those that it finds.",
+                " The running agent is now checking with the vendor, and will settle any that it finds.",
             )?;
         }
         if self.awaits_clock {

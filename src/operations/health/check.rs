@@ -188,7 +188,7 @@ impl Check {
                     verdicts.add(Grade::Bad, "settings", line);
                 }
                 let text = if is_running {
-                    "the agent is running, but could not restart"
+                    "the agent is running, but would fail to restart"
                 } else {
                     "the agent cannot start"
                 };

@@ -64,14 +64,14 @@ impl Progress<'_> {
     /// Judges either the sender number or the Kakao channel, because one message proves only one.
     pub(super) fn judge_senders(&self, verdicts: &mut Verdicts) {
         if self.record.message_type() == Some(MessageType::Alimtalk) {
-            let text = "not tried. To prove it with a text, run this without --template";
+            let text = "not tested. To test it with a text, run this without --template";
             verdicts.add(Grade::Warning, SENDER, text);
             return self.judge_alimtalk(verdicts);
         }
 
         self.judge_sender_number(verdicts);
         if self.destination.capabilities().kakao_channel {
-            let text = "not tried. To prove the Kakao channel and a template, add --template NAME";
+            let text = "not tested. To test the Kakao channel and a template, add --template NAME";
             verdicts.add(Grade::Warning, ALIMTALK, text);
         }
     }
@@ -81,11 +81,11 @@ impl Progress<'_> {
             Some(why) => (Grade::Bad, why),
             None if self.record.delivery.as_deref() == Some("DELIVERED") => (
                 Grade::Ok,
-                "Kakao accepted the channel and the template. The fallback was not tried",
+                "Kakao accepted the channel and the template. The fallback was not tested",
             ),
             None => (
                 Grade::Warning,
-                "not proven, because only a delivered message shows that Kakao accepts it",
+                "not confirmed, because only a delivered message shows that Kakao accepts it",
             ),
         };
         verdicts.add(grade, ALIMTALK, text);
@@ -103,7 +103,7 @@ impl Progress<'_> {
             ),
             None => (
                 Grade::Warning,
-                "not proven, because only a delivered message shows that it is registered"
+                "not confirmed, because only a delivered message shows that it is registered"
                     .to_owned(),
             ),
         };
@@ -173,7 +173,7 @@ impl Progress<'_> {
             }
             (None, _) if !can.has_reports() => (
                 if can.any_recipient { Grade::Warning } else { Grade::Bad },
-                "reports are turned off, so nobody learns whether a message arrived. Remove `reports = \"off\"`, or see `reports` in the manual"
+                "reports are turned off, so delivery cannot be confirmed. Remove `reports = \"off\"`, or see `reports` in the manual"
                     .to_owned(),
             ),
             (None, Some(why)) => (
@@ -190,13 +190,13 @@ impl Progress<'_> {
             (None, None) if can.webhook => (
                 Grade::Bad,
                 format!(
-                    "no report came within {seconds} s. Check the webhook's URL at the vendor, `reports` and `[listen] http`"
+                    "no report arrived within {seconds} s. Check the webhook's URL at the vendor, `reports` and `[listen] http`"
                 ),
             ),
             (None, None) => (
                 Grade::Bad,
                 format!(
-                    "no report came within {seconds} s. Ask the vendor to enable polling for the account, or change `reports`"
+                    "no report arrived within {seconds} s. Ask the vendor to enable polling for the account, or change `reports`"
                 ),
             ),
         };
@@ -205,7 +205,7 @@ impl Progress<'_> {
 
     pub(super) fn judge_lookup(&self, vendor: &dyn Queries, verdicts: &mut Verdicts) {
         if !self.destination.capabilities().lookup {
-            let text = "the destination has none, so only reports settle a lost response";
+            let text = "not available for this destination, so only a delivery report can settle an unknown outcome";
             return verdicts.add(Grade::Ok, LOOKUP, text);
         }
 
@@ -224,8 +224,8 @@ impl Progress<'_> {
                 (Grade::Bad, "the rules say that the vendor never received it, which could cause duplicates. Correct `lookup`".to_owned())
             }
             Ok(Found::ByRule(_)) => (Grade::Ok, "the rules found the message".to_owned()),
-            Ok(Found::Nothing) => (Grade::Bad, "the vendor's history lacks the message. Check this server's clock, and any `lookup` rules".to_owned()),
-            Err(error) => (Grade::Bad, format!("{}. Check that the credentials may read messages", reason::detail(&error.reason))),
+            Ok(Found::Nothing) => (Grade::Bad, "the message is not in the vendor's history. Check this server's clock, and any `lookup` rules".to_owned()),
+            Err(error) => (Grade::Bad, format!("{}. Check that the credentials have permission to read messages", reason::detail(&error.reason))),
         };
         verdicts.add(grade, LOOKUP, text);
     }

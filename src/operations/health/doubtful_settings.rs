@@ -41,7 +41,7 @@ fn ignored_keys(file: &Table, settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     if settings.agent.environment == "production" && !settings.agent.allowed_recipients.is_empty() {
         warnings.push(
-            "[agent].allowed_recipients is ignored while environment = \"production\", so anybody gets messages. \
+            "[agent].allowed_recipients is ignored while environment = \"production\", so messages can be sent to anyone. \
              To apply the list, set environment = \"test\"".to_owned(),
         );
     }
@@ -152,7 +152,7 @@ pub(super) fn check_routes(verdicts: &mut Verdicts, settings: &Settings) {
     for source in &settings.sources {
         for route in &settings.keeping_first {
             let text = format!(
-                "on_conflict = \"keep_first\" does not apply to the shared outbox {}, which holds other content under a known key",
+                "on_conflict = \"keep_first\" does not apply to the shared outbox {}, which always holds a message that reuses a key with different content",
                 source.name
             );
             verdicts.add(Grade::Warning, &format!("route {}", route.kind), text);
@@ -174,11 +174,11 @@ pub(super) fn check_destinations(verdicts: &mut Verdicts, settings: &Settings) {
         let subject = format!("settings of {}", destination.name);
         if destination.capabilities().distrusts_html {
             let text = "`accepted` is not set, so any 2xx response means SENT, even one with an error in its body. \
-                        Set it to the vendor's sign of success; see docs/administrators/http.md";
+                        Set it to match the vendor's success response; see docs/administrators/http.md";
             verdicts.add(Grade::Warning, &subject, text);
         }
         if destination.url.contains("{{") {
-            let text = "`url` contains {{, which is posted as it stands. Only `body` is a template";
+            let text = "`url` contains {{, which is sent literally. Only `body` is a template";
             verdicts.add(Grade::Warning, &subject, text);
         }
     }

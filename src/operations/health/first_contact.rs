@@ -63,7 +63,7 @@ impl AlimtalkTrial {
         let invalid = |why: &str| {
             Refusal::new(
                 Kind::BadData,
-                format!("the Alimtalk cannot be tried: {why}"),
+                format!("the Alimtalk cannot be tested: {why}"),
             )
         };
         if !destination.capabilities().kakao_channel {
@@ -243,7 +243,7 @@ impl Request for FollowContact {
 
         let balance = check_account::balance(progress.destination, vendor.as_ref());
         let (grade, text) =
-            balance.unwrap_or((Grade::Ok, "the vendor offers none to read".to_owned()));
+            balance.unwrap_or((Grade::Ok, "the vendor does not report a balance".to_owned()));
         verdicts.add(grade, BALANCE, text);
         Ok(Some(verdicts))
     }
@@ -258,7 +258,7 @@ impl FollowContact {
         let Some(record) = inbox::records(&reader, &ids)?.pop() else {
             if now_ms > self.deadline_ms {
                 return Err(Refusal::try_again(
-                    "the agent has not taken the message. See `onceward status`",
+                    "the agent has not picked up the message. See `onceward status`",
                 ));
             }
             return Ok(None);

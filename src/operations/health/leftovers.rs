@@ -25,7 +25,7 @@ pub(super) fn check(
             ""
         };
         let text = format!(
-            "{} waited for a decision for over {}, with number and text. See `onceward queue --trouble`{setting}",
+            "{} waited over {} for a decision, so phone numbers and texts are still stored. See `onceward queue --trouble`{setting}",
             words::count(count, "message has", "messages have"),
             words::span(age_ms)
         );
@@ -41,7 +41,7 @@ pub(super) fn check(
     let old = Vec::from_iter(folders.iter().flat_map(|folder| old_files(folder)));
     if !old.is_empty() {
         let text = format!(
-            "a restore has left files with numbers and texts. Delete them once it is complete: {}",
+            "a restore left files that contain phone numbers and texts. Delete them once the restore is complete: {}",
             old.join(" ")
         );
         verdicts.add(Grade::Warning, "old files", text);

@@ -53,7 +53,8 @@ fn alerts(alert: &AlertSettings) -> Option<Gap> {
 fn heartbeat(alert: &AlertSettings) -> Option<Gap> {
     alert.heartbeat.is_none().then(|| Gap {
         what: "heartbeat",
-        text: "no monitor is told that this server is alive. Set `heartbeat` under [alert]".into(),
+        text: "no monitor would notice if this server went down. Set `heartbeat` under [alert]"
+            .into(),
     })
 }
 
@@ -115,7 +116,7 @@ fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
 fn time_daemon() -> Option<Gap> {
     (!kernel_clock::is_synchronised()).then(|| Gap {
         what: "time daemon",
-        text: "nothing corrects the clock. Run `sudo apt install systemd-timesyncd`, or see `timedatectl` if a time daemon is installed"
+        text: "nothing keeps the clock synchronised. Run `sudo apt install systemd-timesyncd`, or see `timedatectl` if a time daemon is installed"
             .into(),
     })
 }

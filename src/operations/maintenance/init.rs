@@ -245,7 +245,7 @@ fn give(path: &Path, (uid, gid): (u32, u32)) -> Result<(), Refusal> {
         flags |= OFlags::NOFOLLOW;
     } else if entry.uid() != 0 {
         let text = format!(
-            "{} is a link that root has not made. Remove it, or make it again as root",
+            "{} is a link that root did not create. Remove it, or recreate it as root",
             path.display()
         );
         return Err(Refusal::new(Kind::NotPermitted, text));

@@ -110,7 +110,7 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
             "the vendor has already accepted it. It will not be resent"
         }
         Status::Failed if action == Action::Cancel => {
-            "the vendor has rejected it. It will not be resent"
+            "the vendor rejected it. It will not be resent"
         }
         Status::Error if action == Action::Cancel => {
             "it may have been sent already, and will not be sent again. Ask the vendor, then use `onceward settle` with --sent or --failed"
@@ -121,9 +121,7 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
         Status::Error => {
             "it may have been sent already. Ask the vendor, then use `onceward settle`"
         }
-        Status::Failed => {
-            "the vendor has rejected it. Insert a corrected message with a new dedup_key"
-        }
+        Status::Failed => "the vendor rejected it. Insert a corrected message with a new dedup_key",
         Status::Held => "it is already on hold",
         Status::Parked => "it is already PARKED. Use `onceward release` or `onceward cancel`",
         Status::Cancelled if action == Action::Cancel => "it is already cancelled",

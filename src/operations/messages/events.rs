@@ -161,7 +161,7 @@ fn read(operator: &Operator, start: Start, limit: u32) -> Result<EventPage, Refu
 
 fn invalid(cause: InvalidCursor) -> Refusal {
     let text = format!(
-        "{cause}. Start again without a cursor, and check the status of the messages that you still wait for"
+        "{cause}. Start again without a cursor, and check the status of the messages that you are still waiting for"
     );
     Refusal::in_field(Kind::Conflict, "after", text)
 }

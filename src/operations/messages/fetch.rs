@@ -234,7 +234,7 @@ impl Operator {
             for id in ids {
                 while !is_here(&id)? {
                     if sleep_and_time_out(last_progress) {
-                        let text = "the agent cannot ingest it now. Messages that it has already claimed will be HELD";
+                        let text = "the agent cannot ingest it right now. Messages that it has already claimed will be HELD";
                         return Err(Refusal::try_again(text));
                     }
                 }

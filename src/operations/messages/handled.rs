@@ -100,7 +100,7 @@ impl MarkHandled {
         }
 
         changed.text = if changed.changed == 0 {
-            "Nothing more is marked as handled.".into()
+            "Nothing new was marked as handled.".into()
         } else if self.dry_run {
             let messages = words::count(changed.changed, "message", "messages");
             format!("{} would be marked as handled.", messages)
@@ -111,7 +111,7 @@ impl MarkHandled {
         if unknown > 0 {
             let outcomes = words::count(unknown, "outcome stays", "outcomes stay");
             changed.text += &format!(
-                " That covers only the calls: {outcomes} unknown until `onceward settle`."
+                " This covers only the customer calls: {outcomes} unknown until you run `onceward settle`."
             );
         }
         Ok(changed)

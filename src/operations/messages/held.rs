@@ -119,7 +119,7 @@ impl ChangeNewJob {
 
         if finds_none && has_untraced && may_be_rebuilt {
             let text = format!(
-                "a restore holds messages of jobs, and cannot tell whether they are this job's first ones. Nothing was cancelled. {FIND_THEM}"
+                "some job messages are on hold after a restore, and it is unclear whether they are from this job's first run. Nothing was cancelled. {FIND_THEM}"
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
@@ -129,8 +129,8 @@ impl ChangeNewJob {
             Some(job) if job.command == jobs::SEND => {
                 " This job keeps a list, whose first run is not held. Use --batch with the list's name instead.".into()
             }
-            _ if has_untraced => format!(" Other messages of jobs stay on hold because of a restore. If they are meant too: {FIND_THEM}."),
-            Some(job) if finds_none && job.is_new => " The job has held nothing yet, and will hold its first messages.".into(),
+            _ if has_untraced => format!(" Other job messages stay on hold because of a restore. {FIND_THEM} if you meant those too."),
+            Some(job) if finds_none && job.is_new => " The job has no held messages yet. Its first messages will be held.".into(),
             _ => String::new(),
         })
     }
@@ -161,8 +161,8 @@ impl Request for ReleaseRestored {
         let now = clock::now();
         if self.scheduled && !now.trusted {
             return Err(Refusal::try_again(
-                "the clock is not synchronised, so it cannot show which messages are not yet due. Try again when it has been stable for \
-                 ten minutes",
+                "the clock is not synchronised, so the agent cannot tell which messages are not yet due. \
+                 Try again when it has been stable for ten minutes",
             ));
         }
 

@@ -134,7 +134,7 @@ impl Reschedule {
             }
         }
         Err(Refusal::try_again(format!(
-            "the request is stored, but no agent has answered yet. Its result will be in row {request} of onceward.outbox_request"
+            "the request is stored, but no agent has processed it yet. Its result will be in row {request} of onceward.outbox_request"
         )))
     }
 }

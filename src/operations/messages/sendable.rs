@@ -39,17 +39,17 @@ pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
     Err(match policy.expiry(&fresh, now) {
         None => remark!(
             "OVERDUE",
-            "it would expire at once, because {why}. Send it with `onceward release --now`, or cancel it",
+            "it would expire immediately, because {why}. Send it with `onceward release --now`, or cancel it",
             "너무 오래 기다린 메시지입니다. 그래도 보내려면 메시지를 열어 ‘지금 보내기’를 눌러 주세요"
         ),
         Some(_) if record.doubt.is_some() => remark!(
             "PAST_DEADLINE",
-            "it would expire at once, because {why}. It may have been sent already: settle or cancel it",
+            "it would expire immediately, because {why}. It may have been sent already: settle or cancel it",
             "발송 기한이 지나 보낼 수 없습니다. 이미 보냈을 수도 있습니다. ‘보내지 않기’를 눌러 주세요"
         ),
         Some(_) => remark!(
             "PAST_DEADLINE",
-            "it would expire at once, because {why}. Cancel it, and insert a new message with a new dedup_key",
+            "it would expire immediately, because {why}. Cancel it, and insert a new message with a new dedup_key",
             "발송 기한이 지나 보낼 수 없습니다. ‘보내지 않기’를 누르고, 필요하면 고객에게 따로 알려 주세요"
         ),
     })

@@ -188,7 +188,7 @@ impl Telling<'_> {
             .destination(self.record.message.destination.as_str());
         match destination.map(|known| known.capabilities()) {
             Some(can) if can.lookup => {
-                "The agent repeats a lookup at the vendor until the outcome is known."
+                "The agent keeps checking with the vendor until the outcome is known."
             }
             Some(can) if can.has_reports() => {
                 "It will not be retried automatically. A delivery report may still settle it."

@@ -62,7 +62,7 @@ impl Refusal {
     pub(crate) fn cause(&self) -> String {
         let cause = match self.kind {
             Kind::BadData | Kind::Usage | Kind::Conflict | Kind::No => &self.text,
-            Kind::NotFound => "a file or a name was not found",
+            Kind::NotFound => "a file or name was not found",
             Kind::Settings => "the settings are invalid",
             Kind::NotPermitted => "permission was denied",
             Kind::Unavailable | Kind::CannotCreate | Kind::Io | Kind::TryAgain => {

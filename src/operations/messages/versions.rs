@@ -121,27 +121,23 @@ impl Versions {
     pub(super) fn summarize(self, changed: &mut Changed, dry_run: bool) {
         if changed.replaced > 0 {
             let versions = words::count(changed.replaced, "other version", "other versions");
-            let verb = if dry_run {
-                "would cancel"
-            } else {
-                "has cancelled"
-            };
+            let verb = if dry_run { "would cancel" } else { "cancelled" };
             changed.text += &format!(" The replacement {verb} {versions}.");
         }
         if self.early.get() > 0 {
-            changed.text += " Warning: a correction goes at its own time, although a version that it replaces may have been scheduled for later.";
+            changed.text += " Warning: a correction is sent on its own schedule, even though a version that it replaces may have been scheduled for later.";
         }
         if changed.passed_over > 0 {
             let versions = words::count(changed.passed_over, "version stays", "versions stay");
             changed.text += &format!(
-                " {versions} on hold, because the route keeps one message for a key and recipient, and another is newer, waits or may have arrived."
+                " {versions} on hold, because the route sends only one message per key and recipient, and another version takes precedence."
             );
         }
 
         let mut warnings = self.warnings.into_inner();
         changed.has_other_versions = !warnings.is_empty();
         if warnings.len() > NAMED_MAX {
-            warnings[NAMED_MAX] = "Further messages have other versions too.".into();
+            warnings[NAMED_MAX] = "More messages have other versions too.".into();
         }
         if changed.has_other_versions {
             changed.text += &format!(" Warning: {}", warnings.join(" "));
@@ -211,7 +207,7 @@ fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
     for (standing, words) in [
         (Standing::Sent, "was sent"),
         (Standing::MayHaveArrived, "may have been sent"),
-        (Standing::Queued, "waits to be sent"),
+        (Standing::Queued, "is waiting to be sent"),
         (Standing::OnHold, "is on hold"),
     ] {
         for (version, its_standing) in &others.all {

@@ -147,7 +147,7 @@ impl ImportOptOuts {
         }
         if has_numeric_ids {
             result.warnings.push(
-                "Some entries are not complete phone numbers. They block only messages to exactly that id."
+                "Some entries are not complete phone numbers. They block only messages to that exact recipient."
                     .into(),
             );
         }

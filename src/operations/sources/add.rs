@@ -132,8 +132,7 @@ fn describe(installed: &Installed, name: &str, path: &str, agent: &str) -> Strin
     } else if owner.as_deref() == Some(agent) {
         format!(
             "Applications can now insert messages into the {table} table in {path}.\n\
-             The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or one that reads \
-             before it writes can fail with \"database is locked\". The agent never writes to a source that is added with --follow."
+             The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or a transaction that reads before it writes can fail with \"database is locked\". The agent never writes to a source that is added with --follow."
         )
     } else {
         format!(

@@ -77,14 +77,14 @@ impl Request for FollowSource {
             kept.dismiss_missed()?;
             if kept.accept_columns(&table.columns)? {
                 lines.push(
-                    "The table is accepted without the columns that it has lost. Messages on hold stay on hold."
+                    "The table is accepted without its missing columns. Messages on hold stay on hold."
                         .into(),
                 );
             }
 
             if let Some(choice) = self.existing {
                 let line = if followed_file(&*operator.read()?, name)?.is_some() {
-                    "--existing has no effect, because the source is followed already."
+                    "--existing has no effect, because the source is already followed."
                 } else {
                     kept.choose_for_unread(choice, table.last_assigned_id)?;
                     "--existing applies to the rows that were inserted since the source was removed."
@@ -93,7 +93,7 @@ impl Request for FollowSource {
             }
 
             let line = if adopt::served_by(&mirror)? == Some(agent) {
-                "Its mirror is kept, so reading continues where it had stopped."
+                "Its mirror is kept, so reading continues where it left off."
             } else {
                 "Its mirror belongs to another agent. Run `onceward adopt` to transfer it to this agent."
             };
@@ -215,8 +215,7 @@ fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusa
     Ok(())
 }
 
-pub(super) const NO_AUTOINCREMENT: &str =
-    "has no AUTOINCREMENT on onceward_log.id, so rows that are deleted unread can go unnoticed";
+pub(super) const NO_AUTOINCREMENT: &str = "has no AUTOINCREMENT on onceward_log.id, so rows deleted before they are read can go unnoticed";
 
 /// Creates the mirror. It appears with the operator's choice applied to every existing row, or not
 /// at all.

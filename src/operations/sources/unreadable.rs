@@ -26,7 +26,7 @@ pub(crate) fn steps_for_all(inbox: &Connection) -> rusqlite::Result<Vec<String>>
 
 fn steps(name: &str, path: &str) -> String {
     format!(
-        "The source {name} cannot be read, so none of its messages is sent.\n  \
+        "The source {name} cannot be read, so none of its messages can be sent.\n  \
          - Put the application's database back at {path}, from its own backup, with its owner and group.\n  \
          - Add the agent to that GROUP: `sudo usermod -aG GROUP onceward`, and `sudo systemctl restart onceward`.\n  \
          - Start the application once `onceward adopt` has succeeded. Its earlier rows are held."

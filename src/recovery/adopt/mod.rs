@@ -177,7 +177,7 @@ impl Adopted {
         let outcome = if has_all {
             "are sent as usual"
         } else {
-            "of the other sources are sent"
+            "from the other sources are sent"
         };
         let missing: String = missing.into_iter().map(|steps| steps + "\n").collect();
         Ok(format!(

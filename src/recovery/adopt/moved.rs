@@ -66,7 +66,7 @@ fn check_unused(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
     let reader = operator.read()?;
     let retired = &mark.retirement;
     if inbox::agent_id(&reader)? != retired.agent {
-        return Err(refuse("a plain `adopt` has been started already"));
+        return Err(refuse("`adopt` has already been run without --moved"));
     }
 
     let witness = Witness::open_to_read(&operator.settings.agent.state_dir)?;

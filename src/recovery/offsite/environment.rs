@@ -204,7 +204,7 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     let invalid = |what: &str| Refusal::new(Kind::Settings, format!("{}{what}", file.display()));
     let unreadable = |error: std::io::Error| match error.kind() {
         ErrorKind::NotFound => {
-            invalid(" does not exist. Write RESTIC_REPOSITORY and RESTIC_PASSWORD into it")
+            invalid(" does not exist. Create it with RESTIC_REPOSITORY and RESTIC_PASSWORD")
         }
         _ => Refusal::unreadable(file, &error),
     };
@@ -212,14 +212,14 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     require_own(file)?;
     if std::fs::metadata(file).map_err(unreadable)?.mode() & 0o077 != 0 {
         return Err(invalid(&format!(
-            " is open to other users. Run `sudo chmod 600 {}`",
+            " is accessible to other users. Run `sudo chmod 600 {}`",
             file.display()
         )));
     }
 
     parse(&lines::read_file(file).map_err(unreadable)?).map_err(|line| {
         invalid(&format!(
-            ":{line}: must be NAME=value. Put a value that has blanks, quotes, $, ~ or \\ in single quotes, and a blank before a comment's #"
+            ":{line}: must be NAME=value. Use single quotes around a value that contains spaces, quotes, $, ~ or \\, and put a space before a comment's #"
         ))
     })
 }

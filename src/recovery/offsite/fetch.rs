@@ -33,7 +33,7 @@ impl Repository {
         let snapshots = restic.open(Cache::Bypass)?;
         if snapshots.newest_of_each().next().is_none() {
             return Err(Refusal::not_found(
-                "the repository has no snapshot of Onceward",
+                "the repository has no Onceward snapshots",
             ));
         }
         Ok(Self { restic, snapshots })
@@ -71,7 +71,7 @@ impl Repository {
             is_sample = usage == Usage::Initialised;
             if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
                 confirm(format!(
-                    "This server has messages of its own, and did not store the branch {}. A restore merges the two for good, which is right if this server replaces that one.",
+                    "This server has messages of its own, and the branch {} was backed up by another server. Restoring merges the two permanently, so continue only if this server replaces that one.",
                     snapshot.branch
                 ))?;
             }
@@ -103,7 +103,7 @@ impl Repository {
             && matches!(usage(state_dir), Ok(Usage::HasHistory) | Err(_))
         {
             let text = format!(
-                "the restored settings name {}, which has databases. For a drill, set another state_dir and socket in {}. Then repeat this command, which otherwise restores over them",
+                "the restored settings name {}, which already has databases. Repeating this command restores over them. For a drill, first set another state_dir and socket in {}",
                 state_dir.display(),
                 settings_file.display()
             );
@@ -135,7 +135,7 @@ impl Repository {
         say(restored.in_words(&settings.agent.timezone));
         if let Some(name) = record.namesakes.first() {
             say(format!(
-                "This branch was begun without the opt-outs and keys of {name}. Before `adopt`, also run `sudo onceward restore --offsite {name}`."
+                "This branch was started without the opt-outs and keys of {name}. Before `adopt`, also run `sudo onceward restore --offsite {name}`."
             ));
         }
         Ok(settings)

@@ -95,7 +95,7 @@ impl Restic {
         Err(output::refusal(
             "restic cannot open the repository",
             &self.0.redact(&errors),
-            "it does not answer",
+            "it is not responding",
         ))
     }
 
@@ -199,7 +199,7 @@ impl Restic {
             .find(|snapshot| listed.find(&snapshot.id).is_some())
         {
             Some(kept) => Err(Refusal::unavailable(format!(
-                "the repository still lists the expired snapshot {}. Give this server the right to delete",
+                "the repository still lists the expired snapshot {}. Give this server permission to delete snapshots",
                 kept.short_id()
             ))),
             None => Ok(()),

@@ -21,7 +21,7 @@ pub(super) fn version(text: &str) -> Option<(u32, u32)> {
 pub(super) fn cannot_start(error: io::Error) -> Refusal {
     match error.kind() {
         io::ErrorKind::NotFound => Refusal::unavailable(
-            "restic is not installed. Install it, as with `sudo apt install restic`",
+            "restic is not installed. Install it, for example with `sudo apt install restic`",
         ),
         _ => Refusal::unavailable(format!("restic cannot be started: {error}")),
     }

@@ -151,7 +151,7 @@ impl Setup {
         let manifest = fs::read(contents.join(MANIFEST)).map_err(|error| damaged(&error))?;
         let mut setup: Self = serde_json::from_slice(&manifest).map_err(|error| damaged(&error))?;
         if setup.format > FORMAT || setup.files.is_empty() {
-            return Err(damaged(&"a later release of Onceward has stored them"));
+            return Err(damaged(&"they were stored by a later release of Onceward"));
         }
 
         for file in &mut setup.files {

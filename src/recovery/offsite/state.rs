@@ -18,7 +18,7 @@ use crate::store::inbox::{self, Witness};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
-pub(super) const FRESH: &str = "this server has had no message or opt-out yet";
+pub(super) const FRESH: &str = "this server has no messages or opt-outs yet";
 
 pub(super) struct State {
     /// A digest of the agent's id.
@@ -42,7 +42,7 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
     }
     if inbox::needs_adopt(&inbox)?.is_some() {
         return Ok(Some(
-            "these databases are restored or copied, and wait for `onceward adopt`",
+            "these databases were restored or copied, and are waiting for `onceward adopt`",
         ));
     }
     if !is_witnessed {

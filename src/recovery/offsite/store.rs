@@ -136,7 +136,7 @@ impl Run<'_> {
             self.look_for_namesakes(&snapshots, &host)?;
         }
         if let Some(why) = objection {
-            (self.say)(format!("Nothing is stored, because {why}."));
+            (self.say)(format!("Nothing was stored, because {why}."));
             return Ok(None);
         }
 
@@ -318,7 +318,7 @@ impl Run<'_> {
         if self.record.proven.replace(newest.id.clone()).is_none() {
             let secrets = restic.0.needed_for_restore();
             (self.say)(format!(
-                "Keep a copy of {secrets} away from this server. Nothing can be restored without that."
+                "Keep a copy of {secrets} away from this server. Otherwise, the backup cannot be restored."
             ));
         }
         Ok(())

@@ -60,7 +60,7 @@ impl Workspace {
         let place = on_disk();
         if !has_room(&place, 2 * disk::FREE_MIN) {
             let text = format!(
-                "neither the memory nor {} has room for a working copy of {} MiB",
+                "neither memory nor {} has room for a working copy of {} MiB",
                 place.display(),
                 needed >> 20
             );

@@ -41,7 +41,7 @@ impl Restored {
         lines.extend(self.kept());
         if self.is_confirmed {
             lines.push(
-                "The previous inbox.db was intact and up to date, so it is known which messages were sent."
+                "The previous inbox.db was intact and up to date, so the record of sent messages is complete."
                     .into(),
             );
         }
@@ -53,7 +53,7 @@ impl Restored {
         }
         if self.lacks_outbox {
             lines.push(
-                "The backup has no outbox.db, so it lacks the messages that had not been ingested."
+                "The backup has no outbox.db, so messages that had not been ingested are missing."
                     .into(),
             );
         }
@@ -78,7 +78,7 @@ impl Restored {
                  1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
                  2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
                  3. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after step 4.\n  \
-                 4. Start the agent, as with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps: first lists and jobs, and then cancellations and erasures.",
+                 4. Start the agent, for example with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps: first lists and jobs, and then cancellations and erasures.",
                 period.in_words(zone)
             ),
             None if self.called_off.is_some() => {
@@ -114,7 +114,7 @@ impl Restored {
             return None;
         }
         Some(format!(
-            "Kept from them what is newer than the backup: {}.",
+            "Newer than the backup, and kept from the previous databases: {}.",
             kept.join(", ")
         ))
     }

@@ -104,7 +104,7 @@ impl Reloader {
             return;
         };
         match self.apply(&mut services, settings) {
-            Ok(()) => log::info!("a secret of a closed destination has changed, and is now in use"),
+            Ok(()) => log::info!("the secret for a failing destination changed and is now in use"),
             Err(error) => log::debug!("a changed secret is not in use yet: {error}"),
         }
     }

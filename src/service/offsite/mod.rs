@@ -21,11 +21,11 @@ use crate::store::inbox;
 pub(crate) const FILE: &str = "offsite.json";
 /// Snapshots expire at this age.
 pub(crate) const KEPT_DAYS: i64 = 14;
-pub(crate) const TWO_SERVERS: &str = "If both are in use, both may send the same messages";
+pub(crate) const TWO_SERVERS: &str = "If both are in use, they may send the same messages";
 pub(crate) const NOT_RESTORED: &str =
     "The off-site repository has another server's data under this server's name";
-pub(crate) const SAMPLE_PASSWORD: &str = "the repository's password is the one from the manual, so whoever gets a copy can read it. \
-     Put a password of your own and a new repository into restic.env, and delete the old repository";
+pub(crate) const SAMPLE_PASSWORD: &str = "the repository's password is the one from the manual, so anyone with a copy \
+    can read it. Set your own password and a new repository in restic.env, and delete the old repository";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -168,7 +168,7 @@ impl Guard {
             .connection
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let mut saved = Err(super::other("another program has begun a new WAL"));
+        let mut saved = Err(super::other("another program started a new WAL"));
         if self.writers == Writers::Agent || hold.side_files.allow_checkpoint() {
             // Not `wal::make_durable`: a program that opens the database just now would rebuild the
             // shared index from its empty WAL.

@@ -72,7 +72,8 @@ pub(crate) fn group_warning(path: &Path) -> Option<String> {
         return None;
     }
 
-    let warning = "has another group than the files that the agent creates beside it, which can lock the application out. Give its folder the \
+    let warning = "has a different group from the files that the agent creates next to it, which \
+        can lock the application out. Give its folder the \
          same group, and run `chmod g+s` on the folder";
     Some(warning.to_owned())
 }

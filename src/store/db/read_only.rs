@@ -30,7 +30,7 @@ const NEW_WAL_AGE: Duration = Duration::from_millis(100);
 /// How long to wait for such a connection to close.
 const NEW_WAL_WAIT_MS: u16 = 50;
 
-const HOT_JOURNAL: &str = "a program crashed during a transaction, and has left a hot journal. The agent does not write to this database. \
+const HOT_JOURNAL: &str = "a program crashed during a transaction and left a hot journal. The agent does not write to this database. \
                            Start the application, which rolls the transaction back";
 
 /// Why an attempt to read has failed.

@@ -56,7 +56,7 @@ fn an_empty_audit_log_lets_nothing_go_again() {
         .expect("emptied");
     has(
         &world.exits(1, &["resend", "cancelled"]),
-        "has cancelled it",
+        "it was cancelled",
     );
 }
 

@@ -216,7 +216,7 @@ fn the_agent_settles_what_the_vendor_has_and_releases_nothing() {
     wait("four are sent", || world.count("SENT") == 4);
     agent.stop();
 
-    has(&recover(&world), "asks the vendor");
+    has(&recover(&world), "checking with the vendor");
     world.exits(0, &["cancel", &cancelled[0], &cancelled[1]]);
     let _agent = world.start();
     sent.iter()

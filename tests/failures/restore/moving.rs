@@ -174,7 +174,7 @@ fn calling_the_move_off_makes_the_backup_an_ordinary_one() {
     let world = World::new();
     let id = world.insert("order");
     retire(&world);
-    has(&restore(&world), "called off");
+    has(&restore(&world), "The move is cancelled");
     world.exits(0, &["adopt", "--moved"]);
     let agent = world.start();
     [id, world.insert("new")]

@@ -81,7 +81,7 @@ fn only_a_change_is_uploaded() {
     repository.give_to(&world);
     let hook = Receiver::start();
     let agent = world.start_with(&[("HOOK", &hook.url("/"))]);
-    assert!(store(&world).contains("no message or opt-out yet"));
+    assert!(store(&world).contains("no messages or opt-outs yet"));
     assert!(world.command(&["check"]).out.contains(UNPROVEN));
 
     world.ends(&world.insert("a"), "SENT", 1);
@@ -194,7 +194,7 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
     hurry(&world, "the drill has run", || {
         world.now_ms() > drill_ends_ms
     });
-    assert!(store(&world).contains("wait for `onceward adopt`"));
+    assert!(store(&world).contains("waiting for `onceward adopt`"));
     assert!(
         world
             .command(&["check", "--alerts"])
@@ -414,7 +414,7 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     // A new disk does not take the branch's place, and `init`'s settings give way.
     other.lose_disk();
     other.skip(15 * DAY);
-    assert!(store(&other).contains("Nothing is stored"));
+    assert!(store(&other).contains("Nothing was stored"));
     other.configure("timeout = '9s'");
     let asked = other.exits(64, &["restore", "--offsite"]);
     let second = asked

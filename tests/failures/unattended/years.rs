@@ -81,7 +81,7 @@ fn undecided_messages_end_after_counted_days_and_send_nothing() {
         agent
             .log()
             .lines()
-            .any(|line| line.contains("alert: ") && line.contains("nobody decided"))
+            .any(|line| line.contains("alert: ") && line.contains("[retention] undecided"))
     });
 
     assert!(
@@ -121,7 +121,7 @@ fn without_the_setting_they_stay_and_their_age_is_named() {
         world
             .command(&["check"])
             .out
-            .contains("1 message has waited for a decision")
+            .contains("1 message has waited over")
     );
     assert!(
         world

@@ -55,6 +55,12 @@ fn a_running_agent_alerts_and_sends_nothing_until_the_repair() {
     app.assert_intact();
     app.expect(AFTER_REPAIR);
     app.onceward("check --ledger");
+
+    let shown = app.onceward("show moved --json");
+    assert!(
+        shown.contains("the send time of its row was changed"),
+        "{shown}"
+    );
 }
 
 #[test]

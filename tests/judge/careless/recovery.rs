@@ -170,7 +170,7 @@ impl Branch {
         if self
             .run(&["status"])
             .out
-            .contains("list uploads of the missing period")
+            .contains("list uploads from the missing period")
         {
             self.upload_every_row();
         }

@@ -206,7 +206,7 @@ fn a_list_and_check_warn_of_a_partial_audience() {
         "--dry-run",
     ]);
     for said in [preview, world.command(&["check"]).text()] {
-        assert!(said.contains("only a part of the recipients"), "{said}");
+        assert!(said.contains("covers only some recipients"), "{said}");
     }
 }
 
@@ -258,7 +258,7 @@ fn buttons_that_kakao_would_refuse_are_named() {
     for (button, expected) in [
         (
             json!({"type": "AC", "name": "친구 추가"}),
-            "must have the name 채널 추가",
+            "must be named 채널 추가",
         ),
         (json!({"type": "AC", "name": "채널 추가"}), "1 new"),
         (
@@ -286,9 +286,13 @@ fn a_character_that_only_the_fallback_lacks_is_named_with_its_remedy() {
     let mut payload = json!({"text": "#{name}님", "alimtalk": {"template": "t", "text": "#{name}님"}, "variables": {"name": "고객🌸"}});
     let said = dry_run(&shop, "biz", &payload);
     assert!(
-        ["only the fallback", "U+1F338", "leave out the outer text"]
-            .iter()
-            .all(|part| said.contains(part)),
+        [
+            "the fallback text cannot be sent",
+            "U+1F338",
+            "omit the outer text"
+        ]
+        .iter()
+        .all(|part| said.contains(part)),
         "{said}"
     );
 

@@ -72,7 +72,11 @@ fn the_first_messages_are_cancelled_after_the_inbox_was_rebuilt_or_the_command_f
         run(&world, 0, &[line("a")]);
 
         let said = world.exits(i32::from(!has_reason), &["cancel", "--job", "shipped"]);
-        assert_eq!(said.contains("cannot tell"), !has_reason, "{said}");
+        assert_eq!(
+            said.contains("it is unclear whether"),
+            !has_reason,
+            "{said}"
+        );
         has(&world, if has_reason { "a=CANCELLED" } else { "a=HELD" });
     }
 }

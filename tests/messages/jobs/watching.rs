@@ -17,7 +17,7 @@ fn a_failed_program_queues_nothing_and_none_of_its_words_are_stored() {
             "SQL error",
         ),
         ("yes", "15m", "more than 10 MiB"),
-        ("sleep 600 &", "1s", "did not end"),
+        ("sleep 600 &", "1s", "did not finish"),
     ] {
         let script = format!("cat {file}; echo hunter2 >&2; {script}");
         world.exits(
@@ -95,7 +95,7 @@ fn a_server_that_was_off_catches_up_and_reports_the_gap() {
     let _agent = world.start();
     assert_eq!(problems(&world), "");
 
-    assert!(run(&world, 0, &[line("a")]).contains("a gap of 4 d"));
+    assert!(run(&world, 0, &[line("a")]).contains("first successful run in 4 d"));
     world.skip(13 * HOUR);
     run(&world, 0, &[]);
     assert_eq!(problems(&world), "JOB_GAP");

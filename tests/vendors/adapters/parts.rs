@@ -88,13 +88,13 @@ fn each_vendor_gets_every_part() {
 fn a_part_that_cannot_be_carried_parks_the_message_with_its_name() {
     let map = json!({"buttons": [{"name": "Way", "type": "MP", "map_address": "Seoul"}]});
     for (vendor, parts, named) in [
-        (NHN, map.clone(), "buttons[0], of the type MP"),
+        (NHN, map.clone(), "buttons[0], of type MP"),
         (
             SOLAPI,
             json!({"buttons": [{"name": "Chat", "type": "BC", "chat_extra": "7"}]}),
             "buttons[0].chat_extra",
         ),
-        (SOLAPI, map, "buttons[0], of the type MP"),
+        (SOLAPI, map, "buttons[0], of type MP"),
         (
             NHN,
             json!({"quick_replies": vec![json!({"name": "Yes", "type": "BK"}); 6]}),
@@ -153,7 +153,7 @@ fn a_templates_parts_are_checked_with_the_settings_and_shown_as_what_they_are() 
     with_item("Department");
     let done = world.command(&["check"]);
     assert!(
-        done.code == 78 && done.text().contains("6 are allowed"),
+        done.code == 78 && done.text().contains("the limit is 6"),
         "{}",
         done.text()
     );

@@ -81,7 +81,7 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
     let country = text(payload, "country")?;
     if country.is_some_and(|code| !(1..=COUNTRY_CHARS_MAX).contains(&code.chars().count())) {
         return Err(Unfit::payload(format!(
-            "\"country\" has 1 to {COUNTRY_CHARS_MAX} characters"
+            "\"country\" must have 1 to {COUNTRY_CHARS_MAX} characters"
         )));
     }
 
@@ -103,7 +103,7 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
         && !(code.len() == RESELLERCODE_DIGITS && code.bytes().all(|byte| byte.is_ascii_digit()))
     {
         return Err(Unfit::payload(format!(
-            "\"resellercode\" has {RESELLERCODE_DIGITS} digits"
+            "\"resellercode\" must have {RESELLERCODE_DIGITS} digits"
         )));
     }
 
@@ -158,7 +158,7 @@ fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
             }
             "account" | "to" | "refkey" => {
                 return Err(Unfit::payload(format!(
-                    "{key:?} is added by the agent; take it out of the payload"
+                    "{key:?} is added by the agent; remove it from the payload"
                 )));
             }
             // A key could be a phone number by mistake, so only an identifier is quoted.
@@ -190,7 +190,7 @@ fn channel(kind: &str) -> Result<Channel, Unfit> {
         "ft" | "fi" => {
             "friend talk (ft, fi) was removed from the vendor's API on 2026-05-18; use a brand message (ut to ua)"
         }
-        _ => "the type is none of sms lms mms at ai ut ui uw ul uc um up ua rcs ntalk",
+        _ => "the type must be one of sms lms mms at ai ut ui uw ul uc um up ua rcs ntalk",
     }))
 }
 
@@ -215,7 +215,7 @@ fn fallbacks(
     };
     if resend.keys().any(|key| key != "first" && key != "second") {
         return Err(Unfit::payload(
-            "\"resend\" has only \"first\" and \"second\"",
+            "\"resend\" may contain only \"first\" and \"second\"",
         ));
     }
 
@@ -223,7 +223,7 @@ fn fallbacks(
     let second = text(resend, "second")?;
     let Some(first) = first else {
         if second.is_some() {
-            return Err(Unfit::payload("resend has a second and no first"));
+            return Err(Unfit::payload("resend.second needs resend.first"));
         }
         return Ok(());
     };
@@ -237,8 +237,8 @@ fn fallbacks(
     };
     if !allowed {
         return Err(Unfit::payload(match main {
-            Channel::Text => "a text message (sms, lms, mms) can have no fallback",
-            Channel::Talktalk => "a Talktalk message can have no fallback",
+            Channel::Text => "a text message (sms, lms, mms) cannot have a fallback",
+            Channel::Talktalk => "a Talktalk message cannot have a fallback",
             _ => "resend.first is a channel that cannot follow this type",
         }));
     }
@@ -290,7 +290,7 @@ fn object<'a>(
 
 pub(super) fn too_long(what: &str, measured: usize, unit: &str, allowed: usize) -> Unfit {
     Unfit::new(ReasonCode::TooLong.with(format_args!(
-        "{what} has {measured} {unit}, {allowed} are allowed"
+        "{what} has {measured} {unit}; the limit is {allowed}"
     )))
 }
 

@@ -70,12 +70,12 @@ fn the_reference_has_32_bytes() {
     let because = |id: &str| encode_as(id, TO, &sms).expect_err("too long");
     assert_eq!(
         because(&"r".repeat(33)),
-        "TOO_LONG: message id has 33 bytes, 32 are allowed"
+        "TOO_LONG: message id has 33 bytes; the limit is 32"
     );
     // Eleven Korean characters are 33 bytes.
     assert_eq!(
         because(&"가".repeat(11)),
-        "TOO_LONG: message id has 33 bytes, 32 are allowed"
+        "TOO_LONG: message id has 33 bytes; the limit is 32"
     );
 }
 
@@ -85,7 +85,7 @@ fn texts_are_measured_as_the_network_counts() {
     fits(&sms(&"가".repeat(45)));
     refused(
         &sms(&"가".repeat(46)),
-        "TOO_LONG: sms has 92 bytes, 90 are allowed",
+        "TOO_LONG: sms has 92 bytes; the limit is 90",
     );
     fits(&sms(&("a".repeat(88) + "\n")));
     refused(&sms(&("a".repeat(89) + "\n")), "91 bytes");
@@ -98,8 +98,14 @@ fn texts_are_measured_as_the_network_counts() {
 
     let lms = |subject: &str, text: &str| of("lms", json!({"subject": subject, "message": text}));
     fits(&lms(&"가".repeat(32), &"가".repeat(1000)));
-    refused(&lms("", &"가".repeat(1001)), "lms has 2002 bytes, 2000");
-    refused(&lms(&"가".repeat(33), "a"), "lms subject has 66 bytes, 64");
+    refused(
+        &lms("", &"가".repeat(1001)),
+        "lms has 2002 bytes; the limit is 2000",
+    );
+    refused(
+        &lms(&"가".repeat(33), "a"),
+        "lms subject has 66 bytes; the limit is 64",
+    );
     refused(&lms("é", "a"), "U+00E9");
 }
 
@@ -108,7 +114,10 @@ fn abroad_the_gsm_alphabet_counts() {
     let abroad = |text: &str| with(of("sms", json!({ "message": text })), "country", json!("1"));
     fits(&abroad(&"é".repeat(140)));
     fits(&abroad(&"가".repeat(70)));
-    refused(&abroad(&("a".repeat(70) + "가")), "142 bytes, 140");
+    refused(
+        &abroad(&("a".repeat(70) + "가")),
+        "142 bytes; the limit is 140",
+    );
     let lms = |bytes| {
         with(
             of("lms", json!({"message": "a".repeat(bytes)})),
@@ -117,14 +126,14 @@ fn abroad_the_gsm_alphabet_counts() {
         )
     };
     fits(&lms(420));
-    refused(&lms(421), "421 bytes, 420");
+    refused(&lms(421), "421 bytes; the limit is 420");
     refused(
         &with(
             alimtalk(json!({"message": "a".repeat(1001)})),
             "country",
             json!("1"),
         ),
-        "1001 characters, 1000",
+        "1001 characters; the limit is 1000",
     );
     assert_eq!(
         encode_as(ID, "+1 212 555 0100", &abroad("a").to_string()).expect("fits")["to"],
@@ -147,24 +156,24 @@ fn alimtalk_limits() {
     ));
     refused(
         &alimtalk(json!({"message": "가".repeat(1301)})),
-        "at message has 1301 characters, 1300",
+        "at message has 1301 characters; the limit is 1300",
     );
     refused(
         &alimtalk(json!({"title": "가".repeat(51)})),
-        "at title has 51 characters, 50",
+        "at title has 51 characters; the limit is 50",
     );
     refused(
         &alimtalk(json!({"header": "가".repeat(17)})),
-        "at header has 17 characters, 16",
+        "at header has 17 characters; the limit is 16",
     );
     refused(&alimtalk(json!({"senderkey": ""})), "no \"senderkey\"");
     refused(
         &alimtalk(json!({"senderkey": "s".repeat(41)})),
-        "41 characters, 40",
+        "41 characters; the limit is 40",
     );
     refused(
         &alimtalk(json!({"templatecode": "t".repeat(33)})),
-        "33 characters, 32",
+        "33 characters; the limit is 32",
     );
     refused(
         &of("ai", json!({"senderkey": "s", "message": "a"})),
@@ -177,19 +186,19 @@ fn alimtalk_limits() {
     ));
     refused(
         &alimtalk(json!({"button": vec![button(1); 6]})),
-        "at has 6 of button, 5",
+        "at has 6 entries in button; the limit is 5",
     );
     refused(
         &alimtalk(json!({"button": [button(1), button(29)]})),
-        "at button 2 name has 29 characters, 28",
+        "at button 2 name has 29 characters; the limit is 28",
     );
     refused(
         &alimtalk(json!({"quickreply": vec![button(1); 11]})),
-        "at has 11 of quickreply, 10",
+        "at has 11 entries in quickreply; the limit is 10",
     );
     refused(
         &alimtalk(json!({"quickreply": [button(15)]})),
-        "at quickreply 1 name has 15 characters, 14",
+        "at quickreply 1 name has 15 characters; the limit is 14",
     );
     refused(
         &alimtalk(json!({"button": {"name": "a"}})),
@@ -225,7 +234,7 @@ fn each_required_field_is_checked() {
     );
     refused(
         &with(of("ntalk", ntalk), "resend", json!({"first": "sms"})),
-        "Talktalk message can have no fallback",
+        "Talktalk message cannot have a fallback",
     );
 }
 
@@ -251,7 +260,10 @@ fn removed_and_unknown_types_and_fields() {
             "removed from the vendor's API on 2026-05-18",
         );
     }
-    refused(&of("fax", json!({"message": "a"})), "the type is none of");
+    refused(
+        &of("fax", json!({"message": "a"})),
+        "the type must be one of",
+    );
     refused(
         &json!({"content": {"sms": {"message": "a"}}}),
         "no \"type\"",
@@ -280,7 +292,7 @@ fn removed_and_unknown_types_and_fields() {
     );
     refused(
         &with(sms.clone(), "userinfo", json!("u".repeat(51))),
-        "userinfo has 51 bytes, 50",
+        "userinfo has 51 bytes; the limit is 50",
     );
     refused(
         &with(sms.clone(), "resellercode", json!("12")),
@@ -319,7 +331,7 @@ fn fallbacks_that_could_never_go_out_are_refused() {
         &again(json!({"first": "rcs", "second": "ai"})),
         "resend.second",
     );
-    refused(&again(json!({"second": "sms"})), "no first");
+    refused(&again(json!({"second": "sms"})), "needs resend.first");
     refused(&again(json!({"first": "ft"})), "2026-05-18");
     refused(
         &again(json!({"third": "sms"})),
@@ -331,7 +343,7 @@ fn fallbacks_that_could_never_go_out_are_refused() {
             "resend",
             json!({"first": "lms"}),
         ),
-        "can have no fallback",
+        "cannot have a fallback",
     );
     let rcs = of(
         "rcs",
@@ -357,7 +369,7 @@ fn fallbacks_that_could_never_go_out_are_refused() {
     fits(&recontent(&"가".repeat(45)));
     refused(
         &recontent(&"가".repeat(46)),
-        "recontent.sms has 92 bytes, 90",
+        "recontent.sms has 92 bytes; the limit is 90",
     );
     refused(&recontent("😀"), "recontent.sms has U+1F600");
     // Without a text of its own, the SMS takes the main one.
@@ -366,7 +378,10 @@ fn fallbacks_that_could_never_go_out_are_refused() {
         "resend",
         json!({"first": "sms"}),
     );
-    refused(&long, "which the sms fallback takes over, has 92 bytes, 90");
+    refused(
+        &long,
+        "which the sms fallback reuses, has 92 bytes; the limit is 90",
+    );
     fits(&with(
         long,
         "recontent",

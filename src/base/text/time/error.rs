@@ -8,7 +8,7 @@ pub(crate) enum TimeError {
         "is not a date or time. Write it as 2027-01-05 14:30, or as 14:30 in a column of times"
     )]
     UnrecognizedCell,
-    #[error("has another time than the cell with the date")]
+    #[error("conflicts with the time in the date cell")]
     TwoTimes,
     #[error("names a date or time that does not exist")]
     OutOfRange,

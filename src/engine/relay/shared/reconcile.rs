@@ -83,7 +83,7 @@ impl Membership {
 
         if !lost.is_empty() {
             log::warn!(
-                "source {source}: {} messages belong to another agent now",
+                "source {source}: {} messages now belong to another agent",
                 lost.len()
             );
         }

@@ -189,7 +189,9 @@ impl SettleFromList {
         } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.overlong_rows.first()) {
             format!("row {row} is too long to read")
         } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.joined_rows.first()) {
-            format!("row {row} has a quotation mark that joins the following rows. Remove it")
+            format!(
+                "row {row} has an unmatched quotation mark that merges the rows after it. Remove it"
+            )
         } else if let Some(name) = &self.result_column
             && !has(Role::Result)
         {

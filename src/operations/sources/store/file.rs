@@ -88,7 +88,7 @@ impl<'a> FileSource<'a> {
             .and_then(|inbox| FollowedPath::read(&inbox, name).ok()?);
         if let Some(FollowedPath { named, target }) = path.filter(FollowedPath::has_lost_its_link) {
             let text = format!(
-                "{named} is gone, so the agent reads the file that it led to. If that is right, run `onceward source add {name} {target} --follow`"
+                "{named} is gone, so the agent reads the file that it pointed to. If that is right, run `onceward source add {name} {target} --follow`"
             );
             verdicts.add(Grade::Warning, what, text);
         }

@@ -87,7 +87,7 @@ pub(crate) fn scrub(path: &Path, pause: Pause<'_>) -> Result<(), ScrubError> {
         }
     }
     Err(ScrubError::Unusable(
-        "is written too quickly to erase deleted text now".into(),
+        "is too busy to erase deleted text right now".into(),
     ))
 }
 

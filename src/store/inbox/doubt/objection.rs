@@ -197,7 +197,7 @@ impl fmt::Display for Objection {
             }
             Self::Copied => "it was resent, and the customer may have the copy. See `onceward show`",
             Self::Superseded => "a correction with its key has been released. Use `onceward cancel` with this ID",
-            Self::Cancelled => "the application or an operator has cancelled it, or its row in a list has changed",
+            Self::Cancelled => "it was cancelled, so it cannot be sent again. See `onceward show`",
             Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available, and run `onceward adopt`",
             Self::CancelledInDoubt => CANCELLED_IN_DOUBT,
             Self::Unproven(Status::Pending | Status::Sending) => "it has not finished yet",

@@ -167,7 +167,7 @@ impl Turn<'_> {
 
         let mut doubt = None;
         if is_doubted && !is_known || MissingPeriod::read(self)?.is_some() {
-            let detail = "its job may have sent it in a period that a restore has lost";
+            let detail = "its job may have sent it during the period lost in a restore";
             doubt = Some(ReasonCode::Adopted.with(detail));
         }
 

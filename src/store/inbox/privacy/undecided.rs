@@ -124,7 +124,7 @@ impl Turn<'_> {
     /// Ends a message. It expires if it was certainly never sent, and is otherwise wiped as an
     /// ERROR.
     fn end(&self, record: &Record) -> Result<()> {
-        const WHY: &str = "nobody decided within [retention] undecided";
+        const WHY: &str = "it was not resolved within the time set by [retention] undecided";
 
         if record.status.is_waiting() {
             self.hold_those_behind(record)?;
@@ -163,7 +163,8 @@ impl Turn<'_> {
             )?
             .collect::<Result<_>>()?;
 
-        let reason = ReasonCode::Hold.with("it has waited behind a message that nobody decided");
+        let reason =
+            ReasonCode::Hold.with("it was waiting behind a message that was never resolved");
         self.hold(&ids, &reason)
     }
 }

@@ -112,7 +112,7 @@ impl Turn<'_> {
         }
 
         let reason = ReasonCode::Adopted
-            .with("its row may have been uploaded and sent in a period that a restore has lost");
+            .with("its row may have been uploaded and sent during the period lost in a restore");
         self.add_holds(id, &Holds::parse(Some(&reason)))?;
         self.add_doubt(id, Cause::Unrecorded)?;
         // A new revision makes any change of this row in the lost history count as a fork.

@@ -22,7 +22,7 @@ pub(crate) struct Retirement {
 }
 
 impl Retirement {
-    pub(crate) const EXPLANATION: &str = "this server was retired by `onceward backup --final`. To call the move off, restore that backup \
+    pub(crate) const EXPLANATION: &str = "this server was retired by `onceward backup --final`. To cancel the move, restore that backup \
                                           here and run `onceward adopt --moved`";
 
     pub(crate) fn exists(inbox: &Connection) -> rusqlite::Result<bool> {

@@ -84,7 +84,7 @@ impl Turn<'_> {
         };
 
         let reason = ReasonCode::NoResult
-            .with("the vendor accepted it, but had not reported its delivery a day later");
+            .with("the vendor accepted it, but sent no delivery report within a day");
         for (_, id, destination) in &rows {
             if !destination.as_deref().is_some_and(&has_reports) {
                 continue;

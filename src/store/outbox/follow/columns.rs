@@ -134,9 +134,9 @@ impl ColumnHistory {
         let lost = Vec::from_iter(self.lost(&self.current)).join(", ");
         let gained = successors.join(", ");
         let effect = if self.has_held_rows {
-            "Messages were held, because a new column had a value that fits a lost one"
+            "Messages were held, because a new column had a value that may belong to a missing column"
         } else {
-            "Messages are sent, unless a new column has a value that fits a lost one"
+            "Messages are sent, unless a new column has a value that may belong to a missing column"
         };
         Some(format!(
             "{TABLE} has lost {lost}, and has gained {}. {effect}",

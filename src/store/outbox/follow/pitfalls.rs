@@ -152,7 +152,7 @@ fn fault_of(value: &Value, now_ms: i64) -> Option<&'static str> {
     let read_ms = integer(&creation_time(value.clone()));
     match read_ms.filter(|ms| VALID_TIMES.contains(ms)) {
         None if read_ms.is_none() && *value != Value::Null => {
-            Some("is no time with an offset from UTC, so messages are PARKED")
+            Some("is not a time with a UTC offset, so messages are PARKED")
         }
         None => Some("is missing or impossible, so max_age and restores cannot tell a row's age"),
         Some(ms) if ms > now_ms + CLOCK_SLACK_MS => {

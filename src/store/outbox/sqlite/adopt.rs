@@ -223,7 +223,7 @@ pub(crate) fn requests_to_replay(
 
 /// The owner of a file until `adopt` has read all of it, so that no relay serves it.
 pub(crate) fn interim_owner(agent: &str) -> String {
-    format!("{agent}, which has not taken all of it over yet")
+    format!("{agent}, which has not finished taking it over")
 }
 
 /// Makes `agent` the file's owner, so that no other agent can claim its rows.

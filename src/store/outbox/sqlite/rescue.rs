@@ -29,7 +29,7 @@ pub(crate) fn merge(outbox: &mut Connection, path: &Path) -> Result<(), DbError>
     drop(copy);
 
     log::warn!(
-        "{}: merged the commits that its deleted WAL had",
+        "{}: merged the commits from its deleted WAL",
         path.display()
     );
     std::fs::remove_file(&rescued).map_err(|error| unusable(&error))

@@ -253,7 +253,7 @@ fn why_too_late(record: &Record) -> Option<String> {
     let detail = match record.status {
         Status::Sending => "its request is in flight",
         Status::Sent => "the vendor has already accepted it",
-        Status::Failed => "it was passed to the vendor, and has failed",
+        Status::Failed => "it was passed to the vendor and failed",
         status if status == Status::Error || record.doubt.is_some() => {
             "it may have been sent already"
         }

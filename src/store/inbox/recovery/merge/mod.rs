@@ -290,7 +290,7 @@ impl Merger<'_> {
 
                 if content.is_some() {
                     let reason = ReasonCode::OtherContent
-                        .with("its dedup_key has other content in the backup");
+                        .with("its dedup_key has different content in the backup");
                     self.turn.add_holds(id, &Holds::parse(Some(&reason)))?;
                 }
                 if let Some((former, has_same_content)) = row {
