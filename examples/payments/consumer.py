@@ -15,15 +15,24 @@ def die_if(moment: str) -> None:
         os.kill(os.getpid(), signal.SIGKILL)
 
 
-def grant(db: sqlite3.Connection, key: str) -> bool:
+def grant(db: sqlite3.Connection, key: str) -> str:
     """The record and its effect are in one transaction, so both are stored or neither."""
     with db:
-        is_new = db.execute("INSERT INTO applied VALUES (?) ON CONFLICT DO NOTHING", (key,)).rowcount == 1
-        if is_new:
-            db.execute("INSERT INTO points SELECT amount / 100 FROM payment WHERE key = ?", (key,))
+        db.execute("BEGIN IMMEDIATE")
+        (amount,) = db.execute("SELECT amount FROM payment WHERE key = ?", (key,)).fetchone()
+        record = (key, f"amount={amount}")  # the fingerprint has everything that the effect depends on
+
+        if db.execute("INSERT INTO applied (key, fingerprint) VALUES (?, ?) ON CONFLICT DO NOTHING", record).rowcount == 1:
+            db.execute("INSERT INTO points VALUES (?)", (amount // 100,))
+            result = "points granted"
+        elif db.execute("SELECT 1 FROM applied WHERE key = ? AND fingerprint <> ?", record).fetchone():
+            db.execute("INSERT INTO set_aside (key, fingerprint) VALUES (?, ?) ON CONFLICT DO NOTHING", record)
+            result = "set aside because its amount has changed"
+        else:
+            result = "has its points already"
         die_if("before")
     die_if("after")
-    return is_new
+    return result
 
 
 shop = sqlite3.connect("shop.db", timeout=30)
@@ -35,7 +44,7 @@ for line in sys.stdin:
     result = event["data"]
     payment = result["dedup_key"].split("#")[0]  # a resend has a suffix
     if result["status"] == "SENT":
-        verdict = "approved, points granted" if grant(shop, payment) else "approved, has its points already"
+        verdict = f"approved, {grant(shop, payment)}"
     elif result["status"] == "FAILED":
         verdict = f"declined with code {result['vendor_code']}"
     else:

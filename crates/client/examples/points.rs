@@ -7,7 +7,7 @@
 
 use std::io::{BufRead, Write};
 
-use onceward_client::{Message, Outbox, once};
+use onceward_client::{Message, OnceError, Outbox, once};
 use rusqlite::{Connection, Transaction, params};
 use serde::Deserialize;
 use serde_json::json;
@@ -35,7 +35,8 @@ pub fn work(
 ) -> Result<(), Box<dyn std::error::Error>> {
     let mut connection = Connection::open(file)?;
     connection.execute_batch(
-        "CREATE TABLE IF NOT EXISTS account (phone TEXT PRIMARY KEY, points INTEGER NOT NULL)",
+        "CREATE TABLE IF NOT EXISTS account (phone TEXT PRIMARY KEY, points INTEGER NOT NULL);
+         CREATE TABLE IF NOT EXISTS set_aside (event_id TEXT, content TEXT, PRIMARY KEY (event_id, content))",
     )?;
     Outbox::install(&mut connection)?;
 
@@ -49,6 +50,16 @@ pub fn work(
         match result {
             // The event can be acknowledged.
             Ok(points) => writeln!(answers, "{} done: {points} points", event.id)?,
+            // A redelivery would fail again, so acknowledge the event, and leave it to a person.
+            Err(OnceError::OtherContent) => {
+                let set_aside = "INSERT OR IGNORE INTO set_aside VALUES (?1, ?2)";
+                connection.execute(set_aside, [&event.id, &content])?;
+                writeln!(
+                    answers,
+                    "{} set aside: its id was used with different content",
+                    event.id
+                )?;
+            }
             // The event should be redelivered.
             Err(error) => writeln!(answers, "{} failed: {error}", event.id)?,
         }

@@ -104,3 +104,33 @@ fn deliver_and_count() {
         assert_eq!(counts, (5 * events, events, events), "{journal}");
     }
 }
+
+#[test]
+fn a_known_id_with_other_content_is_set_aside() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("points.db");
+    let events = [50, 500, 500, 50]
+        .map(|points| format!(r#"{{"id": "E-1", "phone": "01000000001", "points": {points}}}"#))
+        .join("\n");
+
+    let mut answers = Vec::new();
+    points::work(
+        file.to_str().expect("text"),
+        events.as_bytes(),
+        &mut answers,
+    )
+    .expect("it works");
+    let answers = String::from_utf8(answers).expect("text");
+    assert_eq!(
+        answers.matches("E-1 done: 50 points").count(),
+        2,
+        "{answers}"
+    );
+    assert_eq!(answers.matches("E-1 set aside").count(), 2, "{answers}");
+
+    let shop = rusqlite::Connection::open(file).expect("opened");
+    let set_aside = shop.query_row("SELECT group_concat(content) FROM set_aside", [], |row| {
+        row.get(0)
+    });
+    assert_eq!(set_aside, Ok("01000000001 500".to_owned()));
+}
