@@ -27,6 +27,38 @@ skip_the_night() {
   fi
 }
 
+# After `start`: exits if it is still night by the agent's clock, which its log shows. The last 20 minutes are too short for a run.
+require_daytime() {
+  wait_until grep --quiet ' is ready' agent.log
+  local logged now
+  logged=$(grep --max-count=1 ' is ready' agent.log | cut --delimiter ' ' --fields 1,2)
+  now=$(TZ=KST-9 date --date "$logged" +%H:%M)
+  if [[ $now < 08:00 || $now > 20:29 ]]; then
+    echo "It is $now in Korea, and Kakao delivers advertising only from 08:00 to 20:50." >&2
+    echo "Run this example between 08:00 and 20:30 Korean time, or with a debug build (\`cargo build\`), which can skip the night." >&2
+    exit 75
+  fi
+}
+
+trusts_the_clock() { [[ $(onceward metrics) = *$'\nonceward_clock_trusted 1'* ]]; }
+
+wait_for_a_trusted_clock() {
+  trusts_the_clock && return
+  echo "Waiting for the clock. It is not synchronised, so the agent sends advertising only after it has run for ten minutes without a jump."
+  echo "To avoid the wait, turn on time synchronisation, or use a debug build (\`cargo build\`)."
+
+  local began=$SECONDS minutes=0
+  until trusts_the_clock; do
+    sleep 1
+    if (((SECONDS - began) / 60 > minutes)); then
+      minutes=$((minutes + 1))
+      ((minutes < 15)) || { echo "Gave up: the agent still does not trust the clock." >&2 && cat agent.log >&2 && exit 1; }
+      echo "Still waiting for the clock after $minutes min."
+    fi
+  done
+  echo "The agent now trusts the clock."
+}
+
 step() { printf '\n== %s\n' "$1"; }
 
 wait_until() {

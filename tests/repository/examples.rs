@@ -1,8 +1,11 @@
 //! The examples that play a day, checked by what they print.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
 
-use crate::support::manual;
+use crate::support::{manual, rows_as_text};
 
 fn run(name: &str) -> String {
     let mut example = Command::new(manual::path(&format!("examples/{name}/run")));
@@ -35,12 +38,106 @@ fn the_loyalty_programme_has_its_day() {
     );
     assert!(
         first_with("Kinds:")
-            .contains("Kinds: MONTHLY_AWARDS_CLOSING. Ids for `onceward show`: ow-")
+            .contains("Kinds: MONTHLY_AWARDS_CLOSING. Run `onceward show ow-")
     );
     assert_eq!(
         ["requests: ", "requests: 1, accepted: 1"].map(|text| said.matches(text).count()),
         [5, 5]
     );
+}
+
+/// The loyalty example with a program that ignores the example's clock files, as a release build
+/// does. Its clock shows this hour in Korea, and is not trusted until the file `steady` has 1.
+fn loyalty_at(hour: i64, folder: &Path) -> Command {
+    const HOUR_MS: i64 = 3_600_000;
+    let in_seoul_ms = onceward::clock::wall_ms() + 9 * HOUR_MS;
+    let offset_ms = (hour * HOUR_MS - in_seoul_ms).rem_euclid(24 * HOUR_MS);
+    std::fs::write(folder.join("offset"), offset_ms.to_string()).unwrap();
+    std::fs::write(folder.join("steady"), "600000").unwrap();
+
+    let program = folder.join("onceward");
+    let script = format!(
+        "#!/bin/sh\nONCEWARD_CLOCK_FILE={0}/offset ONCEWARD_CLOCK_STEADY_FILE={0}/steady exec {1} \"$@\"\n",
+        folder.display(),
+        env!("CARGO_BIN_EXE_onceward")
+    );
+    std::fs::write(&program, script).unwrap();
+    std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
+
+    let mut example = Command::new(manual::path("examples/loyalty/run"));
+    example.arg(program);
+    example
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn the_loyalty_programme_says_that_it_waits_for_the_clock() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut example = loyalty_at(12, folder.path());
+    let mut running = example.stdout(Stdio::piped()).spawn().unwrap();
+
+    let mut said = String::new();
+    for line in BufReader::new(running.stdout.take().unwrap()).lines() {
+        let line = line.unwrap();
+        if line.starts_with("Waiting for the clock") {
+            std::fs::write(folder.path().join("steady"), "1").unwrap();
+        }
+        said += &format!("{line}\n");
+    }
+
+    assert!(running.wait().unwrap().success(), "{said}");
+    assert!(said.contains("ten minutes"), "{said}");
+    assert_eq!(said.matches("requests: 1, accepted: 1").count(), 5);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn the_loyalty_programme_does_not_wait_for_the_morning() {
+    let folder = tempfile::tempdir().unwrap();
+    let output = loyalty_at(23, folder.path()).output().unwrap();
+
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(75), "{said}");
+    assert!(said.contains("It is 23:0"), "{said}");
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn the_consumer_recipe_sets_a_known_name_with_other_content_aside() {
+    let page = std::fs::read_to_string(manual::path("docs/developers/events.md")).unwrap();
+    let block_with = |text: &str| {
+        let block = page.split("```").find(|block| block.contains(text));
+        block.expect(text).split_once('\n').unwrap().1
+    };
+    let recipe = block_with("points.db");
+    let changed = recipe.replace("50", "500");
+
+    let without_fingerprints = "CREATE TABLE applied (name TEXT PRIMARY KEY); INSERT INTO applied VALUES ('points for PAYMENT:76')";
+    let upgraded = format!("{without_fingerprints}; {}", block_with("ALTER TABLE"));
+    for earlier in ["", &upgraded] {
+        let folder = tempfile::tempdir().unwrap();
+        let points = rusqlite::Connection::open(folder.path().join("points.db")).unwrap();
+        points.execute_batch(earlier).unwrap();
+        let consume = |script: &str| {
+            let mut shell = Command::new("sh");
+            let status = shell.args(["-c", script]).current_dir(&folder).status();
+            assert!(status.unwrap().success(), "{script}");
+
+            ["points", "set_aside"]
+                .map(|table| rows_as_text(&points, &format!("SELECT * FROM {table}")).unwrap())
+        };
+
+        for _ in 0..2 {
+            assert_eq!(consume(recipe), ["7|50", ""]);
+        }
+        let set_aside = ["7|50", "points for PAYMENT:77|member=7 amount=500"];
+        for script in [&changed, &changed, recipe] {
+            assert_eq!(consume(script), set_aside);
+        }
+        if !earlier.is_empty() {
+            assert_eq!(consume(&recipe.replace(":77", ":76")), set_aside);
+        }
+    }
 }
 
 #[test]
@@ -62,4 +159,5 @@ fn each_approved_payment_gets_its_points_once() {
         [3, 1, 2]
     );
     assert!(said.contains("has its points already") && said.ends_with("Points: 500\n"));
+    assert_eq!(said.matches("PAYMENT:1 approved, set aside").count(), 1);
 }
