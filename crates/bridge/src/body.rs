@@ -30,7 +30,7 @@ pub fn parse_with_id(body: &[u8], id: Option<&str>) -> Parsed {
 
     if !fields.contains_key("dedup_key") {
         let id = id.filter(|id| !id.is_empty()).ok_or(
-            "there is neither a message_id nor a dedup_key, so the message cannot be deduplicated",
+            "the message has neither a message_id nor a dedup_key, so it cannot be deduplicated",
         )?;
         fields.insert("dedup_key".into(), to_raw_value(id).expect("text is JSON"));
     }

@@ -26,7 +26,7 @@ use signal_hook::iterator::Signals;
 
 use crate::broker::Broker;
 
-/// Carries messages between RabbitMQ and Onceward
+/// Relays messages between RabbitMQ and Onceward
 #[derive(Parser)]
 #[command(version, arg_required_else_help = true)]
 #[command(group(ArgGroup::new("direction").required(true).multiple(true).args(["take", "listen"])))]

@@ -118,7 +118,9 @@ fn publish(
     }
     let link = match link {
         Some(link) if link.is_blocked() => {
-            return Err("RabbitMQ blocks publishing while its memory or disk is full".into());
+            return Err(
+                "RabbitMQ has blocked publishing because it is low on memory or disk space".into(),
+            );
         }
         Some(link) if link.is_usable() => link,
         _ => link.insert(broker.connect().map_err(|error| error.to_string())?),

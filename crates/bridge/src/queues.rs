@@ -126,8 +126,8 @@ fn reserve_for_receiver(
 
     broker.declare(link, mark, Some(&arguments)).map_err(|error| match refusal(&*error) {
         Some(AMQPSoftError::PRECONDITIONFAILED) => format!(
-            "the queue is reserved for an outbox with a different identity than this one ({id}). {changes_when}. If this outbox \
-             replaces the previous one, and nothing consumes into that one any more, delete the empty queue {mark}. Otherwise use a \
+            "the queue is reserved for a different outbox; this one has the identity {id}. {changes_when}. If this outbox \
+             replaces the previous one, and no bridge feeds that one any more, delete the empty queue {mark}. Otherwise use a \
              separate queue ({error})"
         )
         .into(),

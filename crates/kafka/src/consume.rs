@@ -234,8 +234,8 @@ impl Member<'_> {
                 }
                 Polled::Unreadable(cause) => {
                     batch.failure = Some(Error::Transient(format!(
-                        "cannot read a record batch in one of the partitions {:?}: {cause}. If this lasts, skip the batch in the partition \
-                         whose lag does not fall, as docs/developers/brokers.md describes",
+                        "cannot read a record batch in one of the partitions {:?}: {cause}. If this continues, skip the batch in the partition \
+                         whose lag is not decreasing, as docs/developers/brokers.md describes",
                         self.owned
                     )));
                     break;
@@ -265,7 +265,7 @@ impl Member<'_> {
             Err(fatal @ Error::Fatal(_)) => fatal,
             Ok(_) | Err(Error::Transient(_)) => Error::Fatal(format!(
                 "an offset was out of range: records were deleted before they were consumed, or the topic was truncated or re-created. \
-                 {CHOOSE_AGAIN}. If that keeps all offsets, the topic has grown again: compare it with the result topic"
+                 {CHOOSE_AGAIN}. If that changes no offset, the topic has grown past the gap: compare it with the result topic to find missed records"
             )),
         }
     }

@@ -39,7 +39,7 @@ use crate::setup::Start;
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const TICK: Duration = Duration::from_millis(100);
 
-/// Carries messages from Kafka to Onceward, and their results back
+/// Relays messages from Kafka to Onceward, and publishes their results to Kafka
 #[derive(Parser)]
 #[command(version)]
 struct Arguments {

@@ -21,8 +21,8 @@ pub const CHOOSE_AGAIN: &str = "Stop the group's consumers, and choose where to 
 /// The error for a partition whose [`Anchor`] is contradicted.
 pub fn rewritten(partition: i32) -> Error {
     Error::Fatal(format!(
-        "partition {partition} has another record or none at an offset that was consumed, because the topic was truncated or re-created, \
-         as by a broker's power cut. Continuing would skip records. {CHOOSE_AGAIN}"
+        "partition {partition} now has another record, or none, at an offset that was already consumed. The topic was truncated or re-created, \
+         for example after a power cut at a broker. Continuing would skip records. {CHOOSE_AGAIN}"
     ))
 }
 

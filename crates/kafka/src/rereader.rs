@@ -73,7 +73,7 @@ impl Rereader {
         while !open.is_empty() {
             if Instant::now() > deadline {
                 return Err(Error::Transient(
-                    "cannot read the last consumed records again".into(),
+                    "cannot re-read the last consumed records".into(),
                 ));
             }
 

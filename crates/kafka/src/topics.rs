@@ -21,11 +21,11 @@ const INTERVAL: Duration = Duration::from_secs(600);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 const COMPACTED: &str = "the topic is compacted, so records that share a key may be deleted before they are sent. Set its cleanup.policy to delete";
-const UNREADABLE: &str = "cannot read cleanup.policy, which must not be compact, or whether the topic is durable. Check both, or allow DescribeConfigs on the topic";
-const NOT_DURABLE: &str = "the topic is not durable, so a broker's power cut can lose acknowledged records. \
+const UNREADABLE: &str = "cannot read cleanup.policy or the topic's durability settings. Allow DescribeConfigs on the topic, or check yourself that it is durable and not compacted";
+const NOT_DURABLE: &str = "the topic is not durable, so a power cut at a broker can lose acknowledged records. \
                            Give it three replicas and min.insync.replicas=2, or set flush.messages=1";
-const MISSING: &str = "the topic does not exist. Create it, or the first record fails or lets the broker create it, \
-                       usually with one replica";
+const MISSING: &str = "the topic does not exist. Create it. Otherwise the first write either fails, or makes the broker \
+                       create the topic, usually with only one replica";
 
 /// Watches the consumed topic until the process ends, because its settings can change at any time.
 pub fn watch(properties: &Properties, consume: &ConsumeSettings) -> ! {

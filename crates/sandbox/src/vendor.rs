@@ -22,7 +22,7 @@ This is the Onceward sandbox, a mock vendor. It delivers no real messages.
   /sms/v3.0/, /alimtalk/v2.3/ ...   emulates the NHN Cloud APIs
   /2010-04-01/Accounts/ ...         emulates the Twilio API
   POST /sandbox/sens, /sandbox/aligo  accepts a message as Naver SENS or Aligo does, without validating it
-  POST anywhere else                accepts any JSON as a message; GET /messages/ID returns whether it was accepted
+  POST to any other path            accepts any JSON as a message; GET /messages/ID returns whether it was accepted
   GET  /sandbox/arrivals            lists the received messages
   PUT  /sandbox/faults              replaces the faults, one per line:  status=500,every=10
   PUT  /sandbox/balance             sets the balance; at 0, BizPpurio reports 9070, and the others refuse messages
