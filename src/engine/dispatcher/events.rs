@@ -8,6 +8,7 @@ use crossbeam_channel::Sender;
 use crossbeam_channel::TryRecvError;
 
 use super::Suspension;
+use super::duplicates::DuplicateCounts;
 use super::failover::FailoverDemand;
 use super::feed_signal::FeedSignal;
 use super::opt_outs::OptOutSync;
@@ -112,6 +113,7 @@ pub enum WriteError {
 pub struct ToDispatcher {
     pub(super) events: Sender<Event>,
     pub(crate) health: Health,
+    pub(crate) duplicates: DuplicateCounts,
     pub(crate) failover_demand: FailoverDemand,
     pub(crate) feed: Arc<FeedSignal>,
     pub(crate) opt_outs: Arc<OptOutSync>,
@@ -128,6 +130,7 @@ impl ToDispatcher {
             events,
             opt_outs: Arc::new(opt_outs),
             health: Health::default(),
+            duplicates: DuplicateCounts::default(),
             failover_demand: FailoverDemand::default(),
             pause_reads: PauseReads::default(),
             requests: RequestGate::default(),

@@ -19,6 +19,7 @@
 //!   [`ToDispatcher::write`].
 
 mod claim;
+mod duplicates;
 mod epoch;
 mod events;
 mod failover;

@@ -81,6 +81,12 @@ impl Link {
                 .exchange(&updates.taken, &updates.changes, &wanted)?;
         }
 
+        // Until they are marked, the same rows can be ingested again.
+        if !updates.taken.is_empty() {
+            let counts = &self.context.dispatcher.duplicates;
+            counts.add(&self.source.name, self.taken_duplicates);
+        }
+
         // The outbox has only now stored these key conflicts under their ids, with the times that
         // they were inserted with.
         let has_conflicts = updates

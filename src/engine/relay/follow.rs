@@ -37,6 +37,7 @@ pub(super) struct Follower {
     /// Tells other agents on this machine that the file is taken.
     mark: Option<Mark>,
     next_stray_check: Option<Instant>,
+    reviewed_until_ms: Option<i64>,
 }
 
 /// How much of the log the mirror has.
@@ -55,6 +56,12 @@ impl Link {
         let mirrored = self.copy_with(&mut follower);
         self.follower = Some(follower);
         mirrored
+    }
+
+    /// A followed row that was created up to this time may have been read before, so it is not
+    /// counted as a duplicate.
+    pub(super) fn reviewed_until_ms(&self) -> Option<i64> {
+        self.follower.as_ref()?.reviewed_until_ms
     }
 
     fn copy_with(&mut self, follower: &mut Follower) -> Result<Mirrored, RelayError> {
@@ -101,6 +108,10 @@ impl Link {
         follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
 
         let copied = mirror.copy_page(log, &rules)?;
+        let counts = &context.dispatcher.duplicates;
+        counts.add(&self.source.name, copied.duplicates.into());
+        follower.reviewed_until_ms = copied.reviewed_until_ms;
+
         if let Some(file) = file {
             self.remember_link_target(file, log.path())?;
         }
@@ -119,7 +130,7 @@ impl Link {
     fn show_warnings(&mut self, mut warnings: Vec<String>, copied: &Copied) {
         if let Some(table) = &copied.abandoned_outbox {
             warnings.push(ReasonCode::RowsUnread.with(format_args!(
-                "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
+                "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they will not be sent"
             )));
         }
 
@@ -226,18 +237,21 @@ impl Link {
             let edits = mirror.edits(log, &Vec::from_iter(keys.iter().map(String::as_str)))?;
 
             if !edits.is_empty() {
-                let is_edited = |one: &&BlockedMessage| {
-                    keys_of(one)
-                        .iter()
-                        .flatten()
-                        .any(|key| edits.iter().any(|edit| edit.key() == key))
-                };
-                let ids = Vec::from_iter(messages.iter().filter(is_edited).map(|one| one.id));
-                let reason = ReasonCode::RowChanged.with(format_args!(
-                    "its row in {TABLE} was edited, or a later row has an invalid action for it"
-                ));
+                let mut holds = Vec::new();
+                for message in messages {
+                    let keys = keys_of(message);
+                    let is_its_own = |key: &str| keys.iter().flatten().any(|own| own == key);
+                    if let Some(edit) = edits.iter().find(|edit| is_its_own(edit.key())) {
+                        holds.push((message.id, ReasonCode::RowChanged.with(edit.describe())));
+                    }
+                }
 
-                dispatcher.write(move |turn| turn.hold(&ids, &reason))?;
+                dispatcher.write(move |turn| {
+                    for (id, reason) in &holds {
+                        turn.hold(&[*id], reason)?;
+                    }
+                    Ok(())
+                })?;
                 mirror.accept(&edits)?;
                 self.waker.interrupt();
             }
@@ -271,7 +285,7 @@ fn mark(held: Option<Mark>, path: &Path, mirror: &Mirror) -> Result<Mark, DbErro
     }
 
     // The other agent sends the rows that are inserted until it stops.
-    let reason = ReasonCode::MayBeSent.with("another agent has followed the same file");
+    let reason = ReasonCode::MayBeSent.with("another agent was following the same file");
     mirror.hold_next_read(&reason)?;
 
     let why = "is followed by another agent, or under another name. Run `onceward source remove` for one of them";

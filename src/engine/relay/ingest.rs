@@ -52,7 +52,8 @@ impl Link {
 
         // A request that waited for its row is applied in the same turn, before any claim.
         let source = self.source.name.clone();
-        let ids = dispatcher.write_for(names_version, move |turn| {
+        let reviewed_until_ms = self.reviewed_until_ms();
+        let (ids, duplicates) = dispatcher.write_for(names_version, move |turn| {
             let store_all = || store(turn, &source, &judged);
             let ids = turn.with_requests(&source, &requests, &conflict_ids, store_all)?;
 
@@ -61,7 +62,17 @@ impl Link {
                     turn.note_named_destination(id, name)?;
                 }
             }
-            Ok(ids)
+
+            let mut duplicates = 0;
+            for ((new, id), conflict_id) in judged.iter().zip(&ids).zip(&conflict_ids) {
+                let message = &new.arrival.message;
+                let may_be_read_again = Some(message.created_at_ms) <= reviewed_until_ms;
+                let row_id = conflict_id.is_none().then_some(&message.message_id);
+                if !may_be_read_again && turn.was_duplicate(&source, &new.arrival, row_id, id)? {
+                    duplicates += 1;
+                }
+            }
+            Ok((ids, duplicates))
         })?;
         kill::point("relay-after-handover").map_err(|_| RelayError::Injected)?;
 
@@ -70,6 +81,7 @@ impl Link {
             .zip(ids)
             .map(|(place, message_id)| Taken { place, message_id })
             .collect();
+        self.taken_duplicates = duplicates;
         Ok(())
     }
 

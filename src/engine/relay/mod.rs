@@ -110,6 +110,8 @@ struct Link {
     names_version: NamesVersion,
     /// Ingested rows that are not marked PUBLISHED yet. If marking fails, they are ingested again.
     taken: Vec<Taken>,
+    /// How many rows of the last ingest were duplicates. Void once `taken` is empty.
+    taken_duplicates: u64,
     /// A warning for `onceward status` that does not stop the source.
     notice: Option<String>,
     /// When the delay of [`CHANGES_WAIT`] began.
@@ -154,6 +156,7 @@ impl Relay {
             context,
             names_version: NamesVersion::default(),
             taken: Vec::new(),
+            taken_duplicates: 0,
             notice: None,
             changes_wait_since: None,
             up_to_date: None,

@@ -18,6 +18,7 @@ use crate::operations::{Operator, Refusal, Request};
 use crate::store::db::migrate::{INBOX, OUTBOX};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
+use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::{self, put};
 
 /// Inserts messages in one transaction. An invalid message does not affect the others.
@@ -151,7 +152,7 @@ impl Enqueue {
         let settings = &operator.settings;
         if disk::is_low(&settings.agent.state_dir) {
             return Err(Refusal::try_again(
-                "the disk is nearly full, and nothing is taken until there is room",
+                "the disk is nearly full, so nothing can be queued until space is freed",
             ));
         }
 
@@ -184,8 +185,12 @@ impl Enqueue {
         };
         let mut inserted =
             insert(&mut outbox, &valid).map_err(|error| DbError::new(&path, error))?;
+        let outbox_results = inserted.clone();
         super::known::correct_by_inbox(operator, &valid, &mut inserted);
         super::known::keep_first(operator, &outbox, &valid, &mut inserted);
+        if mode == Mode::Insert {
+            count_duplicates(operator, &outbox_results, &inserted);
+        }
 
         let mut previews = Vec::new();
         if mode == Mode::DryRun {
@@ -226,4 +231,24 @@ impl Enqueue {
             known,
         })
     }
+}
+
+/// Counts the duplicates for which the outbox has stored no row. The relay counts the others when
+/// it ingests their rows.
+fn count_duplicates(
+    operator: &Operator,
+    outbox_results: &[put::Inserted],
+    final_results: &[put::Inserted],
+) {
+    let Some(dispatcher) = &operator.dispatcher else {
+        return;
+    };
+
+    let mut count = 0;
+    for results in outbox_results.iter().zip(final_results) {
+        if let (put::Inserted::Same(_), put::Inserted::Same(_)) = results {
+            count += 1;
+        }
+    }
+    dispatcher.duplicates.add(OWN, count);
 }

@@ -16,6 +16,7 @@ pub(super) mod changes;
 pub(super) mod claim;
 pub(super) mod damage;
 pub(crate) mod due;
+mod duplicates;
 pub(super) mod epoch;
 pub(super) mod holds;
 pub(super) mod ingest;

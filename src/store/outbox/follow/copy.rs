@@ -39,6 +39,10 @@ pub(crate) struct Copied {
     pub(crate) held: u32,
     pub(crate) skipped: u32,
     pub(crate) too_old: u32,
+    /// New rows that were dropped because their message is known.
+    pub(crate) duplicates: u32,
+    /// The latest creation time of a message that any review has copied.
+    pub(crate) reviewed_until_ms: Option<i64>,
     pub(crate) abandoned_outbox: Option<String>,
 }
 
@@ -50,6 +54,7 @@ impl Copied {
             held: self.held + next.held,
             skipped: self.skipped + next.skipped,
             too_old: self.too_old + next.too_old,
+            duplicates: self.duplicates + next.duplicates,
             ..next
         };
     }
@@ -189,6 +194,7 @@ impl<'a> Copier<'a> {
         }
 
         self.copied.is_complete = page.is_last;
+        self.copied.reviewed_until_ms = self.cursor.reviewed_until_ms;
         self.copied.has_passed_existing = self.existing_until().is_none();
         Ok(())
     }
@@ -261,6 +267,7 @@ impl<'a> Copier<'a> {
                 self.insert_request(row, &identity)?;
             }
             (_, Some(known)) if !fingerprint::tells_apart(&known, &row.fingerprint()) => {
+                self.count_duplicate(row);
                 self.note_difference(row)?
             }
             (_, Some(_)) => self.insert_message(row, key, None)?,
@@ -283,6 +290,15 @@ impl<'a> Copier<'a> {
                 self.now_ms
             ])
             .map(drop)
+    }
+
+    /// Counts a row that is dropped as a repeat, unless a review may be reading it again.
+    fn count_duplicate(&mut self, row: &LogRow) {
+        let is_message =
+            row.purpose() == Purpose::Message && !self.cursor.columns.may_be_a_request(row);
+        if is_message && self.cursor.review.is_none() {
+            self.copied.duplicates += 1;
+        }
     }
 
     fn note_difference(&self, row: &LogRow) -> Result<()> {
@@ -327,14 +343,17 @@ impl<'a> Copier<'a> {
         identity: &Identity,
     ) -> Result<Option<String>> {
         let treatment = match (self.treatment(row)?, self.skipped(identity)?) {
-            (Treatment::Send, None) if self.is_renamed(row, identity)? => {
-                Treatment::Hold(ReasonCode::MayBeSent.with("its row had another dedup_key before"))
-            }
+            (Treatment::Send, None) if self.is_renamed(row, identity)? => Treatment::Hold(
+                ReasonCode::MayBeSent.with("its row previously had a different dedup_key"),
+            ),
             (treatment @ (Treatment::Skip | Treatment::TooOld), _) | (treatment, None) => treatment,
-            (_, Some(skipped)) if skipped == row.fingerprint() => Treatment::Skip,
+            (_, Some(skipped)) if skipped == row.fingerprint() => {
+                self.count_duplicate(row);
+                Treatment::Skip
+            }
             (_, Some(_)) => Treatment::Hold(
                 ReasonCode::OtherContent
-                    .with("a skipped row had its dedup_key, with other content"),
+                    .with("a skipped row had the same dedup_key, with different content"),
             ),
         };
 
@@ -482,6 +501,11 @@ impl<'a> Copier<'a> {
                 )
             }
         };
+
+        if self.cursor.review.is_some() {
+            let created_ms = row.plausible_created_ms().unwrap_or(self.now_ms);
+            self.cursor.reviewed_until_ms = self.cursor.reviewed_until_ms.max(Some(created_ms));
+        }
 
         self.has_written = true;
         self.mirror

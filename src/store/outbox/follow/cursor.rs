@@ -33,6 +33,9 @@ pub(super) struct Cursor {
     pub(super) missed: Missed,
     #[serde(default)]
     pub(super) columns: ColumnHistory,
+    /// The latest creation time of a message that was copied during a review.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) reviewed_until_ms: Option<i64>,
 }
 
 /// The rules of a read in which an unknown row need not be a new one. It ends when the log has been
@@ -56,7 +59,7 @@ pub(crate) struct Review {
 pub(crate) enum Existing {
     /// Never send them, and remember their keys
     Skip,
-    /// Put them on hold for a review
+    /// Put them on hold for review
     Hold,
     /// Send them, because nothing has sent them yet
     Send,
@@ -91,6 +94,7 @@ impl Cursor {
             missing_period: 0..0,
             missed: Missed::default(),
             columns: ColumnHistory::default(),
+            reviewed_until_ms: None,
         }
     }
 
@@ -208,7 +212,7 @@ impl Review {
                 doubt("its row was in the table before the source was added")
             }
             _ if is_out_of_order => {
-                doubt("its row is not a recent one, and was found when the table was read again")
+                doubt("its row is old, and was found when the table was reread")
             }
             (Some(Existing::Send) | None, None) => Treatment::Send,
         }

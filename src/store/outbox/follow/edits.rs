@@ -7,7 +7,7 @@ use rusqlite::{Result, params};
 use super::copy::{Copier, CopyRules};
 use super::cursor::Cursor;
 use super::row::{Identity, Purpose};
-use super::{Log, LogRow, Mirror};
+use super::{Log, LogRow, Mirror, TABLE};
 use crate::store::db::DbError;
 
 /// A message whose row was changed or disputed.
@@ -20,6 +20,14 @@ pub(crate) struct Edit {
 impl Edit {
     pub(crate) fn key(&self) -> &str {
         &self.recorded.key
+    }
+
+    /// What happened to the row, for the reason of the message's hold.
+    pub(crate) fn describe(&self) -> String {
+        match self.row {
+            Some(_) => format!("its row in {TABLE} was edited"),
+            None => format!("a later row in {TABLE} has an invalid action for it"),
+        }
     }
 }
 

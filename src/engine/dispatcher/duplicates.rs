@@ -1,0 +1,34 @@
+//! Counts the duplicates that this agent has suppressed, by source. The counts are only in memory,
+//! so that a duplicate costs no write, and they begin at zero with each start.
+//!
+//! A duplicate is counted by the step that disposes of it, after that step's commit. So work that
+//! is rolled back or repeated counts nothing.
+//!
+//! | The duplicate | Is counted |
+//! |---|---|
+//! | is dropped by `enqueue` or the API | in `operations/messages/enqueue.rs` |
+//! | is dropped while a followed table is copied | in `relay/follow.rs` |
+//! | becomes an outbox row, which the inbox ignores | in `relay/exchange.rs`, once the row is marked |
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+#[derive(Clone, Default)]
+pub(crate) struct DuplicateCounts(Arc<Mutex<BTreeMap<String, u64>>>);
+
+impl DuplicateCounts {
+    pub(crate) fn add(&self, source: &str, count: u64) {
+        if count > 0 {
+            *self.lock().entry(source.to_owned()).or_default() += count;
+        }
+    }
+
+    /// The count of each source that has had a duplicate.
+    pub(crate) fn by_source(&self) -> BTreeMap<String, u64> {
+        self.lock().clone()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
