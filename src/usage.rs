@@ -1,9 +1,9 @@
-//! `report`: a month's messages by day, kind, destination and type, to compare with an invoice.
+//! `report`: a month's messages by day, kind, list, destination and type. It shows how sending
+//! went, and can be compared with an invoice.
 
 use std::collections::BTreeMap;
 
-use jiff::ToSpan;
-use jiff::civil::{Date, DateTime};
+use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +13,8 @@ use crate::base::text::pattern::captures;
 use crate::lists::{BatchName, ShowBatch};
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
+use crate::operations::messages::summary::batch_of;
+use crate::operations::text::days;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::queries::usage::{self, Used};
 
@@ -48,6 +50,9 @@ pub(crate) struct UsageRow {
     pub group: Group,
     #[serde(flatten)]
     pub counts: Counts,
+    /// The name of the list, for messages from one.
+    #[serde(default)]
+    pub list: Option<String>,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema)]
@@ -67,6 +72,14 @@ pub(crate) struct Counts {
     pub undelivered: u32,
     pub failed: u32,
     pub unknown: u32,
+    #[serde(default)]
+    pub skipped: u32,
+    #[serde(default)]
+    pub expired: u32,
+    /// `delivered` as a share of `delivered`, `undelivered` and `failed`, from 0 to 1. Null if no
+    /// message has a delivery report.
+    #[serde(default)]
+    pub delivery_rate: Option<f64>,
 }
 
 impl Counts {
@@ -78,6 +91,9 @@ impl Counts {
             undelivered: (is_sent && delivery == Some(Delivery::Undelivered)).into(),
             failed: (status == Status::Failed).into(),
             unknown: (status == Status::Error).into(),
+            skipped: (status == Status::Skipped).into(),
+            expired: (status == Status::Expired).into(),
+            delivery_rate: None,
         }
     }
 
@@ -87,26 +103,54 @@ impl Counts {
         self.undelivered += other.undelivered;
         self.failed += other.failed;
         self.unknown += other.unknown;
+        self.skipped += other.skipped;
+        self.expired += other.expired;
+        self.delivery_rate = self
+            .known_results()
+            .map(|known| f64::from(self.delivered) / f64::from(known));
     }
 
-    /// The counts as text, in the order of every table's columns.
-    pub(crate) fn columns(self) -> [String; 5] {
+    /// The base of the delivery rate. Without any report, a rate would show only the rejections.
+    fn known_results(self) -> Option<u32> {
+        let reported = self.delivered + self.undelivered;
+        (reported > 0).then_some(reported + self.failed)
+    }
+
+    /// The delivery rate, such as `97.7%`. It is rounded down, so that 100% means no failure.
+    pub(crate) fn rate_text(self) -> String {
+        let Some(known) = self.known_results() else {
+            return String::new();
+        };
+        let per_mille = 1_000 * u64::from(self.delivered) / u64::from(known);
+        format!("{}.{}%", per_mille / 10, per_mille % 10)
+    }
+
+    /// The counts, in the order of every table's columns.
+    pub(crate) fn figures(self) -> [u32; 7] {
         [
             self.sent,
             self.delivered,
             self.undelivered,
             self.failed,
             self.unknown,
+            self.skipped,
+            self.expired,
         ]
-        .map(|count| count.to_string())
+    }
+
+    /// The counts and the delivery rate as text.
+    pub(crate) fn columns(self) -> Vec<String> {
+        let mut columns = self.figures().map(|count| count.to_string()).to_vec();
+        columns.push(self.rate_text());
+        columns
     }
 }
 
 impl Usage {
-    pub(crate) fn totals_by(&self, label: impl Fn(&Group) -> String) -> BTreeMap<String, Counts> {
-        let mut totals = BTreeMap::<String, Counts>::new();
+    pub(crate) fn totals_by<K: Ord>(&self, label: impl Fn(&UsageRow) -> K) -> BTreeMap<K, Counts> {
+        let mut totals = BTreeMap::<K, Counts>::new();
         for row in &self.rows {
-            totals.entry(label(&row.group)).or_default().add(row.counts);
+            totals.entry(label(row)).or_default().add(row.counts);
         }
         totals
     }
@@ -120,13 +164,13 @@ impl Request for MonthlyReport {
         let settings = &operator.settings;
         let zone = &operator.settings.agent.timezone;
         let first = self.first_day(zone)?;
-        let period = start_ms(first, zone)?..start_ms(first.saturating_add(1.month()), zone)?;
+        let period = days::period(first, zone).start..days::period(first.last_of_month(), zone).end;
         let day_of = |ms| clock::local(ms, zone).date().to_string();
         let key_pattern = self.key_pattern(operator)?;
 
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
-        let mut groups = BTreeMap::<Group, Counts>::new();
+        let mut groups = BTreeMap::<(Group, Option<String>), Counts>::new();
         let mut total = Counts::default();
         let count = |used: Used| {
             let counts = Counts::of(used.status, used.delivery);
@@ -136,7 +180,8 @@ impl Request for MonthlyReport {
                 destination: used.destination,
                 message_type: used.message_type,
             };
-            groups.entry(group).or_default().add(counts);
+            let list = batch_of(&used.dedup_key).map(str::to_owned);
+            groups.entry((group, list)).or_default().add(counts);
             total.add(counts);
         };
         usage::visit(&snapshot, period.clone(), key_pattern.as_deref(), count)?;
@@ -148,7 +193,11 @@ impl Request for MonthlyReport {
             timezone: zone.iana_name().unwrap_or("UTC").to_owned(),
             rows: groups
                 .into_iter()
-                .map(|(group, counts)| UsageRow { group, counts })
+                .map(|((group, list), counts)| UsageRow {
+                    group,
+                    counts,
+                    list,
+                })
                 .collect(),
             total,
             deleted_until: deleted_ms.filter(|ms| *ms >= period.start).map(day_of),
@@ -178,13 +227,6 @@ impl MonthlyReport {
             .and_then(|parts| format!("{}-{:0>2}-01", &parts[1], &parts[2]).parse().ok())
             .ok_or_else(invalid_month)
     }
-}
-
-fn start_ms(day: Date, zone: &TimeZone) -> Result<i64, Refusal> {
-    let start = DateTime::from(day)
-        .to_zoned_datetime(zone.clone())
-        .map_err(|_| invalid_month())?;
-    Ok(start.timestamp().as_millisecond())
 }
 
 fn invalid_month() -> Refusal {

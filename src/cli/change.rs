@@ -11,8 +11,8 @@ use super::reach::Context;
 use super::{ids, input};
 use crate::operations::messages::batch::Changed;
 use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Filter, Kind, Limit, Refusal,
-    ReleaseRestored, Replace, Selection,
+    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Filter, Kind, Limit,
+    Refinement, Refusal, ReleaseRestored, Replace, Selection,
 };
 
 /// A release asks about messages that have been due for this long.
@@ -38,26 +38,26 @@ pub struct ChangeArgs {
 
 #[derive(clap::Args)]
 pub struct ReleaseArgs {
-    /// Apply to all messages that this limit has held
+    /// Apply to all messages held by this limit
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
-    /// Apply to the messages that this job has held because it was new
+    /// Apply to the messages held from this job's first run
     #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit"])]
     job: Option<String>,
-    /// Lift the hold that `adopt` has put on messages, and no other
+    /// Lift only the hold that `adopt` placed after a restore
     #[arg(long, conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "job", "now"])]
     restored: bool,
     /// With --restored: only messages that are not yet due
     #[arg(long, requires = "restored", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "job", "now"])]
     scheduled: bool,
-    /// Send a correction instead of the other versions of its key, which are cancelled. With --all:
-    /// the newest of each key
+    /// Send a correction and cancel the other versions of its key. With --all, send the newest
+    /// version of each key
     #[arg(long, conflicts_with_all = ["over_limit", "job", "restored"])]
     replace: bool,
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
-    /// Confirm --restored, --all without a filter or with --replace, and the release of messages
+    /// Confirm a risky release: --restored, --all without a filter or with --replace, or messages
     /// that may already have been sent
     #[arg(long)]
     yes: bool,
@@ -67,10 +67,10 @@ pub struct ReleaseArgs {
 
 #[derive(clap::Args)]
 pub struct CancelArgs {
-    /// Apply to all messages that this limit has held
+    /// Apply to all messages held by this limit
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
-    /// Apply to the messages that this job has held because it was new
+    /// Apply to the messages held from this job's first run
     #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit"])]
     job: Option<String>,
     /// Confirm that --all without a filter cancels every unsent message
@@ -137,7 +137,7 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
 
         if !args.yes || plan.may_repeat > 0 {
             let risk = if plan.may_repeat > 0 {
-                " A customer may get a message twice, or against their wish."
+                " A customer may get a duplicate or an unwanted message."
             } else {
                 ""
             };
@@ -164,11 +164,13 @@ fn replace(
         names,
         request,
         meant_before_ms,
+        refinement,
     } = select(context, action, args)?;
     let ask = |change: Change| {
         context.ask(&Replace {
             change,
             meant_before_ms,
+            refinement,
         })
     };
 
@@ -197,8 +199,8 @@ fn replace(
     })
 }
 
-/// Asks on a terminal before releasing old messages, second versions, or messages that no vendor
-/// can look up. Without a terminal, it prints the warning and continues.
+/// Asks on a terminal before releasing old messages, second versions, early reminders, or messages
+/// that no vendor can look up. Without a terminal, it prints the warning and continues.
 fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
     let is_terminal = std::io::stdin().is_terminal();
     // For a script, the request itself reports what is wrong with it.
@@ -206,7 +208,10 @@ fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<()
         Err(_) if !is_terminal => return Ok(()),
         plan => plan?,
     };
-    if plan.unverified == 0 && plan.oldest_days < OLD_DAYS && !plan.has_other_versions {
+    let is_risky = plan.unverified > 0 || plan.oldest_days >= OLD_DAYS || plan.has_other_versions;
+    // A script gets the warning about reminders with the result.
+    let asks_about_reminders = is_terminal && plan.has_early_reminders();
+    if !is_risky && !asks_about_reminders {
         return Ok(());
     }
 
@@ -292,6 +297,7 @@ struct Selected {
     /// The request, whose `messages` are still empty.
     request: Change,
     meant_before_ms: Option<i64>,
+    refinement: Refinement,
 }
 
 fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Selected, Refusal> {
@@ -315,6 +321,8 @@ fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Sel
     let Selection {
         filter,
         meant_before_ms,
+        refinement,
+        ..
     } = selection;
     let source = filter.source.clone();
     let request = Change {
@@ -329,6 +337,7 @@ fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Sel
         names: args.messages,
         request,
         meant_before_ms,
+        refinement,
     })
 }
 
@@ -342,19 +351,24 @@ fn change(
         names,
         request,
         meant_before_ms,
+        refinement,
     } = select(context, action, args)?;
-    let ask = |change: Change| match meant_before_ms {
-        None => context.ask(&change),
-        Some(_) => context.ask(&ChangeSelection {
+    let is_plain = meant_before_ms.is_none() && refinement.is_empty();
+    let ask = |change: Change| {
+        if is_plain {
+            return context.ask(&change);
+        }
+        context.ask(&ChangeSelection {
             change,
             meant_before_ms,
-        }),
+            refinement,
+        })
     };
 
     let is_bulk = request.all.is_some();
     let may_ask = confirm == Confirm::IfRisky && !request.dry_run;
     if is_bulk && may_ask {
-        let is_everything = request.all == Some(Filter::default()) && meant_before_ms.is_none();
+        let is_everything = request.all == Some(Filter::default()) && is_plain;
         let plan = ask(Change {
             dry_run: true,
             ..request.clone()

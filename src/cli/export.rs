@@ -28,11 +28,7 @@ pub fn run(
     args: &CsvArgs,
 ) -> Result<(), Refusal> {
     let sheet = Spreadsheet::new(&context.settings, args.lang.unwrap_or_default());
-    let mut request = ExportMessages {
-        filter: selection.filter,
-        meant_before_ms: selection.meant_before_ms,
-        after: None,
-    };
+    let mut request = ExportMessages::of(selection);
     let mut remaining = limit.map_or(usize::MAX, |limit| limit as usize);
     let mut exported = Exported::default();
     let mut results = ListResults::default();

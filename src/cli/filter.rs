@@ -4,8 +4,9 @@ use jiff::tz::TimeZone;
 
 use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
+use crate::operations::text::days;
 use crate::operations::text::moment::{Towards, moment};
-use crate::operations::{Filter, Refusal, Selection};
+use crate::operations::{Filter, Refinement, Refusal, Selection};
 
 // `--source` is not in `Filters`, because it also disambiguates keys, and so must not conflict with
 // the arguments that exclude that group.
@@ -18,7 +19,7 @@ pub struct FilterArgs {
     source: Option<String>,
 }
 
-/// The same for lists and for actions.
+/// The filters that `queue` and the actions share.
 #[derive(clap::Args)]
 struct Filters {
     /// Filter by state, such as ERROR,PARKED
@@ -33,6 +34,9 @@ struct Filters {
     /// Filter by list (the name given to `send`)
     #[arg(long, value_name = "NAME", conflicts_with = "key")]
     batch: Option<String>,
+    /// Leave out the messages of lists
+    #[arg(long, conflicts_with = "batch")]
+    no_lists: bool,
     /// Filter by kind; * is a wildcard
     #[arg(long)]
     kind: Option<String>,
@@ -46,11 +50,21 @@ struct Filters {
     /// message is due at its send time
     #[arg(long, value_name = "TIME")]
     older_than: Option<String>,
+    /// Only messages sent or due on or after this day, as `report` counts them: 2026-12-01, today
+    /// or yesterday
+    #[arg(long, value_name = "DAY")]
+    from: Option<String>,
+    /// Only messages sent or due on or before this day
+    #[arg(long, value_name = "DAY")]
+    until: Option<String>,
+    /// Only messages that the vendor reported as delivered
+    #[arg(long, conflicts_with = "undelivered")]
+    delivered: bool,
     /// Only messages that the vendor reported as undelivered
     #[arg(long)]
     undelivered: bool,
-    /// Only messages that are ERROR, HELD or PARKED, were undelivered in the last 7 days, or need a
-    /// call
+    /// Only messages that need attention. An action selects only those that are ERROR, HELD or
+    /// PARKED, were undelivered in the last 7 days, or need a call
     #[arg(long)]
     trouble: bool,
 }
@@ -70,6 +84,11 @@ impl FilterArgs {
             .as_deref()
             .map(BatchName::pattern)
             .transpose()?;
+        let refinement = Refinement {
+            delivered: filters.delivered,
+            no_lists: filters.no_lists,
+            ..days::between(filters.from.as_deref(), filters.until.as_deref(), zone)?
+        };
 
         let filter = Filter {
             source,
@@ -86,6 +105,8 @@ impl FilterArgs {
         Ok(Selection {
             filter,
             meant_before_ms,
+            refinement,
+            is_listing: false,
         })
     }
 }

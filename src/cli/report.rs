@@ -6,7 +6,16 @@ use crate::operations::Refusal;
 use crate::usage::{MonthlyReport, Usage, UsageRow};
 use crate::web::{Language, Spreadsheet};
 
-const COUNTS: [&str; 5] = ["SENT", "DELIVERED", "UNDELIVERED", "FAILED", "UNKNOWN"];
+const COUNTS: [&str; 8] = [
+    "SENT",
+    "DELIVERED",
+    "UNDELIVERED",
+    "FAILED",
+    "UNKNOWN",
+    "SKIPPED",
+    "EXPIRED",
+    "RATE",
+];
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -52,25 +61,38 @@ fn print_tables(usage: &Usage) {
         return;
     }
 
-    let rows = usage.rows.iter().map(|UsageRow { group, counts }| {
-        [
-            &group.day,
-            &group.kind,
-            &group.destination,
-            &group.message_type,
-        ]
-        .into_iter()
-        .cloned()
-        .chain(counts.columns())
-        .collect()
-    });
+    let rows = usage.rows.iter().map(
+        |UsageRow {
+             group,
+             counts,
+             list,
+         }| {
+            [
+                &group.day,
+                &group.kind,
+                &group.destination,
+                &group.message_type,
+            ]
+            .into_iter()
+            .cloned()
+            .chain(counts.columns())
+            .chain([list.clone().unwrap_or_default()])
+            .collect()
+        },
+    );
     outln!();
     print::table(
-        &[&["DAY", "KIND", "DESTINATION", "TYPE"][..], &COUNTS].concat(),
+        &[
+            &["DAY", "KIND", "DESTINATION", "TYPE"][..],
+            &COUNTS,
+            &["LIST"],
+        ]
+        .concat(),
         rows,
     );
 
-    let totals = usage.totals_by(|group| format!("{} {}", group.destination, group.message_type));
+    let totals =
+        usage.totals_by(|row| format!("{} {}", row.group.destination, row.group.message_type));
     let totals = totals.into_iter().chain([("all".to_owned(), usage.total)]);
     outln!();
     print::table(

@@ -39,6 +39,8 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let Selection {
         filter,
         meant_before_ms,
+        refinement,
+        ..
     } = selection;
 
     let source = filter.source.clone();
@@ -47,6 +49,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         messages: Vec::new(),
         all,
         meant_before_ms,
+        refinement,
         source,
         dry_run: args.dry_run,
         note: args.note,

@@ -14,6 +14,7 @@
 pub(crate) mod access;
 pub(crate) mod destinations;
 pub(crate) mod health;
+pub(crate) mod lost_period;
 pub(crate) mod maintenance;
 pub(crate) mod messages;
 pub mod opt_outs;
@@ -79,8 +80,8 @@ use crate::store::db::DbError;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
 pub use crate::store::inbox::Filter;
-pub(crate) use crate::store::inbox::Selection;
 use crate::store::inbox::{self, SourceKind, SourceState, Turn};
+pub(crate) use crate::store::inbox::{Refinement, Selection};
 use crate::store::outbox::shared::ReportExchange;
 
 /// A query or an action.

@@ -4,13 +4,15 @@ use onceward_wire::Answer;
 
 use super::{Language, ListResults, Spreadsheet};
 use crate::operations::messages::export::Exported;
-use crate::operations::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
+use crate::operations::{
+    ExportMessages, ExportNumbers, Kind, Operator, Refusal, Request, Selection,
+};
 
 /// Maximum size of a file, which is built in memory. It holds about 150,000 messages.
 const BYTES_MAX: usize = 32 << 20;
 
 pub(super) struct MessageFile {
-    pub filter: Filter,
+    pub selection: Selection,
     pub reveal: bool,
     pub language: Language,
 }
@@ -18,10 +20,7 @@ pub(super) struct MessageFile {
 impl MessageFile {
     pub(super) fn answer(self, operator: &Operator, who: &str) -> Result<Answer, Refusal> {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
-        let mut request = ExportMessages {
-            filter: self.filter,
-            ..ExportMessages::default()
-        };
+        let mut request = ExportMessages::of(self.selection);
         let mut text = sheet.message_headings();
         let mut exported = Exported::default();
         let mut results = ListResults::default();

@@ -190,15 +190,35 @@ impl World {
             .find(|one| one["message_id"] == id);
 
         // Its report can arrive at any moment.
-        let is_undelivered =
-            status == "SENT" && listed.is_some_and(|one| one["delivery"] == "UNDELIVERED");
-        let needs_you = matches!(status, "ERROR" | "HELD" | "PARKED") || is_undelivered;
+        let is_reported = |one: &serde_json::Value| {
+            one["delivery"] == "UNDELIVERED" || one["reason_code"] == "NO_RESULT"
+        };
+        let needs_you = match status {
+            "ERROR" | "HELD" | "PARKED" => true,
+            "FAILED" | "EXPIRED" => self.is_open_failure(id),
+            "SENT" => listed.is_some_and(is_reported),
+            _ => false,
+        };
         assert_eq!(
             listed.is_some(),
             needs_you,
             "{id} is {status}, and a person sees:\n{}",
             trouble.text()
         );
+    }
+
+    /// Whether a rejected or expired message is recent, and nobody has settled, handled or resent
+    /// it.
+    fn is_open_failure(&self, id: &str) -> bool {
+        let since_ms = (self.now_ms() / 86_400_000 - 7) * 86_400_000;
+        let sql = format!(
+            "SELECT count(*) FROM inbox WHERE message_id = '{id}' AND updated_at_ms > {since_ms}
+                AND NOT (status = 'FAILED' AND coalesce(reason, '') GLOB 'SETTLE:*')
+                AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = message_id AND fact.kind = 'HANDLED' AND value IN ('REJECTED', 'EXPIRED'))
+                AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key
+                                   AND copy.role = 'COPY' AND copy.status NOT IN ('CANCELLED', 'SKIPPED'))"
+        );
+        self.ask("inbox", &sql) == Some(1)
     }
 
     /// How a message stands in the inbox; empty if it is not there.
@@ -511,6 +531,11 @@ impl Done {
     /// All of it, for people.
     pub fn text(&self) -> String {
         format!("{}{}", self.out, self.error)
+    }
+
+    /// All output as one line, because `status` wraps its rows.
+    pub fn unwrapped(&self) -> String {
+        Vec::from_iter(self.text().split_whitespace()).join(" ")
     }
 }
 

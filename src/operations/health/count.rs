@@ -10,8 +10,8 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::DestinationName;
 use crate::operations::Operator;
-use crate::policy::Policy;
-use crate::store::inbox::queries::views::{self, DayCounts};
+use crate::operations::text::days;
+use crate::store::inbox::queries::usage::{self, Results};
 use crate::store::inbox::{self, Load};
 
 /// Only a count above this number of messages is cached.
@@ -32,28 +32,33 @@ pub struct LastCount(Mutex<Option<(Instant, Count)>>);
 
 /// The cached counts of a busy day, and their expiry.
 #[derive(Debug, Default)]
-pub(crate) struct LastDay(Mutex<Option<(Instant, DayCounts)>>);
+pub(crate) struct LastDay(Mutex<Option<(Instant, Vec<(String, Results)>)>>);
 
 impl Operator {
-    /// Today's row of `v_day`.
+    /// Today's messages by kind, counted as `report` does.
     pub(crate) fn count_today(
         &self,
         reader: &Connection,
         now_ms: i64,
-    ) -> rusqlite::Result<DayCounts> {
+    ) -> rusqlite::Result<Vec<(String, Results)>> {
         let mut last = self
             .last_day
             .0
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         let begun = clock::mono();
-        if let Some((_, counts)) = last.filter(|(until, _)| begun < *until) {
-            return Ok(counts);
+        if let Some((until, counts)) = &*last
+            && begun < *until
+        {
+            return Ok(counts.clone());
         }
 
-        let counts = views::day_counts(reader, &Policy::new(&self.settings).day(now_ms))?;
-        let until = cache_expiry(begun);
-        *last = (counts.sent > CACHE_THRESHOLD).then_some((until, counts));
+        let zone = &self.settings.agent.timezone;
+        let today = days::period(clock::local(now_ms, zone).date(), zone);
+        let counts = usage::by_kind(reader, today)?;
+
+        let total: u32 = counts.iter().map(|(_, results)| results.total()).sum();
+        *last = (total > CACHE_THRESHOLD).then(|| (cache_expiry(begun), counts.clone()));
         Ok(counts)
     }
 

@@ -178,7 +178,7 @@ impl Figures {
             .collect();
         gauge(
             "problem",
-            "Present while this problem lasts: the number of affected messages, or else 1.",
+            "Number of messages that this problem affects, or 1 if it has no count. Absent once it is resolved.",
             series.into_iter().collect(),
         );
 
@@ -206,7 +206,7 @@ impl Figures {
         );
         gauge(
             "job_new_message_age_seconds",
-            "Time since this job's last new message.",
+            "Time since this job last queued a new message.",
             job_ages(|job| job.last_new_message_ms),
         );
 
@@ -220,7 +220,7 @@ impl Figures {
             "Queued messages that are due.",
             per_destination(&|one| one.load.waiting.into()),
         );
-        let help = "Time for which the oldest due message has been waiting; 0 if none is due.";
+        let help = "How long the oldest due message has been waiting; 0 if none is due.";
         gauge(
             "oldest_due_age_seconds",
             help,
@@ -229,8 +229,14 @@ impl Figures {
         let undelivered = per_destination(&|one| one.load.undelivered.into());
         gauge(
             "messages_undelivered",
-            "Messages that were not delivered in the last 7 days, nor handled.",
+            "Undelivered messages from the last 7 days that have not been handled.",
             undelivered,
+        );
+
+        gauge(
+            "messages_today",
+            super::kind_metrics::HELP,
+            super::kind_metrics::today(operator, &reader, now_ms)?,
         );
 
         gauge(
@@ -259,7 +265,7 @@ impl Figures {
         });
         gauge(
             "destination_balance",
-            "Balance of the vendor account, if the vendor tells it.",
+            "Balance of the vendor account, if the vendor reports it.",
             balances.collect(),
         );
         let low = per_destination(&|one| flag(has_problem(ProblemKind::BalanceLow, &one.name)));
@@ -283,6 +289,7 @@ impl Figures {
             let has_age = one.kind() == SourceKind::File && one.waiting.is_some();
             has_age.then(|| age(one.oldest_ms))
         });
+        let help = "Age of the oldest message that has not been ingested yet; 0 if there is none.";
         gauge("outbox_oldest_age_seconds", help, oldest);
 
         let ok = problems::hook_names(settings).map(|name| {
@@ -350,16 +357,16 @@ impl Figures {
             let age_ms = offsite.as_ref().and_then(|record| record.age_ms(step));
             Vec::from_iter(age_ms.map(|ms| plain(ms as f64 / 1_000.0)))
         };
-        let help = "Time since the off-site copy was last stored or found current; absent if there is none.";
+        let help = "Time since the off-site backup was last uploaded or found up to date; absent if there is none.";
         gauge("offsite_copy_age_seconds", help, age(offsite::Step::Copy));
-        let help = "Time since the off-site copy was last read back; absent if it has not been.";
+        let help = "Time since the off-site backup was last verified; absent if it never was.";
         gauge("offsite_proof_age_seconds", help, age(offsite::Step::Proof));
 
         // Only a running agent has watched the clock for long enough.
         let is_trusted = operator.dispatcher.is_none() || clock::now().trusted;
         gauge(
             "clock_trusted",
-            "0 if the clock may be wrong, which delays messages that depend on the time.",
+            "0 if the clock may be wrong, which delays advertising and messages with a send time or deadline.",
             vec![plain(flag(is_trusted))],
         );
 
@@ -371,8 +378,13 @@ impl Figures {
             "Messages ingested from all outboxes.",
             vec![plain(enqueued as f64)],
         );
-        let help = "Messages that ended in this status. A settled ERROR counts again, with its new status.";
+        let help = "Messages that ended in this status. A message in ERROR is counted again when it is settled.";
         counter("messages_finished", help, finished);
+        counter(
+            "duplicates_suppressed",
+            "Duplicates from this source that the agent has ignored since it started. Excludes those that the database drops on INSERT.",
+            duplicates(operator, &overview.sources),
+        );
 
         Ok(page)
     }
@@ -394,6 +406,23 @@ impl Collector for Figures {
         }
         Ok(())
     }
+}
+
+/// The running agent's count of duplicates. A source without any has a series too, so that its
+/// first increase is visible.
+fn duplicates(operator: &Operator, sources: &[SourceStatus]) -> Vec<Series> {
+    let mut counts = match &operator.dispatcher {
+        Some(dispatcher) => dispatcher.duplicates.by_source(),
+        None => BTreeMap::new(),
+    };
+    for source in sources {
+        counts.entry(source.name.clone()).or_default();
+    }
+
+    counts
+        .into_iter()
+        .map(|(source, count)| (vec![("source", source)], count as f64))
+        .collect()
 }
 
 /// A series without labels.

@@ -10,6 +10,7 @@ mod doubtful_settings;
 mod event_webhook;
 pub(crate) mod first_contact;
 pub(crate) mod jobs;
+mod kind_metrics;
 pub(crate) mod ledger;
 mod leftovers;
 pub(crate) mod may_send;

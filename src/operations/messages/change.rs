@@ -15,7 +15,7 @@ use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode, legacy};
-use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
 use crate::policy::Policy;
 use crate::store::inbox::doubt::{Objection, awaits_its_outbox};
 use crate::store::inbox::{Did, Move, Record};
@@ -79,6 +79,8 @@ impl Request for Change {
 pub(crate) struct ChangeSelection {
     pub(crate) change: Change,
     pub(crate) meant_before_ms: Option<i64>,
+    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
+    pub(crate) refinement: Refinement,
 }
 
 impl Request for ChangeSelection {
@@ -99,6 +101,8 @@ impl Request for ChangeSelection {
         run.matching(&Selection {
             filter,
             meant_before_ms: self.meant_before_ms,
+            refinement: self.refinement,
+            is_listing: false,
         })?;
         Ok(run.finish())
     }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::queue::Summary;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
-use crate::operations::{Filter, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Operator, Refinement, Refusal, Request, Selection};
 use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::{self, By, Did, Record};
 use crate::store::outbox::shared::SharedRow;
@@ -57,6 +57,8 @@ pub(crate) struct ExportMessages {
     /// Narrows `filter`, as in a [`Selection`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub meant_before_ms: Option<i64>,
+    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
+    pub refinement: Refinement,
     pub after: Option<Position>,
 }
 
@@ -150,10 +152,22 @@ impl Request for ExportNumbers {
 }
 
 impl ExportMessages {
+    /// The request for the first page.
+    pub(crate) fn of(selection: Selection) -> Self {
+        Self {
+            filter: selection.filter,
+            meant_before_ms: selection.meant_before_ms,
+            refinement: selection.refinement,
+            after: None,
+        }
+    }
+
     fn selection(&self) -> Selection {
         Selection {
             filter: self.filter.clone(),
             meant_before_ms: self.meant_before_ms,
+            refinement: self.refinement,
+            is_listing: true,
         }
     }
 

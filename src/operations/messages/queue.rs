@@ -119,7 +119,10 @@ impl Request for QueueSelection {
 
         let region = operator.settings.agent.region;
         let before = self.after.unwrap_or(i64::MAX);
-        let found = self.filter.find_in(region, &snapshot, before, limit)?;
+        let found = self
+            .filter
+            .for_listing()
+            .find_in(region, &snapshot, before, limit)?;
         page.next = found.next;
         page.messages = not_here;
 
@@ -272,7 +275,7 @@ pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String
         ..Filter::default()
     };
     if fitting.is_empty() && *filter == only_trouble.into() {
-        return "No message waits for a decision or a call.".into();
+        return "No message needs attention.".into();
     }
 
     let mut narrowed = Vec::new();
@@ -296,10 +299,25 @@ pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String
     if filter.meant_before_ms.is_some() {
         narrowed.push("the given age".to_owned());
     }
+    if filter.refinement.period().is_some() {
+        narrowed.push("the given dates".to_owned());
+    }
+    if filter.refinement.no_lists {
+        narrowed.push("--no-lists".to_owned());
+    }
+    if filter.refinement.delivered {
+        narrowed.push("DELIVERED".to_owned());
+    }
     if filter.undelivered {
         narrowed.push("UNDELIVERED".to_owned());
     }
-    if let Some(wanted) = filter.states() {
+    // An action passes the states that it applies to, and a listing passes none.
+    if filter.trouble && fitting.is_empty() {
+        narrowed.push("--trouble".to_owned());
+        if !filter.states.is_empty() {
+            narrowed.push(format!("state {}", words::any_of(&filter.states)));
+        }
+    } else if let Some(wanted) = filter.states() {
         narrowed.push(format!("state {}", words::any_of(&wanted)));
     }
 

@@ -18,7 +18,7 @@ use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::event_group::{self, Lineage};
 use crate::store::inbox::actions::versions::{Obstacle, OtherVersions};
@@ -27,7 +27,7 @@ use crate::store::outbox::shared::Among;
 /// The row limit when a shared outbox is searched for versions. A wildcard in a key can match other
 /// keys' rows, which must not crowd out its own.
 const SHARED_ROWS_MAX: u32 = 1_000;
-const PLAIN_RELEASE: &str = "A plain release sends this one too";
+const PLAIN_RELEASE: &str = "Without --replace, `release` sends this one as well";
 
 /// A release that cancels the other versions. With a filter, it takes the newest held correction of
 /// each key.
@@ -37,6 +37,8 @@ pub(crate) struct Replace {
     pub(crate) change: Change,
     /// Narrows the filter, as in a [`Selection`].
     pub(crate) meant_before_ms: Option<i64>,
+    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
+    pub(crate) refinement: Refinement,
 }
 
 impl Request for Replace {
@@ -57,6 +59,7 @@ impl Replace {
         Self {
             change,
             meant_before_ms: None,
+            refinement: Refinement::default(),
         }
     }
 
@@ -176,6 +179,8 @@ impl Replace {
         let selection = Selection {
             filter: held,
             meant_before_ms: self.meant_before_ms,
+            refinement: self.refinement,
+            is_listing: false,
         };
 
         let mut seen = HashSet::<Event>::new();
@@ -218,7 +223,7 @@ fn needs_a_person(inbox: &Connection, record: &Record) -> rusqlite::Result<Optio
         .find(|other| other.holds().has(ReasonCode::RowChanged));
     Ok(disputed.map(|other| {
         format!(
-            "its row may not be meant as a message. See `onceward show {}`",
+            "its row may not have been intended as a message. See `onceward show {}`",
             other.message.message_id
         )
     }))

@@ -15,7 +15,7 @@ use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
@@ -33,6 +33,8 @@ pub(crate) struct Resend {
     /// Narrows `all`, as in a [`Selection`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) meant_before_ms: Option<i64>,
+    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
+    pub(crate) refinement: Refinement,
     pub(crate) source: Option<String>,
     pub(crate) dry_run: bool,
     pub(crate) note: Option<String>,
@@ -64,7 +66,8 @@ impl Resend {
             dry_run: self.dry_run,
             changed: Changed::default(),
             already_copied: 0,
-            outdated: 0,
+            cancelled: 0,
+            superseded: 0,
             handled: 0,
             reasons: Reasons::default(),
         };
@@ -73,6 +76,8 @@ impl Resend {
             (Some(filter), []) => run.matching(&Selection {
                 filter: filter.clone(),
                 meant_before_ms: self.meant_before_ms,
+                refinement: self.refinement,
+                is_listing: false,
             })?,
             (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
             _ => {
@@ -145,8 +150,10 @@ struct Run<'a> {
     dry_run: bool,
     changed: Changed,
     already_copied: u32,
-    /// Matches of a filter that were superseded or withdrawn.
-    outdated: u32,
+    /// Matches of a filter that were cancelled.
+    cancelled: u32,
+    /// Matches of a filter with a released correction.
+    superseded: u32,
     /// Matches of a filter that were marked as handled.
     handled: u32,
     reasons: Reasons,
@@ -203,8 +210,11 @@ impl Run<'_> {
             let mut current = Vec::new();
             for record in records {
                 let reader = self.operator.read()?;
-                if was_cancelled(&reader, record.id)? || is_superseded(&reader, &record)? {
-                    self.outdated += 1;
+                // A replacement also cancels, so the correction is the more exact cause.
+                if is_superseded(&reader, &record)? {
+                    self.superseded += 1;
+                } else if was_cancelled(&reader, record.id)? {
+                    self.cancelled += 1;
                 } else if is_handled(&reader, &record)? {
                     self.handled += 1;
                 } else {
@@ -288,7 +298,8 @@ impl Run<'_> {
         let Self {
             mut changed,
             already_copied,
-            outdated,
+            cancelled,
+            superseded,
             handled,
             dry_run,
             ..
@@ -298,18 +309,20 @@ impl Run<'_> {
             let skipped = words::count(handled, "handled message was", "handled messages were");
             changed.text += &format!(" {skipped} skipped. To resend one, name it.");
         }
-        if outdated > 0 {
-            let skipped = words::count(outdated, "message was", "messages were");
-            changed.text += &format!(
-                " {skipped} skipped, because of a cancellation, a released correction, or a changed row."
-            );
+        if cancelled > 0 {
+            let skipped = words::count(cancelled, "message was", "messages were");
+            changed.text += &format!(" {skipped} skipped, because of a cancellation.");
+        }
+        if superseded > 0 {
+            let skipped = words::count(superseded, "message was", "messages were");
+            changed.text += &format!(" {skipped} skipped, because a correction was released.");
         }
         if already_copied > 0 {
             changed.text += &format!(
                 " {} already resent.",
                 words::count(already_copied, "message was", "messages were")
             );
-        } else if changed.changed + changed.left + outdated + handled == 0 {
+        } else if changed.changed + changed.left + cancelled + superseded + handled == 0 {
             changed.text += " No rejected or undelivered message matches.";
         }
         if changed.may_repeat > 0 {
@@ -322,7 +335,7 @@ impl Run<'_> {
         if dry_run {
             changed.say("would be resent", "would be resent");
         } else {
-            changed.say("is queued again, as a copy", "are queued again, as copies");
+            changed.say("is queued again as a copy", "are queued again as copies");
         }
         changed
     }

@@ -97,6 +97,13 @@ impl From<&Record> for Summary {
     }
 }
 
+/// The name of the batch, for the key of a message from a list.
+pub(crate) fn batch_of(dedup_key: &str) -> Option<&str> {
+    let rest = dedup_key.strip_prefix(inbox::lists::batches::PREFIX)?;
+    let (name, _) = rest.split_once(':')?;
+    Some(name)
+}
+
 /// Sets `opted_out` in the summary of each message that may still be sent.
 pub(super) fn with_opt_outs<'a>(
     operator: &Operator,
@@ -126,11 +133,14 @@ impl Summary {
         Ok(())
     }
 
+    /// The appointment, for a reminder.
+    pub(crate) fn appointment(&self) -> Option<jiff::civil::DateTime> {
+        self.sheet_row.as_ref()?.appointment()
+    }
+
     /// The name of the batch, for a message from a list.
     pub(crate) fn batch(&self) -> Option<&str> {
-        let rest = self.dedup_key.strip_prefix(inbox::lists::batches::PREFIX)?;
-        let (name, _) = rest.split_once(':')?;
-        Some(name)
+        batch_of(&self.dedup_key)
     }
 
     pub(super) fn of_row(SharedRow { record, agent }: &SharedRow) -> Self {

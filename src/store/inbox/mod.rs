@@ -57,11 +57,11 @@ use self::meta_keys::{meta, remove_meta, set_meta};
 pub(crate) use self::privacy::remnants::Erasure;
 pub(crate) use self::privacy::retention::is_retained;
 pub use self::privacy::retention::{Aged, forgotten_before_ms};
-pub(crate) use self::problems::alerts::{Explained, explained_trouble};
+pub(crate) use self::problems::alerts::{Explained, explained_trouble, trouble_between};
 pub use self::problems::alerts::{NewTrouble, heard, new_trouble};
 pub use self::queries::counters::taken_over;
-pub(crate) use self::queries::filter::Selection;
 pub use self::queries::filter::{Filter, Matches, has_key, named};
+pub(crate) use self::queries::filter::{Refinement, Selection};
 pub use self::queries::ledger;
 pub use self::queries::overview::{
     DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations,

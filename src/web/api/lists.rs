@@ -8,8 +8,9 @@ use super::{Call, Route};
 use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::queue::Page;
+use crate::operations::text::days;
 use crate::operations::text::moment::{Towards, moment};
-use crate::operations::{Queue, Refusal};
+use crate::operations::{Filter, QueueSelection, Refinement, Refusal, Selection};
 use crate::web::downloads::MessageFile;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -55,6 +56,10 @@ fn filtered(endpoint: &'static str, operation_id: &'static str, handler: Handler
             "Only messages that were reported as undelivered.",
         )
         .parameter::<bool>("trouble", "Only messages that need attention.")
+        .parameter::<String>("from", "Only messages sent or due on or after this local day, such as `2026-01-31` or `yesterday`.")
+        .parameter::<String>("until", "Only messages sent or due on or before this local day.")
+        .parameter::<bool>("delivered", "Only messages that were reported as delivered.")
+        .parameter::<bool>("no_lists", "Leave out the messages of lists.")
         .refuses(404, "The source or destination does not exist.")
 }
 
@@ -67,7 +72,7 @@ fn export(call: &Call<'_>) -> Result<Answer, Refusal> {
     }
 
     let file = MessageFile {
-        filter: parse(call, &["reveal", "lang"])?.filter,
+        selection: parse(call, &["reveal", "lang"])?.filter,
         reveal: call.flag("reveal")?,
         language: call.language()?,
     };
@@ -75,9 +80,10 @@ fn export(call: &Call<'_>) -> Result<Answer, Refusal> {
 }
 
 /// Parses the query's filters. `others` are the parameters that the caller reads itself.
-fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
-    let mut queue = Queue::default();
-    let filter = &mut queue.filter;
+fn parse(call: &Call<'_>, others: &[&str]) -> Result<QueueSelection, Refusal> {
+    let mut filter = Filter::default();
+    let mut after = None;
+    let mut limit = 0;
     let zone = &call.operator.settings.agent.timezone;
 
     for (name, value) in call.head.parameters() {
@@ -102,13 +108,30 @@ fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
             "since" => filter.since_ms = Some(moment(&value, Towards::Past, zone)?),
             "undelivered" => filter.undelivered = call.flag(&name)?,
             "trouble" => filter.trouble = call.flag(&name)?,
-            "after" => queue.after = Some(number(&name, &value)?),
-            "limit" => {
-                queue.limit = u32::try_from(number::<i64>(&name, &value)?).unwrap_or(u32::MAX)
-            }
+            "after" => after = Some(number(&name, &value)?),
+            "limit" => limit = u32::try_from(number::<i64>(&name, &value)?).unwrap_or(u32::MAX),
+            "from" | "until" | "delivered" | "no_lists" => {}
             other if others.contains(&other) => {}
             _ => return Err(unknown_parameter(&name)),
         }
     }
-    Ok(queue)
+
+    let refinement = Refinement {
+        delivered: call.flag("delivered")?,
+        no_lists: call.flag("no_lists")?,
+        ..days::between(
+            call.text("from").as_deref(),
+            call.text("until").as_deref(),
+            zone,
+        )?
+    };
+    let filter = Selection {
+        refinement,
+        ..filter.into()
+    };
+    Ok(QueueSelection {
+        filter,
+        after,
+        limit,
+    })
 }

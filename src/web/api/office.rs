@@ -19,7 +19,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::new("GET /v1/usage", "getMonthlyReport", |call| {
             Ok(json(200, &usage(call, &["month", "batch"])?))
         })
-        .summary("Count a month's messages by day, kind, destination and type")
+        .summary("Count a month's messages by day, kind, list, destination and type")
         .parameter::<String>("month", MONTH)
         .parameter::<String>("batch", "Count only this list.")
         .refuses(404, "The list does not exist.")

@@ -9,7 +9,7 @@ use crate::web::downloads::MessageFile;
 impl Visit<'_> {
     pub(super) fn download(&self, privacy: Privacy) -> Result<Answer, Refusal> {
         let file = MessageFile {
-            filter: self.filter(),
+            selection: self.listed()?,
             reveal: privacy == Privacy::Revealed,
             language: self.language(),
         };

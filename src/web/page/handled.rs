@@ -36,12 +36,12 @@ impl Visit<'_> {
     pub(super) fn with_problem(
         &self,
         kind: ProblemKind,
-        filter: Filter,
+        selection: &Selection,
     ) -> Result<Vec<i64>, Refusal> {
         let reader = self.operator.read()?;
         let open = attention::open(&reader, &[kind], self.words.now_ms, COUNT_MAX)?;
         let ids = Vec::from_iter(open.iter().map(|problem| problem.id));
-        Ok(Selection::from(filter).among(self.operator.settings.agent.region, &reader, &ids)?)
+        Ok(selection.among(self.operator.settings.agent.region, &reader, &ids)?)
     }
 
     /// The first messages of a problem on the home page, and the query that selects all of them.
@@ -54,7 +54,7 @@ impl Visit<'_> {
             destination: problem.destination().map(Into::into),
             ..Filter::default()
         };
-        let ids = self.with_problem(problem.kind, filter)?;
+        let ids = self.with_problem(problem.kind, &filter.into())?;
         let page = Page::of_ids(self.operator, &ids, None, ROWS_PER_CARD)?;
 
         let mut rows = Vec::new();
@@ -64,7 +64,7 @@ impl Visit<'_> {
                 to => one.recipient.as_str(),
                 time => self.words.at(self.send_time(one)?),
                 name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()),
-                kind => self.words.kind(one),
+                kind => self.words.key_or_kind(one),
             });
         }
 
@@ -103,7 +103,7 @@ impl Visit<'_> {
         let as_of = inbox::last_change(&*self.operator.read()?)?;
         let plan = self.run(&MarkHandled {
             dry_run: true,
-            ..self.all_handled(kind, as_of, words.now_ms)
+            ..self.all_handled(kind, as_of, words.now_ms)?
         })?;
 
         let values = context! {
@@ -183,22 +183,25 @@ impl Visit<'_> {
 
         self.run(&MarkHandled {
             note,
-            ..self.all_handled(kind, as_of, until_ms)
+            ..self.all_handled(kind, as_of, until_ms)?
         })?;
         Ok(redirect("/"))
     }
 
-    fn all_handled(&self, kind: ProblemKind, as_of: i64, until_ms: i64) -> MarkHandled {
-        let filter = Filter {
-            as_of: Some(as_of),
-            ..self.filter()
-        };
-        MarkHandled {
-            all: Some(filter.into()),
+    fn all_handled(
+        &self,
+        kind: ProblemKind,
+        as_of: i64,
+        until_ms: i64,
+    ) -> Result<MarkHandled, Refusal> {
+        let mut selection = self.selection()?;
+        selection.filter.as_of = Some(as_of);
+        Ok(MarkHandled {
+            all: Some(selection),
             problems: vec![kind],
             until_ms: Some(until_ms),
             ..MarkHandled::default()
-        }
+        })
     }
 
     fn after_handling(&self, id: &str) -> String {

@@ -45,7 +45,7 @@ impl Visit<'_> {
                 "이름은 이름이 있는 명단에서만 찾을 수 있습니다. 전체 번호나 뒤 2자리 또는 4자리를 입력해 주세요.",
             );
             let title = words.say(
-                "This is not a known name, number, key or reference.",
+                "This is not a known name, number, kind, key or reference.",
                 "일치하는 이름이나 번호가 없습니다.",
             );
             return (title, hint.to_owned());

@@ -7,14 +7,15 @@ use serde::Serialize;
 
 use super::Visit;
 use super::conflict::is_conflict;
-use super::list::states_of;
+use super::filters::states_of;
 use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
-use crate::model::problem::{Problem, Severity};
+use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::{Action, Filter, Queue, Refusal};
 use crate::store::inbox::Load;
+use crate::store::inbox::queries::usage::Results;
 
 /// Maximum messages read per state.
 const SCAN_LIMIT: u32 = 200;
@@ -53,9 +54,13 @@ impl Visit<'_> {
     pub(super) fn home(&self) -> Result<Answer, Refusal> {
         let words = self.words;
         let all = &self.overview;
-        let today = self
+        let mut today = Results::default();
+        for (_, results) in self
             .operator
-            .count_today(&*self.operator.read()?, words.now_ms)?;
+            .count_today(&*self.operator.read()?, words.now_ms)?
+        {
+            today.add(results);
+        }
 
         let shut = all.destinations.iter().filter(|one| {
             matches!(
@@ -73,7 +78,11 @@ impl Visit<'_> {
 
         let mut cards = Vec::new();
         for problem in &all.problems {
-            let card = Value::from(Serde(words.problem(problem)));
+            let mut card = words.problem(problem);
+            if problem.kind == ProblemKind::InputUnused {
+                card.title = words.unused_heading(problem.count.unwrap_or(0), &all.unused_input);
+            }
+            let card = Value::from(Serde(card));
             let rows = self.card_rows(problem)?;
             cards.push(context! { messages => rows, ..card });
         }
@@ -97,6 +106,7 @@ impl Visit<'_> {
             why => self.why_nothing_goes(),
             chart => self.chart()?,
             problems => cards,
+            unused => Vec::from_iter(all.unused_input.iter().map(|input| words.unused_row(input))),
             causes => Serde(self.causes()?),
             broken => broken.count() > 0,
             to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
@@ -201,7 +211,7 @@ impl Visit<'_> {
                 cause.rows.push(Row {
                     time: words.at(self.send_time(&message)?),
                     is_conflict: is_conflict(&message),
-                    kind: words.kind(&message).to_owned(),
+                    kind: words.key_or_kind(&message),
                     name: message.sheet_row.and_then(|row| row.name),
                     is_overdue: way == Some(Action::ReleaseNow),
                     id: message.message_id,

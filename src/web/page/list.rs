@@ -1,24 +1,25 @@
 //! The message list: a search by number, name or key, headed by whether the customer was notified,
-//! or all messages in some state. `headline.rs` has the headings.
+//! or the messages that match some filters. `filters.rs` has those, and `headline.rs` the headings.
+
+use std::collections::BTreeSet;
 
 use minijinja::{Value, context};
 use onceward_wire::Answer;
 
-use super::words::{full_stop, say};
+use super::filters::states_of;
+use super::words::{full_stop, key_of, say};
 use super::{Visit, redirect, url_encode};
-use crate::lists::BatchName;
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::problem::ProblemKind;
 use crate::model::reason::Reason;
-use crate::model::recipient;
 use crate::operations::messages::queue::{Page, Summary};
-use crate::operations::{Filter, Queue, Refusal};
+use crate::operations::{Queue, QueueSelection, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::queries::record::meant_ms;
+use crate::store::inbox::queries::search::kind_named;
 
 const PAGE_SIZE: u32 = 100;
 
@@ -30,32 +31,33 @@ impl Visit<'_> {
         let show = self.shown();
         let after = self.field("after").and_then(|after| after.parse().ok());
 
-        let mut filter = self.filter();
+        let mut filter = self.listed()?;
         let is_number = filter.to.is_some();
         // A customer has few messages, so fetch all states and count them for the tabs.
-        let states = if is_search {
-            std::mem::take(&mut filter.states)
-        } else {
-            Vec::new()
-        };
+        if is_search {
+            filter.filter.states.clear();
+            filter.filter.undelivered = false;
+            filter.refinement.delivered = false;
+        }
+        let deleted = self.retention_warning(&filter)?;
         let problem = if is_search {
             None
         } else {
             self.listed_problem()
         };
         let customers = if is_search && !is_number {
-            self.customers(q)?
+            self.customers(q, &filter)?
         } else {
             None
         };
 
         let page = if let Some(kind) = problem {
-            let ids = self.with_problem(kind, filter)?;
+            let ids = self.with_problem(kind, &filter)?;
             Page::of_ids(self.operator, &ids, after, PAGE_SIZE)?
         } else if let Some(found) = &customers {
             Page::of_ids(self.operator, &found.ids, after, PAGE_SIZE)?
         } else {
-            self.run(&Queue {
+            self.run(&QueueSelection {
                 filter,
                 after,
                 limit: PAGE_SIZE,
@@ -72,6 +74,13 @@ impl Visit<'_> {
             }
         }
 
+        if is_search && !is_number && page.messages.is_empty() && self.field("kind").is_none() {
+            let kind = kind_named(&*self.operator.read()?, q)?;
+            if let Some(kind) = kind {
+                return Ok(redirect(&format!("/list?kind={}", url_encode(&kind))));
+            }
+        }
+
         let tabs = if problem.is_none() {
             self.tabs(is_search.then_some(&page))
         } else {
@@ -80,20 +89,19 @@ impl Visit<'_> {
         let rows: Vec<_> = page
             .messages
             .iter()
-            .filter(|one| states.is_empty() || states.contains(&one.status))
-            .filter(|one| show != "delivered" || one.delivery.as_deref() == Some("DELIVERED"))
+            .filter(|one| !is_search || is_shown(one, show))
             .map(|one| self.list_row(one))
             .collect::<Result<_, _>>()?;
 
         // No filter selects by name, so neither bulk actions nor the download can follow such a
         // search.
         let has_bulk = rows.len() > 1 && customers.is_none();
-        let failures = self.filter();
+        let selection = self.selection()?;
         let may_resend = has_bulk
-            && (failures.undelivered || failures.states == [Status::Failed])
-            && self.can_resend_some(&failures)?;
+            && (selection.undelivered || selection.states == [Status::Failed])
+            && self.can_resend_any(&selection)?;
         let many_go = has_bulk && matches!(show.to_ascii_uppercase().as_str(), "HELD" | "PARKED");
-        let may_release = many_go && self.can_release_some(self.filter())?;
+        let may_release = many_go && self.can_release_any(selection)?;
 
         let is_one_customer = page.recipients == 1 && is_search && customers.is_none();
         let number = match page.messages.first() {
@@ -108,11 +116,25 @@ impl Visit<'_> {
         let days = self.operator.settings.retention.bodies.as_secs() / 86_400;
 
         let unread = (!page.unread.is_empty()).then(|| words.unread(&page.unread));
+        let narrowed = self.narrowed_to()?;
         let missing = if !is_search || !page.messages.is_empty() {
             None
         } else if let Some(why) = &unread {
             let title = words.say("No message found here.", "여기에는 메시지가 없습니다.");
             Some((title, why.clone()))
+        } else if !narrowed.is_empty() {
+            let hint = say!(
+                words,
+                "Clear the filters to search all messages.",
+                "전체 메시지에서 찾으려면 조회 조건을 초기화해 주세요."
+            );
+            Some((
+                words.say(
+                    "No message matches the filters.",
+                    "조건에 맞는 메시지가 없습니다.",
+                ),
+                hint,
+            ))
         } else {
             Some(self.missing(q, is_number, days))
         };
@@ -172,14 +194,25 @@ impl Visit<'_> {
                 exists => one.condition() != Some(DestinationCondition::Removed),
             }
         });
+        let kinds = BTreeSet::from_iter(
+            page.messages
+                .iter()
+                .filter(|one| key_of(one).is_some())
+                .map(|one| one.kind.as_str()),
+        );
+        let filters = problem
+            .is_none()
+            .then(|| self.filter_form(Vec::from_iter(kinds)));
         let values = context! {
+            narrowed, deleted,
+            filters => filters.transpose()?,
             title, tabs, rows, number, next, days, remarks, destination,
             may_resend, may_release, is_partial, is_shared,
             batch => self.field("batch"),
             second => subtitle.join(" "),
             hint => missing.map(|(_, hint)| hint),
             may_handle => problem.is_some() && !page.messages.is_empty(),
-            has_download => show != "delivered" && problem.is_none() && customers.is_none(),
+            has_download => problem.is_none() && customers.is_none(),
             query => self.query("", show),
             many => many_go.then(|| self.query("", show)),
         };
@@ -206,9 +239,10 @@ impl Visit<'_> {
             _ => show,
         };
         let count = |page: &Page, tab: &str| {
-            let states = states_of(tab);
-            let fits = |one: &&Summary| states.is_empty() || states.contains(&one.status);
-            page.messages.iter().filter(fits).count()
+            page.messages
+                .iter()
+                .filter(|one| is_shown(one, tab))
+                .count()
         };
 
         let tabs = self.tab_names().into_iter().map(|(tab, name)| {
@@ -264,6 +298,7 @@ impl Visit<'_> {
             url => self.message_url(&one.message_id),
             time => words.day_at(self.send_time(one)?),
             kind => words.kind(one),
+            key => key_of(one),
             to => one.recipient.as_str(),
             name => sheet_row.and_then(|row| row.name.as_deref()),
             appointment_at => sheet_row.and_then(|row| row.appointment.as_deref()),
@@ -286,66 +321,18 @@ impl Visit<'_> {
         let meant = meant_ms(&*self.operator.read()?, &one.message_id)?;
         Ok(meant.unwrap_or(one.updated_at_ms))
     }
-
-    /// The pattern of the keys of the selected list. An invalid name matches no key.
-    pub(super) fn batch_pattern(&self) -> Option<String> {
-        self.field("batch")
-            .map(|name| BatchName::pattern(name).unwrap_or_default())
-    }
-
-    /// The filter that the request's fields describe.
-    pub(super) fn filter(&self) -> Filter {
-        let problem = self.listed_problem();
-        let states = if problem == Some(ProblemKind::Rejected) {
-            vec![Status::Failed]
-        } else {
-            states_of(self.shown())
-        };
-        let undelivered =
-            self.shown() == "undelivered" || problem == Some(ProblemKind::Undelivered);
-
-        let destination = self.field("to").map(str::to_owned);
-        let batch = self.batch_pattern();
-        let Some(q) = self.field("q") else {
-            return Filter {
-                states,
-                undelivered,
-                destination,
-                key: batch,
-                ..Filter::default()
-            };
-        };
-
-        let digits = q.chars().filter(char::is_ascii_digit).count();
-        let looks_like_number = digits >= 4
-            && q.chars()
-                .all(|c| c.is_ascii_digit() || "+-(). ".contains(c));
-        let region = self.operator.settings.agent.region;
-        let is_number = looks_like_number || recipient::for_sending(q, region).is_some();
-        let (to, key) = if is_number {
-            (Some(q.to_owned()), batch)
-        } else {
-            (None, Some(q.to_owned()))
-        };
-        Filter {
-            states,
-            to,
-            key,
-            destination,
-            ..Filter::default()
-        }
-    }
 }
 
-/// The states for a tab or a state name. Empty means all.
-pub(super) fn states_of(show: &str) -> Vec<Status> {
+/// Whether a message belongs to a tab or a state name.
+fn is_shown(message: &Summary, show: &str) -> bool {
+    let states = states_of(show);
     match show {
-        "needs" => Status::ALL
-            .into_iter()
-            .filter(|status| status.needs_a_person())
-            .collect(),
-        "waiting" => vec![Status::Pending, Status::Sending],
-        "delivered" => vec![Status::Sent],
-        show => Status::parse(show).into_iter().collect(),
+        "delivered" => {
+            message.status == Status::Sent && message.delivery.as_deref() == Some("DELIVERED")
+        }
+        "undelivered" => {
+            message.status == Status::Sent && message.delivery.as_deref() == Some("UNDELIVERED")
+        }
+        _ => states.is_empty() || states.contains(&message.status),
     }
 }

@@ -11,7 +11,7 @@ use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::change::Lift;
-use crate::operations::{Action, Change, Filter, Queue, Refusal};
+use crate::operations::{Action, Change, ChangeSelection, QueueSelection, Refusal, Selection};
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
@@ -23,15 +23,21 @@ impl Visit<'_> {
             "/cancel" => Action::Cancel,
             _ => Action::Hold,
         };
-        let plan = self.run(&Change {
+        let selection = self.held_selection(action)?;
+        let change = Change {
             action,
-            all: Some(self.held_filter(action)?),
+            all: Some(selection.filter.clone()),
             dry_run: true,
             ..Change::default()
+        };
+        let plan = self.run(&ChangeSelection {
+            change,
+            meant_before_ms: None,
+            refinement: selection.refinement,
         })?;
 
-        let first = self.run(&Queue {
-            filter: self.held_filter(action)?,
+        let first = self.run(&QueueSelection {
+            filter: selection,
             after: None,
             limit: STEP,
         })?;
@@ -70,12 +76,10 @@ impl Visit<'_> {
             return Err(self.unconfirmed());
         };
 
-        let filter = Filter {
-            as_of: Some(as_of),
-            ..self.held_filter(action)?
-        };
-        let page = self.run(&Queue {
-            filter,
+        let mut selection = self.held_selection(action)?;
+        selection.filter.as_of = Some(as_of);
+        let page = self.run(&QueueSelection {
+            filter: selection,
             after: number("after"),
             limit: STEP,
         })?;
@@ -123,17 +127,18 @@ impl Visit<'_> {
         Ok(self.render("step.html", values))
     }
 
-    /// The list's filter, narrowed to HELD and PARKED.
-    fn held_filter(&self, action: Action) -> Result<Filter, Refusal> {
-        let mut filter = self.filter();
-        filter
+    /// The list's selection, narrowed to HELD and PARKED.
+    fn held_selection(&self, action: Action) -> Result<Selection, Refusal> {
+        let mut selection = self.selection()?;
+        selection
+            .filter
             .states
             .retain(|status| matches!(status, Status::Held | Status::Parked));
 
-        if filter.states.is_empty() || !matches!(action, Action::Release | Action::Cancel) {
+        if selection.states.is_empty() || !matches!(action, Action::Release | Action::Cancel) {
             return Err(self.unconfirmed());
         }
-        Ok(filter)
+        Ok(selection)
     }
 
     fn list_url(&self) -> String {

@@ -23,16 +23,25 @@ impl Visit<'_> {
         }
     }
 
-    pub(super) fn can_release_some(&self, mut filter: Filter) -> Result<bool, Refusal> {
-        if filter.states.is_empty() {
-            filter.states = Action::Release.states().to_vec();
+    pub(super) fn can_release_some(&self, filter: Filter) -> Result<bool, Refusal> {
+        self.can_release_any(filter.into())
+    }
+
+    pub(super) fn can_resend_some(&self, filter: &Filter) -> Result<bool, Refusal> {
+        self.can_resend_any(&filter.clone().into())
+    }
+
+    pub(super) fn can_release_any(&self, mut selection: Selection) -> Result<bool, Refusal> {
+        if selection.states.is_empty() {
+            selection.filter.states = Action::Release.states().to_vec();
         }
-        self.any(filter, |record| {
+        self.any(&selection, |record| {
             way_to_send(record, self.operator) == Some(Action::Release)
         })
     }
 
-    pub(super) fn can_resend_some(&self, filter: &Filter) -> Result<bool, Refusal> {
+    pub(super) fn can_resend_any(&self, selection: &Selection) -> Result<bool, Refusal> {
+        let filter = &selection.filter;
         let can = |record: &Record| {
             self.operator
                 .read()
@@ -51,14 +60,15 @@ impl Visit<'_> {
             && filter
                 .states()
                 .is_none_or(|states| states.contains(&Status::Failed));
-        Ok(has_failed && self.any(failed, can)? || self.any(undelivered, can)?)
+        Ok(has_failed && self.any(&selection.with(failed), can)?
+            || self.any(&selection.with(undelivered), can)?)
     }
 
     /// Whether `can` holds for a matching message, or there are too many to tell.
-    fn any(&self, filter: Filter, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
+    fn any(&self, selection: &Selection, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
         let region = self.operator.settings.agent.region;
         let reader = self.operator.read()?;
-        let found = Selection::from(filter).find_in(region, &reader, i64::MAX, READ_MAX)?;
+        let found = selection.find_in(region, &reader, i64::MAX, READ_MAX)?;
         drop(reader);
 
         let is_current = |record: &&Record| {

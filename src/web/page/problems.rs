@@ -31,7 +31,7 @@ impl Words {
             ProblemKind::Rejected => self.say("Rejected", "거절"),
             ProblemKind::Undelivered => self.say("Not delivered", "미도착"),
             ProblemKind::Expired => self.say("Expired", "기한 지남"),
-            ProblemKind::InputUnused => self.say("Input that was not used", "반영되지 않은 요청"),
+            ProblemKind::InputUnused => self.say("Could not be queued", "반영되지 않은 요청"),
             _ => self.say("No delivery result", "도착 결과 없음"),
         }
     }
@@ -44,6 +44,7 @@ impl Words {
             .reason_code
             .map(|code| full_stop(self.reason_code(code)) + " ")
             .unwrap_or_default();
+        let plural = if count == 1 { "" } else { "s" };
         let fallback = problem.fallback.as_deref().unwrap_or_default();
         let tell = self.say(
             "Contact your administrator.",
@@ -82,7 +83,7 @@ impl Words {
             )),
             OutboxMoved => ask_admin(say!(
                 self,
-                "The file with the opt-outs was moved or replaced",
+                "The opt-out file was moved or replaced",
                 "수신 거부 목록 파일이 옮겨졌거나 바뀌었습니다"
             )),
             DiskFull => ask_admin(say!(
@@ -92,7 +93,7 @@ impl Words {
             )),
             ThreadFailed => ask_admin(say!(
                 self,
-                "A part of Onceward has failed",
+                "Part of Onceward has failed",
                 "발송 프로그램의 일부에 오류가 났습니다"
             )),
             Paused if Scope::parse(name) == Scope::All => (
@@ -128,7 +129,7 @@ impl Words {
             ),
             AccountTrouble => ask_admin(say!(
                 self,
-                "The vendor refuses the account of {name}",
+                "The vendor is rejecting the {name} account",
                 "업체가 {name} 계정의 발송을 거부합니다"
             )),
             DestinationDown => (
@@ -147,7 +148,7 @@ impl Words {
             Throttled => (
                 say!(
                     self,
-                    "{name} has asked to slow down",
+                    "{name} is limiting the sending rate",
                     "{name} 채널의 발송 속도를 조절하고 있습니다"
                 ),
                 say!(
@@ -196,47 +197,43 @@ impl Words {
             SourceDrift | SourceUnusable => ask_admin(say!(
                 self,
                 "{name} cannot be read",
-                "{name}에서 가져올 수 없음"
+                "{name}에서 메시지를 가져올 수 없습니다"
             )),
             RowsMissed => ask_admin(say!(
                 self,
-                "Some messages of {name} may not have been sent",
+                "Some messages from {name} may not have been sent",
                 "{name}의 일부 메시지가 발송되지 않았을 수 있습니다"
             )),
             JobFailed => ask_admin(say!(
                 self,
-                "The automatic job {name} has failed",
-                "자동 작업 {name}에 오류가 났습니다"
+                "Job “{name}” failed",
+                "자동 작업 ‘{name}’ 실행에 실패했습니다"
             )),
             JobOverdue => ask_admin(say!(
                 self,
-                "The automatic job {name} has stopped",
-                "자동 작업 {name}이(가) 실행되지 않고 있습니다"
+                "Job “{name}” is overdue",
+                "‘{name}’ 자동 작업이 실행되지 않고 있습니다"
             )),
             JobGap => ask_admin(say!(
                 self,
-                "The automatic job {name} did not run for a long time, and may have missed messages",
-                "자동 작업 {name}이(가) 오래 멈춰 있어 빠진 메시지가 있을 수 있습니다"
+                "Job “{name}” did not run for a long time, and may have missed messages",
+                "‘{name}’ 자동 작업이 오래 멈춰 있어 빠진 메시지가 있을 수 있습니다"
             )),
             JobCancelledMost => ask_admin(say!(
                 self,
-                "The automatic job {name} has cancelled most of its waiting messages",
-                "자동 작업 {name}이(가) 대기 중인 메시지 대부분을 취소했습니다"
+                "Job “{name}” cancelled most of its waiting messages",
+                "‘{name}’ 자동 작업이 대기 중인 메시지 대부분을 취소했습니다"
             )),
             JobOutputDamaged => ask_admin(say!(
                 self,
-                "The automatic job {name} may be sending damaged texts",
+                "Job “{name}” may be sending garbled text",
                 "자동 작업 {name}의 메시지 내용이 깨져 있을 수 있습니다"
             )),
-            InputUnused => ask_admin(say!(
-                self,
-                "Input from another program was not used: {count}",
-                "다른 프로그램의 요청 {count}건이 반영되지 않았습니다"
-            )),
+            InputUnused => ask_admin(self.unused_heading(count, &[])),
             SourceWarning if problem.reason_code == Some(ReasonCode::RowChanged) => {
                 ask_admin(say!(
                     self,
-                    "The message table of {name} has changed",
+                    "The message table in {name} has changed",
                     "{name}의 메시지 테이블 구조가 바뀌었습니다"
                 ))
             }
@@ -248,7 +245,7 @@ impl Words {
             OptOutsInvalid => (
                 say!(
                     self,
-                    "Some opt-outs do not work",
+                    "Some opt-outs are not being applied",
                     "적용되지 않는 수신 거부가 있습니다"
                 ),
                 say!(
@@ -288,12 +285,12 @@ impl Words {
             Rejected => (
                 say!(
                     self,
-                    "{count} rejected in the last 7 days, not resent",
+                    "{count} message{plural} rejected in the last 7 days",
                     "최근 7일 거절 {count}건(재발송한 것 제외)"
                 ),
                 say!(
                     self,
-                    "The customer got nothing. Open it for the reason, tell the customer, then mark it as handled.",
+                    "Open the message to see why. Send it again, or tell the customer and mark it as handled.",
                     "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
                 None,
@@ -301,12 +298,12 @@ impl Words {
             Undelivered => (
                 say!(
                     self,
-                    "{count} undelivered in the last 7 days, not resent",
+                    "{count} message{plural} not delivered in the last 7 days",
                     "최근 7일 미도착 {count}건(재발송한 것 제외)"
                 ),
                 say!(
                     self,
-                    "The customer got nothing. Open it for the reason, tell the customer, then mark it as handled.",
+                    "Open the message to see why. Send it again, or tell the customer and mark it as handled.",
                     "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
                 None,
@@ -314,18 +311,22 @@ impl Words {
             Expired => (
                 say!(
                     self,
-                    "{count} expired in the last 7 days",
+                    "{count} message{plural} expired in the last 7 days",
                     "최근 7일 기한 지남 {count}건"
                 ),
                 say!(
                     self,
-                    "It was too late to send. Tell the customer in another way, then mark it as handled.",
+                    "It was too late to send. Tell the customer another way, then mark it as handled.",
                     "기한이 지나 보내지 못했습니다. 고객에게 따로 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
                 None,
             ),
             ToCall => (
-                say!(self, "{count} to call", "전화로 알릴 고객 {count}건"),
+                say!(
+                    self,
+                    "{count} customer{plural} to call",
+                    "전화로 알릴 고객 {count}건"
+                ),
                 say!(
                     self,
                     "The list has changed, and they may have the earlier message. Call them, then mark it as handled.",
@@ -336,7 +337,7 @@ impl Words {
             BalanceLow => (
                 say!(
                     self,
-                    "The balance of {name} is low",
+                    "The {name} balance is low",
                     "{name} 잔액이 얼마 남지 않았습니다"
                 ),
                 say!(self, "Top up the account.", "충전해 주세요."),
@@ -344,7 +345,7 @@ impl Words {
             ),
             BalanceUnknown => ask_admin(say!(
                 self,
-                "The balance of {name} is unknown",
+                "The {name} balance is unknown",
                 "{name} 잔액을 확인할 수 없습니다"
             )),
             ReportsFailing => ask_admin(say!(
@@ -367,7 +368,7 @@ impl Words {
             ),
             VendorOptOutsFailing => ask_admin(say!(
                 self,
-                "The opt-outs at {name} cannot be fetched",
+                "Opt-outs cannot be fetched from {name}",
                 "{name} 채널의 수신 거부 목록을 가져올 수 없습니다"
             )),
             AlertHookFailing => ask_admin(say!(
@@ -387,7 +388,7 @@ impl Words {
             )),
             Crashed => ask_admin(say!(
                 self,
-                "The sending program stopped unexpectedly, and has restarted",
+                "Onceward stopped unexpectedly and has restarted",
                 "발송 프로그램이 비정상 종료된 후 다시 시작되었습니다"
             )),
             WalBlocked => ask_admin(say!(
@@ -401,10 +402,14 @@ impl Words {
                 "서버 시각이 정확하지 않을 수 있습니다"
             )),
             SandboxVendor => (
-                say!(self, "{name} is for practice", "{name} 채널은 연습용입니다"),
                 say!(
                     self,
-                    "Its messages reach no customer.",
+                    "{name} is in test mode",
+                    "{name} 채널은 테스트 모드입니다"
+                ),
+                say!(
+                    self,
+                    "Its messages do not reach customers.",
                     "이 채널의 메시지는 고객에게 전달되지 않습니다."
                 ),
                 None,

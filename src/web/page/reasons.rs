@@ -4,9 +4,12 @@
 //! A new code needs a translation here, which the compiler checks, and a row in
 //! `docs/reference/reason-codes.md`, which a test checks.
 
-use super::words::Words;
+use super::lists::removals;
+use super::words::{Words, say};
+use crate::base::text::pattern::captures;
 use crate::model::reason::{Holds, Reason, ReasonCode, Settlement};
 use crate::operations::text::words;
+use crate::store::inbox::lists::removal::Removal;
 use crate::store::inbox::recovery::adopt;
 
 impl Words {
@@ -30,6 +33,17 @@ impl Words {
             return note.trim_end_matches('.').to_owned();
         }
 
+        if reason.code == ReasonCode::NoTemplate
+            && let Some(quoted) = captures!(r#""([^"]+)""#, reason.detail)
+        {
+            let name = &quoted[1];
+            return say!(
+                self,
+                "The template “{name}” has not been set up",
+                "‘{name}’ 템플릿이 설정에 없습니다"
+            );
+        }
+
         // The author of the sending program needs these details to fix it.
         let needs_detail = matches!(
             reason.code,
@@ -45,6 +59,34 @@ impl Words {
         self.say(english, korean).to_owned()
     }
 
+    /// Why the vendor rejected a message, without saying that it did. `None` if the stored reason
+    /// adds nothing to that.
+    pub fn rejection(&self, stored: Option<&str>) -> Option<String> {
+        let reason = Reason::parse(stored?);
+        match reason.code {
+            ReasonCode::Settle | ReasonCode::Lookup | ReasonCode::Other => None,
+            ReasonCode::VendorRejected => {
+                if let Some(parts) = captures!(r"^code ([\w.-]{1,20}): (.{1,80})$", reason.detail) {
+                    let code = &parts[1];
+                    let sentence = words::sentence(&parts[2]);
+                    let meaning = sentence.trim_end_matches('.');
+                    return Some(say!(
+                        self,
+                        "{meaning} (code {code})",
+                        "거절 사유: 업체 코드 {code}"
+                    ));
+                }
+                let status = &captures!(r"^status (\d{3})", reason.detail)?[1];
+                Some(say!(
+                    self,
+                    "Rejected with HTTP status {status}",
+                    "거절 사유: 응답 코드 {status}"
+                ))
+            }
+            _ => Some(self.explain(reason)),
+        }
+    }
+
     pub fn reason_code(&self, code: ReasonCode) -> &'static str {
         let (english, korean) = translations(Reason { code, detail: "" });
         self.say(english, korean)
@@ -58,17 +100,17 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
     use ReasonCode::*;
     match reason.code {
         Consent => ("The customer has opted out", "수신을 거부한 고객입니다"),
-        OptOuts => ("The list of opt-outs could not be read", "수신 거부 목록을 읽지 못했습니다"),
+        OptOuts => ("The opt-out list could not be read", "수신 거부 목록을 읽지 못했습니다"),
         Environment => ("This test system sends only to approved numbers", "테스트 환경에서는 허용된 번호로만 발송합니다"),
         Deadline => ("Its deadline has passed", "발송 기한이 지났습니다"),
         Window => ("Advertising is sent only during the allowed hours", "광고는 정해진 시간에만 보냅니다"),
-        QuietHours => ("A late message is not sent at night", "늦어진 메시지는 밤에 보내지 않습니다"),
-        MaxAge => ("It has waited too long to be useful", "너무 오래 지연되어 보내지 않았습니다"),
+        QuietHours => ("Late messages are not sent at night", "늦어진 메시지는 밤에 보내지 않습니다"),
+        MaxAge => ("It waited too long, and was no longer worth sending", "너무 오래 지연되어 보내지 않았습니다"),
         Clock => ("The server’s clock may be wrong", "서버 시각이 맞지 않을 수 있습니다"),
         KindWaits => ("Earlier messages of this kind have unknown outcomes", "먼저 보낸 같은 종류의 메시지 결과가 확인되지 않았습니다"),
         LimitSameText => ("It repeats a recent message to the same customer", "같은 고객에게 최근에 보낸 메시지와 내용이 같습니다"),
-        LimitPerRecipient => ("The limit of messages for this customer has been reached", "고객 한 명에게 보낼 수 있는 발송 한도를 넘었습니다"),
-        LimitTotal => ("The overall limit of messages has been reached", "전체 발송 한도를 넘었습니다"),
+        LimitPerRecipient => ("This customer has reached the message limit", "고객 한 명에게 보낼 수 있는 발송 한도를 넘었습니다"),
+        LimitTotal => ("The overall message limit has been reached", "전체 발송 한도를 넘었습니다"),
         NoRoute => ("No destination is set up for this kind of message", "이 종류의 메시지를 보낼 채널이 지정되지 않았습니다"),
         NoDestination => ("Its destination is not in the settings", "설정에 없는 발송 채널입니다"),
         OtherContent => ("A different message with the same key already exists", "같은 키로 내용이 다른 메시지가 이미 접수되었습니다"),
@@ -80,9 +122,9 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         InvalidJson => ("The message is in an unreadable format", "요청 데이터의 형식이 잘못되어 읽을 수 없습니다"),
         MissingField => ("Required information is missing", "발송에 필요한 항목이 빠져 있습니다"),
         NoTemplate => ("Its message template has not been set up", "설정에 없는 메시지 템플릿입니다"),
-        MissingVariable => ("A value that belongs in the text is missing", "메시지에 들어갈 변수 값이 빠져 있습니다"),
+        MissingVariable => ("A value for the text is missing", "메시지에 들어갈 변수 값이 빠져 있습니다"),
         AdvertisingMarks => ("The advertising label and opt-out number could not be added", "광고 표기와 무료 수신 거부 번호를 넣을 수 없습니다"),
-        InvalidPayload => ("It does not have the format that the vendor needs", "요청 내용이 발송 업체의 규격에 맞지 않습니다"),
+        InvalidPayload => ("It is not in the format that the vendor requires", "요청 내용이 발송 업체의 규격에 맞지 않습니다"),
         Unreachable => ("The vendor could not be reached", "발송 업체에 연결하지 못했습니다"),
         TlsFailed => ("A secure connection could not be made", "보안 연결에 실패했습니다"),
         Misconfigured => ("The settings for the vendor are wrong", "발송 업체 연결 설정이 잘못되었습니다"),
@@ -108,7 +150,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Hold => ("A staff member put it on hold", "담당자가 확인 대기로 돌렸습니다"),
         Cancel => ("A staff member cancelled it", "담당자가 발송을 취소했습니다"),
         OriginalDelivered => ("The first message arrived after all", "처음 보낸 메시지가 뒤늦게 도착했습니다"),
-        RowRemoved => ("Its row was removed from the list", "명단에서 빠져 취소했습니다"),
+        RowRemoved => removals::explain(Removal::of(reason)),
         RowInvalid => ("Its row in the list may be one that could not be read. Correct the row, and upload the list again", "명단에서 읽지 못한 행의 메시지일 수 있습니다. 그 행을 고쳐 명단을 다시 올려 주세요"),
         Withdrawn => ("The application cancelled it", "요청한 프로그램에서 취소했습니다"),
         AlreadyStarted => ("It may already have been sent", "이미 발송되었을 수 있습니다"),
@@ -140,8 +182,8 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         SourceDrift => ("Its database was altered and needs repair", "데이터베이스 구조가 변경되어 복구가 필요합니다"),
         RowChanged => ("The application may have changed or deleted it", "프로그램에서 변경하거나 삭제했을 수 있습니다"),
         NewJob => ("It is among the first messages of a new automatic job, and may be about an old event", "새 자동 작업의 첫 메시지로, 이미 지난 일에 대한 알림일 수 있습니다"),
-        RowsMissed => ("Some of its messages could not be taken", "일부 메시지를 가져오지 못했습니다"),
-        RowsUnread => ("The application stores messages where they are not read", "프로그램이 메시지를 읽지 않는 위치에 저장하고 있습니다"),
+        RowsMissed => ("Some of its messages could not be read", "일부 메시지를 가져오지 못했습니다"),
+        RowsUnread => ("The application stores messages where Onceward does not read them", "프로그램이 메시지를 읽지 않는 위치에 저장하고 있습니다"),
         SourceRemoved => ("It is no longer in the settings", "설정에서 삭제된 데이터베이스입니다"),
         SourceStarting => ("Sending from its database starts shortly", "데이터베이스를 준비 중이며 곧 발송을 시작합니다"),
         SourceReconciling => ("Its database may have lost messages", "데이터베이스에서 일부 메시지가 유실되었을 수 있습니다"),

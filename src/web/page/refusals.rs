@@ -22,6 +22,9 @@ impl Words {
             (_, Some("batch")) => {
                 "발송 이름이 올바르지 않습니다. ‘명단 발송’에서 명단을 다시 골라 주세요."
             }
+            (_, Some("from" | "until")) => {
+                "날짜를 2026-12-01과 같이 입력해 주세요. 종료일은 시작일보다 빠를 수 없습니다."
+            }
             (_, Some("class")) => "수신 거부 범위를 다시 선택해 주세요.",
             (Kind::Usage | Kind::NotPermitted, _) if !refusal.text.is_ascii() => &refusal.text,
             (Kind::Usage | Kind::BadData, _) => "입력한 내용을 확인하고 다시 시도해 주세요.",

@@ -31,22 +31,24 @@ impl Visit<'_> {
         let as_of = inbox::last_change(&*self.operator.read()?)?;
         let plan = self.run(&Resend {
             dry_run: true,
-            ..self.resend_all(as_of)
+            ..self.resend_all(as_of)?
         })?;
 
         let values = context! { fields => vec![("as_of", as_of)], ..self.resend_facts(&plan) };
         Ok(self.render("resend.html", values))
     }
 
-    fn resend_all(&self, as_of: i64) -> Resend {
+    fn resend_all(&self, as_of: i64) -> Result<Resend, Refusal> {
+        let selection = self.selection()?;
         let all = Some(Filter {
             as_of: Some(as_of),
-            ..self.filter()
+            ..selection.filter
         });
-        Resend {
+        Ok(Resend {
             all,
+            refinement: selection.refinement,
             ..Resend::default()
-        }
+        })
     }
 
     fn resend_facts(&self, changed: &Changed) -> Value {
@@ -70,7 +72,7 @@ impl Visit<'_> {
         if self.field("id").is_none()
             && let Some(as_of) = self.field("as_of").and_then(|as_of| as_of.parse().ok())
         {
-            let changed = self.run(&self.resend_all(as_of))?;
+            let changed = self.run(&self.resend_all(as_of)?)?;
             let values = context! { is_done => true, ..self.resend_facts(&changed) };
             return Ok(self.render("resend.html", values));
         }

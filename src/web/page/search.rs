@@ -16,8 +16,13 @@ pub(super) fn last_two(q: &str) -> Option<&str> {
 }
 
 impl Visit<'_> {
-    /// The messages that `q` finds, newest first. `None` if it may be a pattern of keys instead.
-    pub(super) fn customers(&self, q: &str) -> Result<Option<Candidates>, Refusal> {
+    /// The messages of `selection` that `q` finds, newest first. `None` if it may be a pattern of
+    /// keys instead.
+    pub(super) fn customers(
+        &self,
+        q: &str,
+        selection: &Selection,
+    ) -> Result<Option<Candidates>, Refusal> {
         let reader = self.operator.read()?;
         let batch = self.batch_pattern();
         let prefix = batch
@@ -34,11 +39,10 @@ impl Visit<'_> {
 
         let filter = Filter {
             key: batch,
-            destination: self.field("to").map(Into::into),
-            ..Filter::default()
+            ..selection.filter.clone()
         };
         let region = self.operator.settings.agent.region;
-        let ids = Selection::from(filter).among(region, &reader, &found.ids)?;
+        let ids = selection.with(filter).among(region, &reader, &found.ids)?;
         Ok(Some(Candidates { ids, ..found }))
     }
 }

@@ -35,7 +35,7 @@ const MESSAGE_HEADINGS: [(&str, &str); 15] = [
 const SHEET_HEADINGS: [(&str, &str); 3] =
     [("Row", "행"), ("Key cell", "구분 값"), ("Name", "이름")];
 
-const USAGE_HEADINGS: [(&str, &str); 9] = [
+const USAGE_HEADINGS: [(&str, &str); 13] = [
     ("Day", "날짜"),
     ("Kind", "종류"),
     ("Destination", "발송 채널"),
@@ -45,6 +45,10 @@ const USAGE_HEADINGS: [(&str, &str); 9] = [
     ("Not delivered", "미도착"),
     ("Refused", "거절"),
     ("Unknown", "결과 미확인"),
+    ("Skipped", "제외"),
+    ("Expired", "기한 지남"),
+    ("Delivery rate", "도착률"),
+    ("List", "명단"),
 ];
 
 #[derive(Clone, Copy, Default, PartialEq, clap::ValueEnum)]
@@ -133,15 +137,22 @@ impl Spreadsheet {
     /// A whole file. It has no totals, so that its columns can be summed, and it ends with the
     /// caveats.
     pub(crate) fn usage(&self, usage: &Usage) -> String {
-        let rows = usage.rows.iter().map(|UsageRow { group, counts }| {
-            let names =
-                [&group.kind, &group.destination, &group.message_type].map(|name| Cell::text(name));
-            [Cell::Value(group.day.clone())]
-                .into_iter()
-                .chain(names)
-                .chain(counts.columns().map(Cell::Value))
-                .collect()
-        });
+        let rows = usage.rows.iter().map(
+            |UsageRow {
+                 group,
+                 counts,
+                 list,
+             }| {
+                let names = [&group.kind, &group.destination, &group.message_type]
+                    .map(|name| Cell::text(name));
+                [Cell::Value(group.day.clone())]
+                    .into_iter()
+                    .chain(names)
+                    .chain(counts.columns().into_iter().map(Cell::Value))
+                    .chain([Cell::Text(list.clone().unwrap_or_default())])
+                    .collect()
+            },
+        );
         let caveats = self
             .caveats(usage)
             .into_iter()

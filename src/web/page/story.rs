@@ -7,6 +7,7 @@ use onceward_wire::Answer;
 use super::words::{full_stop, has_generated_key};
 use super::{Privacy, Visit, resend};
 use crate::model::problem::ProblemKind;
+use crate::model::reason::ReasonCode;
 use crate::operations::{Action, Refusal, Show};
 use crate::store::outbox::OWN;
 
@@ -45,6 +46,8 @@ impl Visit<'_> {
             message => Serde(one),
             details => Serde(details),
             why => full_stop(&words.reason(one.reason.as_deref())),
+            rejection => words.rejection(one.reason.as_deref()).map(|why| full_stop(&why)),
+            is_bare_rejection => one.reason_code == Some(ReasonCode::VendorRejected),
             waits => full_stop(&words.waits(one, &self.overview)),
             elsewhere => one.agent.as_deref().map(|agent| words.elsewhere(agent)),
             delivered_at => delivered.map(|report| words.at(report.at_ms)).unwrap_or_default(),

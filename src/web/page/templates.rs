@@ -28,6 +28,7 @@ fn add_templates(all: &mut Environment<'static>) {
         ("original.html", include_str!("original.html")),
         ("said.html", include_str!("said.html")),
         ("search.html", include_str!("search.html")),
+        ("filters.html", include_str!("filters.html")),
         ("handled.html", include_str!("handled.html")),
         ("home.html", include_str!("home.html")),
         ("list.html", include_str!("list.html")),
@@ -63,6 +64,7 @@ fn add_templates(all: &mut Environment<'static>) {
             include_str!("lists/destination.html"),
         ),
         ("lists/file.html", include_str!("lists/file.html")),
+        ("lists/send_now.html", include_str!("lists/send_now.html")),
         ("lists/table.html", include_str!("lists/table.html")),
         ("lists/text.html", include_str!("lists/text.html")),
         ("resend.html", include_str!("resend.html")),
@@ -97,6 +99,10 @@ fn add_functions(all: &mut Environment<'static>) {
     });
     all.add_function("appointment", |state: &State<'_, '_>, at: &str| {
         words_of(state).appointment(at)
+    });
+    all.add_function("booked", |state: &State<'_, '_>, at: &str| {
+        let words = words_of(state);
+        at.parse().map(|at| words.booked(at)).unwrap_or_default()
     });
     all.add_function("now", |state: &State<'_, '_>, form: &str| {
         let words = words_of(state);

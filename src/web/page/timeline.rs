@@ -152,8 +152,9 @@ impl Visit<'_> {
             ),
             "REJECTED" => (
                 "cross",
-                say!(words, "The vendor rejected it", "업체가 거절함"),
-                why(),
+                say!(words, "Rejected", "거절됨"),
+                // The vendor's own answer follows, and says more than this code.
+                why().filter(|_| attempt.reason_code != Some(ReasonCode::VendorRejected)),
             ),
             "NOT_SENT" => (
                 "again",
@@ -269,7 +270,7 @@ impl Visit<'_> {
                 "명단을 다시 올려 내용 반영"
             ),
             Some(Did::RemoveRow) => {
-                say!(words, "removed its row from the list", "명단에서 빠져 취소")
+                say!(words, "cancelled it by updating a list", "명단을 고쳐 취소")
             }
             Some(Did::SendOne) => say!(words, "wrote this message", "메시지 작성"),
             Some(Did::Reschedule) => say!(words, "changed the time", "발송 시각 변경"),

@@ -199,6 +199,10 @@ impl<'a> Visit<'a> {
             ("q", given("q")),
             ("to", given("to")),
             ("problem", given("problem")),
+            ("kind", given("kind")),
+            ("from", given("from")),
+            ("until", given("until")),
+            ("no_lists", given("no_lists")),
             ("show", show),
         ];
 

@@ -44,6 +44,13 @@ pub fn has_generated_key(message: &Summary) -> bool {
         || hash.is_some_and(|hash| hash.chars().all(|c| c.is_ascii_hexdigit()))
 }
 
+/// The key that the application gave a message, without the suffix of a conflict. `None` if the key
+/// was generated.
+pub fn key_of(message: &Summary) -> Option<&str> {
+    let key = message.dedup_key.as_str();
+    (!has_generated_key(message)).then(|| original_key(key).unwrap_or(key))
+}
+
 /// The language, time zone and current time of a request.
 #[derive(Clone, Debug)]
 pub struct Words {
@@ -88,6 +95,15 @@ impl Words {
             dedup_key.to_owned()
         } else {
             format!("{kind} {dedup_key}")
+        }
+    }
+
+    /// Names a message in a row that has room for one name.
+    pub fn key_or_kind(&self, message: &Summary) -> String {
+        if has_generated_key(message) {
+            self.kind(message).to_owned()
+        } else {
+            self.label(message)
         }
     }
 
@@ -158,7 +174,7 @@ impl Words {
         let (icon, state) = match one.condition() {
             Some(DestinationCondition::Paused) => ("stopped", self.say("Stopped", "발송 중지")),
             Some(DestinationCondition::Waiting) => {
-                ("clock", self.say("Asked to slow down", "속도 조절 중"))
+                ("clock", self.say("Slowed by the vendor", "속도 조절 중"))
             }
             Some(DestinationCondition::Removed) => {
                 ("bang", self.say("Not in the settings", "설정에 없음"))
@@ -169,7 +185,7 @@ impl Words {
                     Some(ReasonCode::AccountLimit) => {
                         ("bang", self.say("Limit reached", "한도 초과"))
                     }
-                    _ => ("bang", self.say("Account refused", "계정 오류")),
+                    _ => ("bang", self.say("Account rejected", "계정 오류")),
                 }
             }
             Some(DestinationCondition::Closed) if is_unclear => {
@@ -323,6 +339,7 @@ impl Words {
                 "{at} 발송, 도착 미확인"
             ),
             (Status::Sent, _) => say!(self, "Sent {at}", "{at} 발송"),
+            (Status::Failed, _) if let Some(why) = self.rejection(message.reason.as_deref()) => why,
             _ => self.reason(message.reason.as_deref()),
         }
     }

@@ -109,9 +109,9 @@ fn the_report_counts_by_local_request_day_until_retention_cuts_the_month() {
     );
     let file = || run(&world, &["report", "--month", "2040-02", "--csv"]);
     let expected = [
-        "2040-02-01,K,biz,LMS,1,0,0,0,0",
-        "2040-02-01,K,biz,SMS,1,0,0,0,0",
-        "2040-02-01,K,gateway,OTHER,2,0,0,0,0",
+        "2040-02-01,K,biz,LMS,1,0,0,0,0,0,0,,",
+        "2040-02-01,K,biz,SMS,1,0,0,0,0,0,0,,",
+        "2040-02-01,K,gateway,OTHER,2,0,0,0,0,0,0,,",
     ];
     assert_eq!(Vec::from_iter(file().lines().skip(1)), expected);
     assert_eq!(

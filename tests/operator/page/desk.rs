@@ -177,7 +177,9 @@ fn nothing_offers_to_send_what_would_expire_at_once() {
             );
         }
         assert_eq!(
-            world.exits(0, &["status"]).contains("onceward resend"),
+            world
+                .exits(0, &["status", "--json"])
+                .contains("onceward resend"),
             is_in_time
         );
         assert_eq!(
@@ -218,7 +220,7 @@ fn todays_counts_are_those_of_v_day() {
     let home = browser.get("/");
     for show in ["sent", "delivered"] {
         assert!(
-            home.contains(&format!("<dd>1</dd><dt><a href=\"/list?show={show}\">")),
+            home.contains(&format!("show={show}\">{show}</a></dt><dd>1</dd>")),
             "{home}"
         );
     }

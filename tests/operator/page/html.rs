@@ -349,7 +349,7 @@ fn a_low_balance_and_a_resemblance_are_shown() {
     );
     let browser = page.log_in(&[]);
     support::wait("the balance is shown", || {
-        browser.get("/").contains("The balance of twilio is low")
+        browser.get("/").contains("The twilio balance is low")
     });
     assert!(browser.get("/").contains("7 USD"));
     support::wait("the vendor's id is shown", || {

@@ -414,6 +414,7 @@ fn the_question_says_that_a_part_of_the_list_will_be_held() {
 fn one_message_is_sent_once_and_a_list_that_reached_nobody_says_so() {
     let (page, browser) = on_a_phone();
     let world = &page.world;
+    browser.click(".jobs summary");
     go(&browser, ".jobs [href='/compose']", &["한 건 보내기"]);
     browser.write("[name=number]", "010-2000-0001");
     browser.click("option[value='접종안내']");

@@ -2,6 +2,7 @@
 
 mod browser;
 mod conflicts;
+mod console;
 mod desk;
 mod handled;
 mod html;
@@ -10,6 +11,7 @@ mod lists;
 mod logins;
 mod nginx;
 mod proxy;
+mod reminders;
 mod seen;
 mod week;
 

@@ -117,6 +117,8 @@ fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
             "/list?q=",
             "/list?show=",
             "/list?to=",
+            "/list?kind=",
+            "/list?batch=",
             "/list?q=hit*&show=",
             "/stop?to=",
             "/message?id=",
@@ -227,7 +229,7 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
     // Each Tab leads to the next thing to use, and shows where it is.
     page.visit(&browser, "/");
     let all = browser.ask(
-        "[...document.querySelectorAll('a, button, input')].filter(one => one.offsetParent).length",
+        "[...document.querySelectorAll('a, button, input, summary')].filter(one => one.offsetParent).length",
     );
     for _ in 0..all.as_u64().expect("a number") {
         browser.press(TAB);

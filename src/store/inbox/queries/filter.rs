@@ -6,12 +6,13 @@
 //!
 //! 1. the index of keys, if the source and key match few rows;
 //! 2. the index of the recipients' last four digits;
-//! 3. the partial indexes of the wanted statuses, if each has one;
-//! 4. a scan in steps of `SCAN_ROWS` ids.
+//! 3. the messages that may count in the period (`period.rs`), if it has a start;
+//! 4. the partial indexes of the wanted statuses, if each has one;
+//! 5. a scan in steps of `SCAN_ROWS` ids.
 //!
 //! A scan ends its page after `SCAN_TIMEOUT`, unless it looks for a recipient or a key.
 
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 use std::time::Duration;
 
 use rusqlite::functions::FunctionFlags;
@@ -20,12 +21,13 @@ use rusqlite::{Connection, OptionalExtension, params_from_iter};
 use serde::{Deserialize, Serialize};
 
 use super::overview::{NOT_ARRIVED, undelivered_since};
-use super::views;
+use super::{period, views};
 use crate::base::clock::{self, wall_ms};
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
 use crate::store::inbox::formats;
+use crate::store::inbox::lists::batches::PREFIX;
 
 /// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot
 /// widen an action.
@@ -61,7 +63,8 @@ pub struct Filter {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undelivered: bool,
     /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those of customers to call,
-    /// and the last week's undelivered ones and failed copies, unless they were handled.
+    /// and the last week's undelivered ones and failed copies, unless they were handled. A listing
+    /// has every message that needs attention.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
 }
@@ -73,13 +76,55 @@ pub(crate) struct Selection {
     pub(crate) filter: Filter,
     /// Only messages that were meant to go before this time, UTC milliseconds.
     pub(crate) meant_before_ms: Option<i64>,
+    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
+    pub(crate) refinement: Refinement,
+    /// Whether the matches are only shown. `trouble` then also selects rejected and expired
+    /// messages, and those without a result.
+    #[serde(skip)]
+    pub(crate) is_listing: bool,
+}
+
+/// The conditions that select exactly the messages behind a figure of the report. A request omits
+/// an empty refinement, which an agent of an earlier release would refuse.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Refinement {
+    /// Only messages that count at or after this time, UTC milliseconds. See `period.rs`.
+    pub(crate) from_ms: Option<i64>,
+    /// Only messages that count before this time.
+    pub(crate) until_ms: Option<i64>,
+    /// Only messages reported as delivered.
+    pub(crate) delivered: bool,
+    /// Only messages that are not from a list.
+    pub(crate) no_lists: bool,
+}
+
+impl Refinement {
+    #[cfg(test)]
+    pub(super) fn within(period: Range<i64>) -> Self {
+        Self {
+            from_ms: Some(period.start),
+            until_ms: Some(period.end),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// `None` if it has neither a start nor an end.
+    pub(crate) fn period(&self) -> Option<Range<i64>> {
+        let is_dated = self.from_ms.is_some() || self.until_ms.is_some();
+        is_dated.then(|| self.from_ms.unwrap_or(0)..self.until_ms.unwrap_or(i64::MAX))
+    }
 }
 
 impl From<Filter> for Selection {
     fn from(filter: Filter) -> Self {
         Self {
             filter,
-            meant_before_ms: None,
+            ..Self::default()
         }
     }
 }
@@ -184,13 +229,47 @@ impl Selection {
     pub(crate) fn with(&self, filter: Filter) -> Self {
         Self {
             filter,
-            meant_before_ms: self.meant_before_ms,
+            ..self.clone()
         }
+    }
+
+    /// Whether a [`Filter`] alone expresses it.
+    pub(crate) fn is_plain(&self) -> bool {
+        self.meant_before_ms.is_none() && self.refinement.is_empty()
+    }
+
+    /// The same selection, for showing its matches instead of changing them.
+    pub(crate) fn for_listing(&self) -> Self {
+        Self {
+            is_listing: true,
+            ..self.clone()
+        }
+    }
+
+    /// Whether the selection can match a message that has not been ingested yet.
+    pub(crate) fn can_match_waiting(&self) -> bool {
+        self.filter.can_match_waiting() && !self.refinement.delivered
+    }
+
+    /// Whether a search includes other agents' messages. A refined one does not, because the report
+    /// does not count them.
+    pub(crate) fn is_specific(&self) -> bool {
+        self.filter.is_specific() && self.refinement.is_empty()
     }
 
     /// SQL conditions on an outbox, each beginning with AND. Appends their parameters to `values`.
     pub(crate) fn conditions(&self, values: &mut Vec<Value>) -> String {
-        self.conditions_with("dedup_key = ?", values)
+        let mut sql = self.conditions_with("dedup_key = ?", values);
+        if let Some(Range { start, end }) = self.refinement.period() {
+            sql.push_str(&format!(
+                " AND {} BETWEEN {start} AND {end} - 1",
+                period::MEANT_MS
+            ));
+        }
+        if self.refinement.delivered {
+            sql.push_str(" AND FALSE");
+        }
+        sql
     }
 
     fn conditions_with(&self, has_key: &str, values: &mut Vec<Value>) -> String {
@@ -219,9 +298,10 @@ impl Selection {
         }
 
         if let Some(before_ms) = self.meant_before_ms {
-            sql.push_str(&format!(
-                " AND max(created_at_ms, ifnull(not_before_ms, 0)) < {before_ms}"
-            ));
+            sql.push_str(&format!(" AND {} < {before_ms}", period::MEANT_MS));
+        }
+        if self.refinement.no_lists {
+            sql.push_str(&format!(" AND dedup_key NOT GLOB '{PREFIX}*:*'"));
         }
         if self.to.is_some() {
             sql.push_str(" AND is_wanted_recipient(recipient, payload)");
@@ -252,6 +332,9 @@ impl Selection {
             first = first.max(first_unwiped(inbox)?.unwrap_or(last + 1));
         }
         let mut before = before.min(last + 1);
+        if let Some(until_ms) = self.refinement.until_ms {
+            before = before.min(period::id_bound(inbox, until_ms)?);
+        }
 
         let mut values = vec![Value::Null; 3];
         let (sql, mut step) = self.build_query(inbox, region, &mut values)?;
@@ -295,7 +378,7 @@ impl Selection {
             serde_json::json!(ids).to_string().into(),
             self.since_ms.unwrap_or(i64::MIN).into(),
         ];
-        let conditions = self.inbox_conditions(&mut values);
+        let conditions = self.inbox_conditions(inbox, &mut values)?;
         let any: String = self
             .groups(inbox)?
             .iter()
@@ -313,7 +396,11 @@ impl Selection {
     }
 
     /// Like [`Self::conditions`], for the inbox.
-    fn inbox_conditions(&self, values: &mut Vec<Value>) -> String {
+    fn inbox_conditions(
+        &self,
+        inbox: &Connection,
+        values: &mut Vec<Value>,
+    ) -> rusqlite::Result<String> {
         let mut conditions = format!(
             "{} AND {}",
             self.conditions_with(OF_EVENT, values),
@@ -327,7 +414,14 @@ impl Selection {
             values.push(change.into());
             conditions.push_str(&format!(" AND coalesce(change, 0) <= ?{}", values.len()));
         }
-        conditions
+        if self.refinement.delivered {
+            conditions.push_str(" AND delivery = 'DELIVERED' AND +status = 'SENT'");
+        }
+        if let Some(Range { start, end }) = self.refinement.period() {
+            let counted_ms = period::counted_ms(inbox)?;
+            conditions.push_str(&format!(" AND {counted_ms} BETWEEN {start} AND {end} - 1"));
+        }
+        Ok(conditions)
     }
 
     /// Returns SQL that selects at most ?3 matching ids in the range ?1..?2, and the number of ids
@@ -338,7 +432,7 @@ impl Selection {
         region: Region,
         values: &mut Vec<Value>,
     ) -> rusqlite::Result<(String, i64)> {
-        let conditions = self.inbox_conditions(values);
+        let conditions = self.inbox_conditions(inbox, values)?;
         let walk = |index: &str, condition: &str| {
             format!(
                 "SELECT id FROM (SELECT id FROM inbox {index} WHERE id >= ?1 AND id < ?2 AND ({condition}) {conditions}
@@ -368,6 +462,13 @@ impl Selection {
             return Ok((sql, SCAN_ROWS));
         }
 
+        if let Some(start) = self.refinement.from_ms {
+            let period = start..self.refinement.until_ms.unwrap_or(i64::MAX);
+            let candidates = period::candidates(inbox, &self.possible_states(), &period)?;
+            let sql = walk(BY_ID, &format!("id IN ({candidates}) AND ({any})"));
+            return Ok((sql, i64::MAX));
+        }
+
         if groups.is_empty() || groups.iter().any(|(index, _)| *index == BY_ID) {
             return Ok((walk(BY_ID, &any), SCAN_ROWS));
         }
@@ -378,6 +479,17 @@ impl Selection {
             .collect();
         let sql = format!("{} ORDER BY id DESC LIMIT ?3", walks.join(" UNION ALL "));
         Ok((sql, i64::MAX))
+    }
+
+    /// The statuses that a match can have.
+    fn possible_states(&self) -> Vec<Status> {
+        if self.undelivered || self.refinement.delivered {
+            vec![Status::Sent]
+        } else if self.states.is_empty() {
+            Status::ALL.to_vec()
+        } else {
+            self.states.clone()
+        }
     }
 
     /// The wanted messages as alternatives, each an index and a condition that it can serve.
@@ -391,6 +503,15 @@ impl Selection {
                 (UNDELIVERED, NOT_ARRIVED.to_owned())
             };
             return Ok(if fits { vec![group] } else { Vec::new() });
+        }
+
+        if self.trouble && self.is_listing {
+            let troubled = views::troubled_messages(inbox, wall_ms())?;
+            let states = self.possible_states();
+            let names =
+                Vec::from_iter(states.iter().map(|status| format!("'{status}'"))).join(", ");
+            let condition = format!("id IN (SELECT id FROM ({troubled})) AND +status IN ({names})");
+            return Ok(vec![("", condition)]);
         }
 
         let Some(states) = self.states() else {

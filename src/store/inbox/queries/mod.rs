@@ -6,6 +6,7 @@ pub(crate) mod counters;
 pub(super) mod filter;
 pub mod ledger;
 pub(crate) mod overview;
+mod period;
 pub(crate) mod record;
 pub(crate) mod search;
 pub(crate) mod usage;

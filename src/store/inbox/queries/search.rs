@@ -1,7 +1,7 @@
 //! Finds messages by what the page shows of a customer: a name from a list, or the two digits that
 //! the mask leaves.
 
-use rusqlite::{Connection, Result, params};
+use rusqlite::{Connection, OptionalExtension, Result, params};
 use unicode_normalization::UnicodeNormalization;
 
 use super::filter::SOURCES;
@@ -10,6 +10,8 @@ use crate::store::db::Lossy;
 const MATCHES_MAX: usize = 1_000;
 /// Maximum number of rows that a search by name reads. No index finds a part of a name.
 const ROWS_READ_MAX: u32 = 200_000;
+/// Maximum number of rows that a search for a kind reads.
+const KIND_ROWS_MAX: u32 = 50_000;
 
 #[derive(Default)]
 pub(crate) struct Candidates {
@@ -94,4 +96,19 @@ pub(crate) fn by_last_two(
         is_partial: ids.len() == MATCHES_MAX,
         ids,
     })
+}
+
+/// The kind that `name` spells, in any case. No index has kinds, so this looks among the newest
+/// messages, and among those whose key begins with the name.
+pub(crate) fn kind_named(inbox: &Connection, name: &str) -> Result<Option<String>> {
+    inbox
+        .prepare_cached(&format!(
+            "SELECT kind FROM (SELECT kind FROM inbox WHERE source IN ({SOURCES}) AND dedup_key >= upper(?1) || ':' AND dedup_key < upper(?1) || ';' LIMIT 100)
+              WHERE kind = ?1 COLLATE NOCASE
+             UNION ALL
+             SELECT kind FROM (SELECT kind FROM inbox ORDER BY id DESC LIMIT {KIND_ROWS_MAX}) WHERE kind = ?1 COLLATE NOCASE
+             LIMIT 1"
+        ))?
+        .query_row([name], |row| row.lossy(0))
+        .optional()
 }

@@ -4,9 +4,9 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension};
+use rusqlite::Connection;
 
-use super::filter::SOURCES;
+use super::period;
 use crate::model::content::Native;
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
@@ -16,11 +16,19 @@ use crate::store::inbox::{Meta, Turn, forgotten_before_ms, meta};
 
 /// Key in `meta`: the finish time of the newest message that retention has deleted.
 const DELETED_UNTIL: Meta = Meta::DeletedUntil;
-const SAMPLE_STEP: i64 = 200;
+/// The statuses that a report counts.
+const COUNTED: [Status; 5] = [
+    Status::Sent,
+    Status::Failed,
+    Status::Error,
+    Status::Skipped,
+    Status::Expired,
+];
 
-/// A message that is SENT, FAILED or ERROR.
+/// A message whose status is one of [`COUNTED`].
 pub(crate) struct Used {
     pub at_ms: i64,
+    pub dedup_key: String,
     pub kind: String,
     pub destination: String,
     pub message_type: String,
@@ -43,8 +51,8 @@ pub(in crate::store::inbox) fn requested_ms(inbox: &Connection) -> rusqlite::Res
     ))
 }
 
-/// Visits the messages whose request was made in `period`. Reads only rows that were created before
-/// the period's end and changed after its start.
+/// Visits the messages that count in `period`. Reads only rows that were created before the
+/// period's end and finished after its start.
 pub(crate) fn visit(
     inbox: &Connection,
     period: Range<i64>,
@@ -52,19 +60,15 @@ pub(crate) fn visit(
     mut visitor: impl FnMut(Used),
 ) -> rusqlite::Result<()> {
     let rendered = rendered::columns(inbox)?;
-    let requested = requested_ms(inbox)?;
+    let counted_ms = period::counted_ms(inbox)?;
+    let ended = period::ended(inbox, &COUNTED, &period)?;
     let mut statement = inbox.prepare(&format!(
-        "SELECT at_ms, kind, destination, status, delivery, message_type, iif(message_type IS NULL, payload, '') AS payload FROM (
-           SELECT coalesce({requested}, min(max(created_at_ms, not_before_ms), updated_at_ms)) AS at_ms,
-                  kind, destination, status, delivery, payload, {rendered}
-             FROM inbox INDEXED BY inbox_change
-            WHERE source IN ({SOURCES}) AND change > ?1 AND id < ?2 AND status IN ('SENT', 'FAILED', 'ERROR')
-              AND (?3 IS NULL OR dedup_key GLOB ?3))"
+        "SELECT at_ms, dedup_key, kind, destination, status, delivery, message_type, iif(message_type IS NULL, payload, '') AS payload FROM (
+           SELECT {counted_ms} AS at_ms, dedup_key, kind, destination, status, delivery, payload, {rendered}
+             {ended} AND (?1 IS NULL OR dedup_key GLOB ?1))"
     ))?;
 
-    let after_change = change_bound(inbox, period.start)?;
-    let before_id = id_bound(inbox, period.end)?;
-    let mut rows = statement.query((after_change, before_id, key_pattern))?;
+    let mut rows = statement.query([key_pattern])?;
     while let Some(row) = rows.next()? {
         if period.contains(&row.lossy("at_ms")?) {
             visitor(used(&NamedRow::new(row)?)?);
@@ -83,31 +87,60 @@ fn used(row: &NamedRow<'_>) -> rusqlite::Result<Used> {
         None => Native::parse(&payload).message_type().as_str().into(),
     };
 
-    from_row!(row => Used { at_ms, kind, destination, message_type: message_type, status, delivery })
+    from_row!(row => Used { at_ms, dedup_key, kind, destination, message_type: message_type, status, delivery })
 }
 
-/// A change number lower than that of every change made at or after `start_ms`, even if the clock
-/// was set back later.
-fn change_bound(inbox: &Connection, start_ms: i64) -> rusqlite::Result<i64> {
-    let sql = "SELECT coalesce(max(change), 0) FROM day
-                WHERE change < coalesce((SELECT min(change) FROM day WHERE began_ms >= ?1), change + 1)";
-    inbox.query_row(sql, [start_ms], |row| row.lossy(0))
+/// Messages by result. `delivered` and `undelivered` are parts of `sent`.
+#[derive(Clone, Copy, Debug, Default, serde::Serialize)]
+pub(crate) struct Results {
+    pub(crate) sent: u32,
+    pub(crate) delivered: u32,
+    pub(crate) undelivered: u32,
+    pub(crate) failed: u32,
+    pub(crate) unknown: u32,
+    pub(crate) skipped: u32,
+    pub(crate) expired: u32,
 }
 
-/// An id higher than that of every message that existed at `end_ms`. Samples rows backwards from
-/// the newest, because one wrong timestamp could mislead a binary search.
-fn id_bound(inbox: &Connection, end_ms: i64) -> rusqlite::Result<i64> {
-    let mut sample = inbox.prepare("SELECT id, min(created_at_ms, taken_at_ms) AS at_ms FROM inbox WHERE id <= ?1 ORDER BY id DESC LIMIT 1")?;
-    let mut bound = i64::MAX;
-    loop {
-        let row = sample.query_row([bound - SAMPLE_STEP], |row| {
-            Ok((row.get("id")?, row.lossy::<i64>("at_ms")?))
-        });
-        match row.optional()? {
-            Some((id, at_ms)) if at_ms >= end_ms => bound = id,
-            _ => return Ok(bound),
-        }
+impl Results {
+    pub(crate) fn add(&mut self, other: Self) {
+        self.sent += other.sent;
+        self.delivered += other.delivered;
+        self.undelivered += other.undelivered;
+        self.failed += other.failed;
+        self.unknown += other.unknown;
+        self.skipped += other.skipped;
+        self.expired += other.expired;
     }
+
+    pub(crate) fn total(self) -> u32 {
+        self.sent + self.failed + self.unknown + self.skipped + self.expired
+    }
+}
+
+/// The totals of [`visit`] for each kind. It is faster, because a message that began and finished
+/// within the period needs no search for its last request.
+pub(crate) fn by_kind(
+    inbox: &Connection,
+    period: Range<i64>,
+) -> rusqlite::Result<Vec<(String, Results)>> {
+    let counted_ms = period::counted_ms(inbox)?;
+    let ended = period::ended(inbox, &COUNTED, &period)?;
+    let mut statement = inbox.prepare(&format!(
+        "SELECT kind, sum(status = 'SENT') AS sent, sum(status = 'SENT' AND delivery IS 'DELIVERED') AS delivered,
+                sum(status = 'SENT' AND delivery IS 'UNDELIVERED') AS undelivered, sum(status = 'FAILED') AS failed,
+                sum(status = 'ERROR') AS unknown, sum(status = 'SKIPPED') AS skipped, sum(status = 'EXPIRED') AS expired
+           {ended} AND (min(created_at_ms, taken_at_ms) >= ?1 AND updated_at_ms < ?2 OR {counted_ms} BETWEEN ?1 AND ?2 - 1)
+          GROUP BY kind"
+    ))?;
+
+    let read = |row: &rusqlite::Row<'_>| {
+        let results: rusqlite::Result<Results> = from_row!(row => Results { sent, delivered, undelivered, failed, unknown, skipped, expired });
+        Ok((row.lossy("kind")?, results?))
+    };
+    statement
+        .query_map([period.start, period.end], read)?
+        .collect()
 }
 
 /// The time up to which retention has deleted messages, if it has deleted any.
@@ -126,12 +159,31 @@ pub(crate) fn deleted_until_ms(
     forgotten_before_ms(inbox, wiped_after).map(Some)
 }
 
-pub(crate) fn sent_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
+/// The messages that finished on one day.
+pub(crate) struct DayTotals {
+    pub(crate) sent: u32,
+    /// A part of `sent`.
+    pub(crate) undelivered: u32,
+    /// FAILED, ERROR or EXPIRED.
+    pub(crate) unsuccessful: u32,
+}
+
+/// The totals of the local date `day`, which lasts for `period`. Reads the daily counters, and the
+/// index of undelivered messages.
+pub(crate) fn totals_on(
+    inbox: &Connection,
+    day: &str,
+    period: Range<i64>,
+) -> rusqlite::Result<DayTotals> {
     inbox
         .prepare_cached(
-            "SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'SENT'",
+            "SELECT coalesce(sum(count) FILTER (WHERE status = 'SENT'), 0) AS sent,
+                    coalesce(sum(count) FILTER (WHERE status IN ('FAILED', 'ERROR', 'EXPIRED')), 0) AS unsuccessful,
+                    (SELECT count(*) FROM inbox INDEXED BY inbox_undelivered
+                      WHERE delivery = 'UNDELIVERED' AND status = 'SENT' AND updated_at_ms >= ?2 AND updated_at_ms < ?3) AS undelivered
+               FROM tally WHERE day = ?1",
         )?
-        .query_row([day], |row| row.lossy(0))
+        .query_row((day, period.start, period.end), |row| from_row!(row => DayTotals { sent, undelivered, unsuccessful }))
 }
 
 impl Turn<'_> {

@@ -11,12 +11,12 @@
 
 use std::sync::LazyLock;
 
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::{Connection, params};
 
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::wait::WaitReason;
-use crate::store::db::{self, Lossy, from_row};
+use crate::store::db::{self, Lossy};
 use crate::store::inbox::formats;
 
 /// The limit of a problem's count. Larger counts would make the list of problems as slow as the
@@ -128,32 +128,6 @@ pub(crate) fn troubled_at(
         troubled_messages(inbox, now_ms)?
     );
     formats::prepare(inbox, &sql)?.query_row([destination], |row| row.get(0))
-}
-
-/// Some columns of the view `v_day`.
-#[derive(Clone, Copy, Debug, Default, serde::Serialize)]
-pub(crate) struct DayCounts {
-    pub(crate) sent: u32,
-    pub(crate) delivered: u32,
-    pub(crate) failed: u32,
-    pub(crate) skipped: u32,
-}
-
-/// The counts for the local date `day`, which must have begun. This reads each message that was
-/// sent on it.
-pub(crate) fn day_counts(inbox: &Connection, day: &str) -> rusqlite::Result<DayCounts> {
-    let sql = format!(
-        "WITH v_agent (now_ms) AS (VALUES ({})) SELECT sent, delivered, failed, skipped FROM ({}) WHERE day = ?1",
-        i64::MAX,
-        select_of("v_day")
-    );
-    let read =
-        |row: &rusqlite::Row<'_>| from_row!(row => DayCounts { sent, delivered, failed, skipped });
-    Ok(inbox
-        .prepare_cached(&sql)?
-        .query_row([day], read)
-        .optional()?
-        .unwrap_or_default())
 }
 
 /// A query for the rows of the view `troubled_message`.

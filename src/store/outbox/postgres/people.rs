@@ -149,7 +149,9 @@ impl Server {
              AND {STATUS} = ANY ($8) AND (NOT $10 OR reason LIKE 'UNDELIVERED:%')
              AND ($11 = '' OR onceward.goes_to(destination, kind, $12, $13) = $11)
              AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') AND id < $14
-             AND ($15 IS NULL OR greatest(created_at_ms, not_before_ms) < $15) ORDER BY {order} LIMIT $9"),
+             AND ($15 IS NULL OR greatest(created_at_ms, not_before_ms) < $15)
+             AND (greatest(created_at_ms, not_before_ms) < $16 OR greatest(created_at_ms, not_before_ms) >= $17) IS NOT TRUE
+             AND NOT $18 AND NOT ($19 AND dedup_key LIKE 'batch:%:%') ORDER BY {order} LIMIT $9"),
             &[
                 (&this, Type::TEXT),
                 (&tail, Type::TEXT),
@@ -166,6 +168,10 @@ impl Server {
                 (&destinations, Type::TEXT_ARRAY),
                 (&before, Type::INT8),
                 (&filter.meant_before_ms, Type::INT8),
+                (&filter.refinement.from_ms.unwrap_or(i64::MIN), Type::INT8),
+                (&filter.refinement.until_ms.unwrap_or(i64::MAX), Type::INT8),
+                (&filter.refinement.delivered, Type::BOOL),
+                (&filter.refinement.no_lists, Type::BOOL),
             ],
             this,
         )?;

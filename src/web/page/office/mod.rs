@@ -1,5 +1,6 @@
 //! The screens for office work: reports, the vendor's list, opt-outs and erasure.
 
+mod chart;
 mod erase;
 mod opt_outs;
 mod reconcile;

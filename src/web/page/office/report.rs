@@ -1,18 +1,77 @@
-//! The monthly report, and the chart of the last 30 days.
+//! The sending status: a month's results by kind and day. Each figure links to exactly the messages
+//! that it counts.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use jiff::ToSpan;
+use jiff::civil::Date;
 use minijinja::context;
 use minijinja::value::Value;
 use onceward_wire::Answer;
 
-use crate::base::clock;
+use crate::lists::BatchName;
 use crate::operations::Refusal;
-use crate::store::inbox::queries::usage::sent_on;
-use crate::usage::{Group, MonthlyReport};
+use crate::usage::{Counts, MonthlyReport, Usage, UsageRow};
 use crate::web::downloads::attachment;
-use crate::web::page::{Spreadsheet, Visit};
+use crate::web::page::{Spreadsheet, Visit, url_encode};
 
-const CHART_DAYS: i32 = 30;
+/// The list's value of `show` for each of [`Counts::figures`].
+const SHOWS: [&str; 7] = [
+    "sent",
+    "delivered",
+    "undelivered",
+    "failed",
+    "error",
+    "skipped",
+    "expired",
+];
+
+/// What a row is about. A list appears under its name, whatever its kind.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    Kind(String),
+    List(String),
+}
+
+impl Subject {
+    fn of(row: &UsageRow) -> Self {
+        match &row.list {
+            Some(name) => Self::List(name.clone()),
+            None => Self::Kind(row.group.kind.clone()),
+        }
+    }
+
+    /// The part of a query that selects it. `None` for a name that the filter would read
+    /// differently, such as a kind with a wildcard.
+    fn query(&self, kinds_of_lists: &BTreeSet<&str>) -> Option<String> {
+        match self {
+            Self::List(name) => {
+                let is_exact = BatchName::parse(name).is_ok_and(|parsed| parsed.as_str() == name);
+                is_exact.then(|| format!("batch={}&", url_encode(name)))
+            }
+            Self::Kind(kind) => {
+                let is_exact = !kind.is_empty() && !kind.contains('*') && kind.trim() == kind;
+                let no_lists = if kinds_of_lists.contains(kind.as_str()) {
+                    "no_lists=1&"
+                } else {
+                    ""
+                };
+                is_exact.then(|| format!("kind={}&{no_lists}", url_encode(kind)))
+            }
+        }
+    }
+}
+
+/// The cells of a row. `query` selects its messages.
+fn cells(counts: Counts, query: Option<&str>) -> Value {
+    let mut figures = Vec::new();
+    for (count, show) in counts.figures().into_iter().zip(SHOWS) {
+        let url = query.map(|query| format!("/list?{query}&show={show}"));
+        figures.push(context! { count, url });
+    }
+    context! { figures, rate => counts.rate_text() }
+}
 
 impl Visit<'_> {
     pub(in crate::web::page) fn report(&self) -> Result<Answer, Refusal> {
@@ -28,24 +87,6 @@ impl Visit<'_> {
             return Ok(attachment(&usage.month, sheet.usage(&usage)));
         }
 
-        let table = |heading: &str, label: &dyn Fn(&Group) -> String| {
-            let rows = usage
-                .totals_by(label)
-                .into_iter()
-                .map(|(label, counts)| context! { label, counts => counts.columns().to_vec() });
-            context! { heading, rows => Vec::from_iter(rows) }
-        };
-        let tables = vec![
-            table(
-                words.say("By destination and type", "채널·유형별"),
-                &|group| format!("{} · {}", group.destination, group.message_type),
-            ),
-            table(words.say("By kind", "종류별"), &|group| {
-                words.kind_name(&group.kind).to_owned()
-            }),
-            table(words.say("By day", "일별"), &|group| group.day.clone()),
-        ];
-
         let first = request.first_day(&words.zone)?;
         let month = |offset: i32| {
             first
@@ -55,37 +96,62 @@ impl Visit<'_> {
         };
         let period = first.strftime(words.say("%B %Y", "%Y년 %-m월")).to_string();
         let next = Some(month(1)).filter(|next| *next <= words.time(words.now_ms, "%Y-%m"));
-        let sent = usage.total.sent;
-        let caveats = sheet.caveats(&usage);
+
+        let mut invoice = Vec::new();
+        let by_type = usage
+            .totals_by(|row| format!("{} · {}", row.group.destination, row.group.message_type));
+        for (label, counts) in by_type {
+            invoice.push(context! { label, ..cells(counts, None) });
+        }
 
         let values = context! {
             month => month(0),
             previous => month(-1),
-            next, period, sent, tables, caveats, batch
+            sent => usage.total.sent,
+            caveats => sheet.caveats(&usage),
+            next, period, batch, invoice,
+            ..self.status_tables(&usage, first)
         };
         Ok(self.render("report.html", values))
     }
 
-    /// The chart of messages sent per day. It reads the daily counters, so its cost does not depend
-    /// on the number of messages.
-    pub(in crate::web::page) fn chart(&self) -> Result<Value, Refusal> {
+    /// The rows of the whole month, and those of each day, newest first.
+    fn status_tables(&self, usage: &Usage, first: Date) -> Value {
         let words = self.words;
-        let reader = self.operator.read()?;
-        let today = clock::local(words.now_ms, &words.zone).date();
-        let dates: Vec<_> = (1 - CHART_DAYS..=0)
-            .map(|offset| today.saturating_add(offset.days()))
-            .collect();
-        let counts = dates
-            .iter()
-            .map(|date| sent_on(&reader, &date.to_string()))
-            .collect::<Result<Vec<_>, _>>()?;
+        let of_lists = usage.rows.iter().filter(|row| row.list.is_some());
+        let kinds_of_lists = BTreeSet::from_iter(of_lists.map(|row| row.group.kind.as_str()));
+        let row = |subject: &Subject, counts: Counts, days: &str| {
+            let label = match subject {
+                Subject::Kind(kind) => words.kind_name(kind),
+                Subject::List(name) => name,
+            };
+            let query = subject.query(&kinds_of_lists).map(|query| query + days);
+            context! { label, is_list => matches!(subject, Subject::List(_)), ..cells(counts, query.as_deref()) }
+        };
 
-        let peak = counts.iter().copied().max().unwrap_or(0);
-        let total = counts.iter().sum::<u32>();
-        let days = dates.iter().zip(counts).map(|(date, sent)| {
-            let percent = (100 * u64::from(sent)).div_ceil(peak.max(1).into()).max(2);
-            context! { label => words.date(*date), sent, percent }
-        });
-        Ok(context! { days => Vec::from_iter(days), peak, total })
+        let whole_month = format!("from={first}&until={}", first.last_of_month());
+        let mut kinds = Vec::new();
+        for (subject, counts) in usage.totals_by(Subject::of) {
+            kinds.push(row(&subject, counts, &whole_month));
+        }
+        if kinds.len() > 1 {
+            let label = words.say("Total", "합계");
+            kinds.push(
+                context! { label, is_total => true, ..cells(usage.total, Some(&whole_month)) },
+            );
+        }
+
+        let mut days = Vec::new();
+        for ((Reverse(day), subject), counts) in
+            usage.totals_by(|row| (Reverse(row.group.day.clone()), Subject::of(row)))
+        {
+            let date = day.parse().map(|date| words.weekday_and_date(date));
+            days.push(context! {
+                day => date.unwrap_or_default(),
+                is_incomplete => usage.deleted_until.as_ref().is_some_and(|until| day <= *until),
+                ..row(&subject, counts, &format!("from={day}&until={day}"))
+            });
+        }
+        context! { kinds, days }
     }
 }

@@ -1,0 +1,79 @@
+//! Explains unused input to shop staff. Its stored cause is in English, so the Korean text is
+//! chosen by the field and the origin.
+
+use minijinja::{Value, context};
+
+use super::words::{Words, say};
+use crate::base::text::pattern::captures;
+use crate::model::unused::UnusedInput;
+
+impl Words {
+    /// The heading for `count` entries, of which `newest` are shown.
+    pub(super) fn unused_heading(&self, count: u32, newest: &[UnusedInput]) -> String {
+        let plural = if count == 1 { "" } else { "s" };
+        // A followed table's row can be a request about a message that is already queued.
+        if newest
+            .iter()
+            .any(|input| input.origin.starts_with("source "))
+        {
+            return say!(
+                self,
+                "{count} request{plural} from an application could not be applied",
+                "연동 프로그램의 요청 {count}건을 반영하지 못했습니다"
+            );
+        }
+        say!(
+            self,
+            "{count} message{plural} could not be queued",
+            "메시지 {count}건을 접수하지 못했습니다"
+        )
+    }
+
+    pub(super) fn unused_row(&self, input: &UnusedInput) -> Value {
+        let (origin, cause) = if self.ko {
+            (korean_origin(&input.origin), korean_cause(input))
+        } else {
+            (
+                input.origin.clone(),
+                format!("{} {}", input.field, input.cause),
+            )
+        };
+        context! { origin, cause, time => self.at(input.at_ms), key => input.dedup_key.as_deref() }
+    }
+}
+
+fn korean_origin(origin: &str) -> String {
+    match origin.split_once(' ') {
+        Some(("job", name)) => format!("자동 작업 {name}"),
+        Some((_, name)) => format!("데이터베이스 {name}"),
+        None if origin == "send" => "명단 발송".into(),
+        None => "연동 프로그램".into(),
+    }
+}
+
+fn korean_cause(input: &UnusedInput) -> String {
+    if let Some(place) = captures!(r"^row (\d+)(?:, column (\w+))?$", &input.field) {
+        let column = place.get(2).map(|letter| format!(" {}열", letter.as_str()));
+        return format!(
+            "명단의 {}행{} 내용을 사용할 수 없습니다",
+            &place[1],
+            column.unwrap_or_default()
+        );
+    }
+    if input.cause.starts_with("differs") {
+        return "먼저 접수된 메시지와 다른 값은 반영하지 않았습니다".into();
+    }
+
+    let cause = match input.field.split('.').next().unwrap_or_default() {
+        "" => "요청을 읽거나 저장하지 못했습니다",
+        "recipient" | "to" => "전화번호가 없거나 올바르지 않습니다",
+        "dedup_key" | "key" => "키가 없거나 올바르지 않습니다",
+        "kind" => "메시지 종류가 없거나 올바르지 않습니다",
+        "payload" | "text" => "메시지 내용이 없거나 올바르지 않습니다",
+        "destination" => "발송 채널이 올바르지 않습니다",
+        field if field.starts_with("not_before") => "발송 시각이 올바르지 않습니다",
+        field if field.starts_with("expires") => "발송 기한이 올바르지 않습니다",
+        _ => "요청에 올바르지 않은 항목이 있습니다",
+    };
+    cause.into()
+}
