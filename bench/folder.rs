@@ -145,6 +145,12 @@ impl Folder {
 
     /// Of every `period` messages, one was rejected, one skipped and one not delivered.
     pub fn fill_history_failing(&self, count: u32, period: u32) {
+        self.fill_history_with_gap(count, period, Duration::ZERO);
+    }
+
+    /// The same, but all except the last 50,000 are older by `gap`.
+    pub fn fill_history_with_gap(&self, count: u32, period: u32, gap: Duration) {
+        let gap_ms = gap.as_millis();
         let inbox = self.open("inbox/inbox.db");
         let indexes =
             "SELECT group_concat(sql, ';'), group_concat('DROP INDEX ' || name, ';') FROM sqlite_schema
@@ -155,7 +161,7 @@ impl Folder {
         let fill = format!(
             "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA temp_store = FILE; PRAGMA cache_size = -200000; {drop};
              WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count}),
-                  aged AS (SELECT i, ({count} - i) * 1500 + min({count} - i, 50000) * 3500 AS age FROM n),
+                  aged AS (SELECT i, ({count} - i) * 1500 + min({count} - i, 50000) * 3500 + ({count} - i >= 50000) * {gap_ms} AS age FROM n),
                   m AS (SELECT i, unixepoch() * 1000 - age AS at, age < 30 * 86400000 AS is_fresh FROM aged)
              INSERT INTO inbox (id, message_id, source, dedup_key, kind, class, destination, recipient, payload, fingerprint, priority,
                                 urgency, not_before_ms, due_ms, created_at_ms, taken_at_ms, status, delivery, change, updated_at_ms, phone)

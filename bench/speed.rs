@@ -12,6 +12,7 @@ mod jobs;
 mod latency;
 mod lists;
 mod opt_outs;
+mod period;
 #[path = "../tests/support/ports.rs"]
 mod ports;
 #[path = "../tests/support/postgres.rs"]
@@ -322,6 +323,9 @@ fn history() {
         beside / alone
     );
     agent.stop();
+
+    drop(folder); // frees its disk space
+    period::run();
 }
 
 fn main() {
@@ -353,6 +357,9 @@ fn main() {
     ];
     if wanted == ["soak"] {
         return soak::run();
+    }
+    if wanted == ["period"] {
+        return period::run();
     }
     for (name, part) in parts {
         if wanted.is_empty() || wanted.iter().any(|one| one == name) {
