@@ -72,7 +72,7 @@ impl Batch {
         if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(
                 "HISTORY_LOST",
-                "part of this list's history is missing, with the secret that recognises its customers, so they could get a second message. \
+                "part of this list's history is missing, so its customers can no longer be recognised and could get a second message. \
                  Check the vendor's history, and send only to the remaining customers, under a new name",
                 "복원이나 서버 이전 등으로 이 발송의 기록이 온전한지 알 수 없어 같은 고객에게 다시 발송될 수 있습니다. \
                  업체의 발송 내역을 확인하고, 받지 못한 고객에게만 새 이름으로 보내 주세요"

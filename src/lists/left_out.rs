@@ -13,6 +13,7 @@ use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::mark::MarkKind;
 use crate::model::message::Message;
+use crate::model::reason::{self, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
@@ -249,17 +250,17 @@ fn why_listed(bar: Bar) -> Remark {
     match bar {
         Bar::Reminded => remark!(
             "ALREADY_REMINDED",
-            "this number may have been reminded of this time already. If it is a new booking, tell the customer in another way",
+            "this number may already have been reminded of this time. If it is a new booking, contact the customer yourself",
             "이 번호로 같은 예약 시각의 알림을 이미 보냈을 수 있습니다. 새 예약이면 고객에게 따로 알려 주세요"
         ),
         Bar::Replaces(_) => remark!(
             "ALREADY_REMINDED",
-            "this number may have been reminded of this time under another name. If this is another person, call them or send the text by hand",
+            "this number may have been reminded of this time under another name. If this is another person, call them or send the reminder yourself",
             "이 번호로 같은 예약 시각의 알림을 다른 이름으로 보냈을 수 있습니다. 다른 사람이면 전화하거나 직접 보내 주세요"
         ),
         Bar::Cancelled => remark!(
             "CHANGED",
-            "somebody has cancelled the reminder with this key cell, so it stays cancelled",
+            "a staff member cancelled the reminder with this key, so it stays cancelled",
             "같은 구분 값의 알림을 담당자가 취소해 보내지 않습니다"
         ),
         Bar::Erased => remark!(
@@ -275,17 +276,37 @@ pub(super) fn why_unreminded(known: &Known) -> Option<Remark> {
     match known.status? {
         Status::Cancelled => Some(remark!(
             "CANCELLED",
-            "its reminder was cancelled, and is not sent again. If the appointment stands, tell the customer in another way",
+            "its reminder was cancelled and will not be sent. If the appointment still stands, contact the customer yourself",
             "취소한 알림이어서 다시 보내지 않습니다. 예약이 유효하면 고객에게 따로 알려 주세요"
         )),
-        Status::Skipped => Some(blocked()),
-        status if matches!(status, Status::Failed | Status::Expired) || known.is_undelivered => {
-            Some(remark!(
-                "NOT_ARRIVED",
-                "its reminder was refused, was not delivered or has expired",
-                "알림이 거절되었거나, 도착하지 않았거나, 기한이 지났습니다"
-            ))
-        }
+        Status::Skipped => Some(match reason::code(known.reason.as_deref()) {
+            Some(ReasonCode::Consent) => blocked(),
+            Some(ReasonCode::Environment) => remark!(
+                "BLOCKED",
+                "this test system sends only to approved numbers",
+                "테스트 환경에서는 허용된 번호로만 발송합니다"
+            ),
+            _ => remark!(
+                "BLOCKED",
+                "its reminder was skipped",
+                "발송에서 제외된 알림입니다"
+            ),
+        }),
+        Status::Failed => Some(remark!(
+            "NOT_ARRIVED",
+            "the vendor rejected its reminder",
+            "업체가 알림을 거절했습니다"
+        )),
+        Status::Expired => Some(remark!(
+            "NOT_ARRIVED",
+            "its reminder expired before it was sent",
+            "기한이 지나 알림을 보내지 못했습니다"
+        )),
+        _ if known.is_undelivered => Some(remark!(
+            "NOT_ARRIVED",
+            "its reminder was not delivered",
+            "알림이 도착하지 않았습니다"
+        )),
         _ => None,
     }
 }
@@ -293,7 +314,7 @@ pub(super) fn why_unreminded(known: &Known) -> Option<Remark> {
 pub(super) fn blocked() -> Remark {
     remark!(
         "BLOCKED",
-        "the customer has opted out, or the number is blocked",
-        "수신을 거부했거나 차단된 번호입니다"
+        "the number is on the opt-out list",
+        "수신 거부 목록에 있는 번호입니다"
     )
 }

@@ -2,6 +2,8 @@
 //! edited the sheet sees it. A move can be two changes of messages, such as a call and a new
 //! reminder.
 
+use std::collections::BTreeMap;
+
 use super::report::{RowAction, RowChange, UpdateReport};
 use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
 
@@ -11,6 +13,8 @@ pub(crate) struct Line<'a> {
     /// The change for the message that a new one replaces.
     pub(crate) replaced: Option<&'a RowChange>,
     pub(crate) call: Option<&'a RowChange>,
+    /// Another line removes a row with the same name and masked number, but another number.
+    pub(crate) has_lookalike: bool,
 }
 
 impl<'a> Line<'a> {
@@ -61,6 +65,27 @@ fn has_same_number(one: &RowChange, other: &RowChange) -> bool {
     number_of(&one.dedup_key) == number_of(&other.dedup_key)
 }
 
+/// Marks the new rows that would look like a removed one. They get their own lines if the time has
+/// changed too, or if the sheet has no names or appointments.
+fn mark_lookalikes(lines: &mut [Line<'_>]) {
+    let mut gone = BTreeMap::new();
+    for line in lines.iter() {
+        let change = line.change;
+        if change.row.number.is_none() {
+            gone.insert((&change.recipient, &change.row.name), change);
+        }
+    }
+
+    for line in lines {
+        let change = line.change;
+        if matches!(change.action, RowAction::Add | RowAction::Return)
+            && let Some(old) = gone.get(&(&change.recipient, &change.row.name))
+        {
+            line.has_lookalike = !has_same_number(old, change);
+        }
+    }
+}
+
 impl UpdateReport {
     /// The lines to show, beginning with the customers to call.
     pub(crate) fn lines(&self) -> Vec<Line<'_>> {
@@ -89,10 +114,12 @@ impl UpdateReport {
                     change,
                     replaced: None,
                     call,
+                    has_lookalike: false,
                 });
             }
         }
 
+        mark_lookalikes(&mut lines);
         lines.reverse();
         lines.sort_by_key(|line| line.call.is_none());
         lines

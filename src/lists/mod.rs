@@ -118,7 +118,7 @@ pub(crate) fn explain(remark: &Remark) -> String {
     let options = match remark.code.as_str() {
         "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
-        "NOT_IN_FILE" | "OTHER_TIME" => ". To make the list follow the file, add --update",
+        "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
         "RELATED_REMINDERS" => ". To cancel them too, add --cancel-related",
         "RELATIVE_DAY" => " (--expires sending-day)",
         "STATUS_CHANGED" => ". To cancel one, delete its row and update",

@@ -42,10 +42,10 @@ pub(crate) struct ListOptions {
     #[arg(long, value_name = "SPAN")]
     pub(crate) before: Option<String>,
     /// Deadline after which the messages expire unsent; same formats as --at, or sending-day for
-    /// the end of each one's day
+    /// the end of the day on which each is due
     #[arg(long, value_name = "TIME")]
     pub(crate) expires: Option<String>,
-    /// Make the list follow the file: change the waiting messages, and cancel those of removed rows
+    /// Update the list to match the file: change waiting messages, and cancel those of removed rows
     #[arg(long)]
     pub(crate) update: bool,
     /// Confirm an update that cancels most of the waiting messages
@@ -56,7 +56,7 @@ pub(crate) struct ListOptions {
     #[arg(long, requires = "update")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) cancel_related: bool,
-    /// Go on without the invalid rows; an update holds the waiting messages that may be theirs
+    /// Skip invalid rows; an update holds the waiting messages that may belong to them
     #[arg(long)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) skip_invalid: bool,
@@ -87,12 +87,12 @@ pub(crate) struct ListOptions {
     /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
     #[arg(long = "ignore-column", value_name = "COLUMN")]
     pub(crate) ignored: Vec<String>,
-    /// Column that tells apart several rows with the same number, unless they are appointments; can
+    /// Column that distinguishes rows with the same number (not needed for appointments); can
     /// be repeated
     #[arg(long = "key-column", value_name = "COLUMN")]
     #[serde(rename = "key_column", with = "one_or_many")]
     pub(crate) key_columns: Vec<String>,
-    /// Phone column, if it is not certain: a heading, a letter or a position
+    /// Phone column, if it is not detected: a heading, a letter or a position
     #[arg(long)]
     pub(crate) column: Option<String>,
     /// Sheet to read, if several have phone numbers

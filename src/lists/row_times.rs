@@ -43,7 +43,7 @@ impl RowTimes {
         if !(1..=2).contains(&columns.len()) {
             return Err(remark!(
                 "INVALID_TIME",
-                "a time for each row needs one time column, or a date column and a time column",
+                "choose one column with the date and time, or a date column and a time column",
                 "예약 날짜가 있는 열을 골라 주세요. 시각이 따로 있으면 시각 열도 고릅니다"
             ));
         }
@@ -61,7 +61,7 @@ impl RowTimes {
             time::time_of_day(text).ok_or_else(|| {
                 remark!(
                     "INVALID_TIME",
-                    "with a time column, the send time is a time of day such as 10:00, and {text:?} is none",
+                    "with a time column, the send time must be a time of day such as 10:00, not {text:?}",
                     "예약 일시 열을 쓸 때는 발송 시각을 ‘10:00’처럼 시각만 적어 주세요: {text:?}"
                 )
             })
@@ -71,7 +71,7 @@ impl RowTimes {
         if time_of_day.is_some() && before.is_some_and(has_hours) {
             return Err(remark!(
                 "INVALID_TIME",
-                "a time of day goes only with whole days before the appointment, such as 1d",
+                "a time of day needs a whole number of days before the appointment, such as 1d",
                 "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
             ));
         }

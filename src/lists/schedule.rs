@@ -245,7 +245,7 @@ impl Common {
             let time = describe(time_ms, zone);
             return Err(remark!(
                 "TIME_PASSED",
-                "the send time of this list, {time}, has passed. Give a date and time for the new rows, or none to send them now",
+                "the send time of this list, {time}, has passed. Give a date and time for the new rows, or leave it out to send them now",
                 "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
             ));
         }

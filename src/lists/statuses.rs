@@ -171,7 +171,7 @@ impl Plan<'_> {
             let name = mailing.describe(column);
             let remark = remark!(
                 "STATUS_CHANGED",
-                "these rows will be sent, although they have a new value in column {name}. Check that their appointments stand",
+                "these rows will be sent, although they have a new value in column {name}. Check that these appointments still stand",
                 "{name} 열의 값이 달라졌지만 발송합니다. 예약이 그대로인지 확인해 주세요"
             );
             warnings.extend(self.about_rows(&Vec::from_iter(rows), &remark));

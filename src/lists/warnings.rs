@@ -112,7 +112,7 @@ impl Plan<'_> {
 
         Some(remark!(
             "NOT_LISTED",
-            "further rows are left out, and are not listed: {count}. To see them, preview the sheet with the listed rows moved to its end",
+            "some left-out rows are not listed: {count}. To see them, preview the sheet with the listed rows moved to its end",
             "보내지 않는 행이 {count}개 더 있습니다. 표시된 행을 명단 끝으로 옮기고 미리 보기를 하면 확인할 수 있습니다"
         ))
     }
@@ -145,7 +145,7 @@ impl Plan<'_> {
 
         Some(remark!(
             "UNREAD_TIME",
-            "column {name} seems to be part of the appointment's time, but is not read as that. A reminder may go at the wrong time, even after its appointment",
+            "column {name} looks like part of the appointment time, but is not being used. A reminder may be sent at the wrong time, even after its appointment",
             "{name} 열도 예약 시각으로 보이지만 읽지 않습니다. 알림이 엉뚱한 시각이나 예약이 지난 뒤에 발송될 수 있습니다"
         ))
     }
@@ -154,7 +154,7 @@ impl Plan<'_> {
         self.composer.mailing.sheet().strikes_conditionally.then(|| {
             remark!(
                 "CONDITIONAL_STRIKE",
-                "rows that only a conditional format strikes through will be sent. Leave them out with a condition",
+                "rows that are struck through only by conditional formatting will be sent. Leave them out with a condition",
                 "조건부 서식으로만 취소선이 그어진 행은 그대로 발송됩니다. 보낼 행의 조건을 적어 제외해 주세요"
             )
         })
@@ -184,7 +184,7 @@ impl Plan<'_> {
 
         Some(remark!(
             "PAST_DEADLINE",
-            "rows past their deadline: {count}, such as row {row}. They cannot go, and are held because they may have been reminded. Settle or cancel them",
+            "rows past their deadline: {count}, such as row {row}. They cannot be sent, and are held because a reminder may already have gone out. Settle or cancel them",
             "{row}행 등 {count}건은 발송 기한이 지나 보낼 수 없습니다. 이미 알림을 보냈을 수 있어 보류합니다. 확인한 뒤 ‘보내지 않기’를 눌러 주세요"
         ))
     }
@@ -214,7 +214,7 @@ impl Plan<'_> {
 
         Some(remark!(
             "LONG_AGO",
-            "rows with a date long ago are left out: {count}. Row {row} has {time}. Check the year, which the sheet may not show",
+            "rows dated over six months ago are left out: {count}. Row {row} has {time}. Check the year, which the sheet may not show",
             "오래전 날짜인 {count}개 행은 보내지 않습니다. {row}행은 {time}입니다. 화면에 보이지 않는 연도가 맞는지 확인해 주세요"
         ))
     }
@@ -304,7 +304,7 @@ impl Plan<'_> {
         let rows = Vec::from_iter(wrong.map(|row| row.row));
         let remark = remark!(
             "WRONG_DAY",
-            "the text says {word:?}, but on the day of sending that is not the day of the appointment",
+            "the text says {word:?}, which will not be the day of the appointment when it is sent",
             "내용에 ‘{word}’이(가) 있지만, 보내는 날을 기준으로 하면 예약일과 맞지 않습니다"
         );
         self.about_rows(&rows, &remark)
@@ -329,7 +329,7 @@ impl Plan<'_> {
         self.to_send().chain(self.to_change()).any(may_be_late).then(|| {
             remark!(
                 "RELATIVE_DAY",
-                "the text says {word:?}, which is wrong if it goes on a later day, as after an outage. Let each message expire with its sending day",
+                "the text says {word:?}, which will be wrong if an outage delays it to a later day. Make each message expire at the end of its sending day",
                 "내용에 ‘{word}’이(가) 있어, 장애 등으로 늦게 발송되면 날짜가 틀린 안내가 됩니다. 발송 기한을 ‘보내는 날까지’로 정해 주세요"
             )
         })
@@ -408,7 +408,7 @@ impl Plan<'_> {
 pub(super) fn nothing_to_update(name: &str) -> Remark {
     remark!(
         "NO_SUCH_BATCH",
-        "there is no list {name} to update, so this starts one, and every row is new. Check the name",
+        "there is no list {name} to update, so a new list is started and every row will be sent. Check the name",
         "‘{name}’ 발송이 없어 새로 시작하며 모든 행에 발송합니다. 이름이 맞는지 확인해 주세요"
     )
 }
@@ -462,7 +462,7 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
 fn held_after_restore() -> Remark {
     remark!(
         "RESTORED",
-        "new, moved and returning rows are put on hold, because they may have been sent in a period that a restore has lost. See `onceward status`",
+        "new, moved and returning rows are put on hold, because they may have been sent during a period whose records were lost in a restore. See `onceward status`",
         "복원으로 기록이 빠진 기간에 이미 발송되었을 수 있어 새 행, 시간이 바뀐 행, 되살린 행은 확인 대기로 등록됩니다. 서버 담당자에게 알려 주세요"
     )
 }

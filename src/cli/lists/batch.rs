@@ -29,8 +29,10 @@ pub(in crate::cli) fn batch(context: &Context, args: BatchArgs) -> Result<(), Re
 
     let name = &progress.batch.name;
     let sent = progress.counts.sent;
-    let total = progress.total;
+    let cancelled = progress.states.get("CANCELLED").copied().unwrap_or(0);
+    let total = progress.total - cancelled;
     match (progress.delivered, progress.undelivered) {
+        _ if total == 0 && cancelled > 0 => outln!("{name}: all cancelled."),
         (0, 0) => outln!("{name}: {sent} of {total} sent."),
         (delivered, _) => outln!("{name}: {delivered} delivered, {sent} of {total} sent."),
     }

@@ -97,7 +97,7 @@ fn print_columns(report: &ListReport) {
             "  {}: {}{}{values}",
             column.column,
             column.roles.join(", "),
-            if values.is_empty() { "" } else { ". It has " }
+            if values.is_empty() { "" } else { ". Values: " }
         );
     }
 }
@@ -149,9 +149,8 @@ pub(super) fn print_changes(title: &str, lines: &[Line<'_>], zone: &TimeZone) {
             .old_row()
             .and_then(|old| old.name.as_deref())
             .filter(|name| Some(*name) != row.name.as_deref());
-        for old in old_name.into_iter().chain(line.old_recipient()) {
-            parts.push(format!("was {old}"));
-        }
+        parts.extend(old_name.map(|old| format!("was {old}")));
+        parts.extend(number_change(line));
         if line
             .replaced
             .is_some_and(|old| old.action == RowAction::Remove)
@@ -174,13 +173,29 @@ pub(super) fn print_changes(title: &str, lines: &[Line<'_>], zone: &TimeZone) {
     }
 }
 
+/// Says that the phone number has changed, which two masked numbers may not show.
+fn number_change(line: &Line<'_>) -> Option<String> {
+    match line.old_recipient() {
+        Some(old) if old == line.change.recipient => {
+            Some("new phone number (the hidden digits changed)".to_owned())
+        }
+        Some(old) => Some(format!("new phone number, was {old}")),
+        None if line.has_lookalike => {
+            Some("not the same number as the removed row (the hidden digits differ)".to_owned())
+        }
+        None => None,
+    }
+}
+
 fn appointments(line: &Line<'_>) -> Option<String> {
     let text = |at: DateTime| at.strftime("%F %H:%M").to_string();
     let old = line.old_row().and_then(|row| row.appointment()).map(text);
     let new = line.new_row().and_then(|row| row.appointment()).map(text);
 
     match (old, new) {
-        (Some(old), Some(new)) if old != new => Some(format!("appointment {old} becomes {new}")),
+        (Some(old), Some(new)) if old != new => {
+            Some(format!("appointment moved from {old} to {new}"))
+        }
         (old, new) => new.or(old).map(|at| format!("appointment {at}")),
     }
 }
@@ -195,11 +210,11 @@ fn what_to_tell(line: &Line<'_>) -> &'static str {
     } else if line.old_recipient().is_some() {
         " at the old number, and say that the text may not have been for them"
     } else if new.is_none() {
-        ", and say that it is no longer booked"
+        " if it is no longer booked"
     } else if old != new {
-        ", and give the new time"
+        " with the new time"
     } else {
-        ", and say who is booked at that time"
+        " to check who the appointment is for"
     }
 }
 
@@ -232,7 +247,7 @@ fn outcome(change: &RowChange, zone: &TimeZone) -> String {
                 "{what}, but the earlier message is {status} and is not sent again. Call the customer"
             )
         }
-        RowAction::Hold => "put on hold, because its row may be an invalid one".to_owned(),
+        RowAction::Hold => "put on hold, because its row may be one of the invalid rows".to_owned(),
         RowAction::Remove => "cancelled".to_owned(),
         RowAction::Update if from_ms != to_ms => {
             let text = if *has_new_text {
@@ -243,7 +258,7 @@ fn outcome(change: &RowChange, zone: &TimeZone) -> String {
             format!("the send time moves from {from} to {to}{}", text)
         }
         RowAction::Update if *has_new_text => "new text".to_owned(),
-        RowAction::Update => "new deadline or class, or no longer held for its row".to_owned(),
+        RowAction::Update => "updated, with the same text and send time".to_owned(),
         RowAction::Return if *is_held => "returns".to_owned(),
         RowAction::Add if *is_held => "new".to_owned(),
         RowAction::Return => format!("returns, to be sent {to}"),
@@ -274,7 +289,7 @@ fn print_related(report: &ListReport, zone: &TimeZone) {
         let what = if report.cancels_related {
             "cancelled".to_owned()
         } else {
-            format!("still goes {}", when(reminder.not_before_ms, zone))
+            format!("will still be sent {}", when(reminder.not_before_ms, zone))
         };
         outln!("  {who}: {what}");
     }

@@ -58,7 +58,7 @@ pub(in crate::cli) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> 
         if !args.yes && !args.dry_run {
             return Err(Refusal::new(
                 Kind::Usage,
-                "--job needs --yes, because nobody confirms its runs. To preview one, use --dry-run",
+                "--job needs --yes, because a job runs unattended. To preview one, use --dry-run",
             ));
         }
 
@@ -157,14 +157,14 @@ fn upload(
             print_rows("Problems", &report.problems);
         }
         outln!(
-            "Went on without {}.",
+            "Skipped {}.",
             words::count(report.invalid, "invalid row", "invalid rows")
         );
     }
 
     let queued = words::count(report.queued.unwrap_or(0), "row", "rows");
     outln!(
-        "Added {queued} to the list. Follow it with `onceward batch {}`.",
+        "Added {queued} to the list. See its progress with `onceward batch {}`.",
         report.batch
     );
     Ok(())
@@ -229,7 +229,7 @@ fn to_remember(report: &ListReport) -> &'static str {
     } else if report.new_duplicates + report.new_doubts > 0 {
         "the rows left out"
     } else {
-        "its rows as they now are"
+        "the current rows"
     }
 }
 

@@ -282,8 +282,8 @@ impl Plan<'_> {
             self.report.duplicates += 1;
             let remark = remark!(
                 "IN_OTHER_BATCH",
-                "the list {batch} has the same reminder, which waits, may have gone, or was cancelled for this customer",
-                "‘{batch}’ 명단에 같은 알림이 있습니다. 대기 중이거나, 이미 보냈거나, 담당자가 취소한 알림입니다"
+                "the list {batch} already has this reminder",
+                "‘{batch}’ 명단에 같은 알림이 이미 있습니다"
             );
             self.report.leave_out(*row, remark);
         }

@@ -70,7 +70,7 @@ impl Plan<'_> {
             if *left_out > 0 {
                 all.push(remark!(
                     "IN_OTHER_BATCH",
-                    "rows are left out because the list {batch} has their reminders: {left_out}. If this is its sheet, update that list",
+                    "rows are left out because the list {batch} has their reminders: {left_out}. If this is the same sheet, update that list instead",
                     "{left_out}개 행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
                 ));
             }
@@ -84,7 +84,7 @@ impl Plan<'_> {
 
             let remark = remark!(
                 "OVERLAP",
-                "these rows will be sent, although their messages in the list {batch} were cancelled or ended unsent",
+                "these rows will be sent, although their messages in the list {batch} were not sent",
                 "‘{batch}’ 명단에서는 취소했거나 보내지 않은 행이지만 발송합니다"
             );
             all.extend(self.about_rows(&overlap.cancelled_rows, &remark));
@@ -99,7 +99,7 @@ impl Plan<'_> {
             if *uncovered > 0 {
                 all.push(remark!(
                     "LEFT_TO_THIS_BATCH",
-                    "the list {batch} has left some reminders to this one, which no longer has their appointments: {uncovered}. If they stand, upload {batch} again",
+                    "this update removes appointments that the list {batch} also has, but without reminders: {uncovered}. If they still stand, upload {batch} again",
                     "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
                 ));
             }

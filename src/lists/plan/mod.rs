@@ -254,14 +254,14 @@ impl<'a> Plan<'a> {
         if self.is_upcoming(row) {
             let remark = remark!(
                 "TOO_LATE",
-                "it is too late for a reminder, although the appointment is still ahead. Tell the customer in another way",
+                "it is too late for a reminder, but the appointment is still ahead. Contact the customer yourself",
                 "예약은 남아 있지만 알림을 보내기에는 늦었습니다. 고객에게 따로 알려 주세요"
             );
             self.report.leave_out_upcoming(row.row, remark);
         } else {
             let remark = remark!(
                 "TOO_LATE",
-                "it is too late: the row's time or its deadline has passed",
+                "it is too late to send this row",
                 "이미 지난 예약입니다"
             );
             self.report.leave_out(row.row, remark);
@@ -367,7 +367,7 @@ impl<'a> Plan<'a> {
         for rekeyed in self.additions.extract_if(.., is_rekeyed) {
             let remark = remark!(
                 "KEY_CHANGED",
-                "this number was uploaded before with another key. To send a further message, keep the earlier row in the file",
+                "this number was uploaded before with another key. To send another message, keep the earlier row in the file",
                 "전에 다른 구분 값으로 올린 번호입니다. 한 건 더 보내려면 이전 행도 파일에 남겨 주세요"
             );
             self.report.leave_out_changed(rekeyed.row, remark);
@@ -435,7 +435,7 @@ fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Rema
     {
         return Err(remark!(
             "ROW_COUNT",
-            "rows below the headings: {found}, but {expected} were expected. The file may be cut short. Nothing was changed",
+            "the row count is {found}, not the expected {expected}. The file may be truncated. Nothing was changed",
             "{expected}행이 있어야 하는데 {found}행입니다. 파일이 잘렸을 수 있어 아무것도 바꾸지 않았습니다"
         ));
     }

@@ -46,19 +46,8 @@ impl Plan<'_> {
                 column,
                 keeps_message,
             }) => {
-                let name = self.composer.mailing.describe(column);
-                // A value with digits is not shown, because it may be a phone number.
-                let value = row
-                    .text_in(column)
-                    .filter(|value| !value.contains(char::is_numeric));
-                let value = value
-                    .map(|value| format!(": {:.40}", value.escape_debug().to_string()))
-                    .unwrap_or_default();
-                let remark = remark!(
-                    "EXCLUDED",
-                    "column {name} does not meet the condition{value}",
-                    "{name} 열이 조건에 맞지 않습니다{value}"
-                );
+                let heading = self.composer.mailing.name_of(column);
+                let remark = why_excluded(&heading, row.text_in(column).unwrap_or_default());
 
                 if keeps_message {
                     self.keep(row, remark)
@@ -181,7 +170,7 @@ impl Plan<'_> {
             Some(known) if known.may_return => {
                 let remark = remark!(
                     "ROW_REMOVED",
-                    "an update has removed this row, and only another update brings it back",
+                    "an earlier update cancelled this row. To send it, upload the file as an update",
                     "전에 명단에서 빼서 취소한 행입니다. 다시 보내려면 ‘바뀐 내용 반영’을 선택해 주세요"
                 );
                 self.count_changed(row.number, remark);
@@ -263,5 +252,32 @@ impl Plan<'_> {
             ),
         };
         self.reject(repeat, vec![RowRemark::new(repeat.number, remark)]);
+    }
+}
+
+/// Names the value that excludes a row, as in "Status is Postponed".
+fn why_excluded(heading: &str, value: &str) -> Remark {
+    let heading = format!("{:.40}", heading.replace(['\r', '\n'], " "));
+
+    if value.is_empty() {
+        remark!(
+            "EXCLUDED",
+            "{heading} is empty",
+            "{heading} 칸이 비어 있습니다"
+        )
+    } else if value.contains(char::is_numeric) {
+        // It is not shown, because it may be a phone number.
+        remark!(
+            "EXCLUDED",
+            "{heading} has a value that this list does not send",
+            "{heading} 값이 보내지 않기로 한 값입니다"
+        )
+    } else {
+        let value = format!("{:.40}", value.escape_debug().to_string());
+        remark!(
+            "EXCLUDED",
+            "{heading} is {value}",
+            "{heading} 값이 ‘{value}’입니다"
+        )
     }
 }

@@ -25,6 +25,7 @@ use crate::model::mark::Identity;
 use crate::model::message::Message;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::{Operator, Refusal};
+use crate::store::inbox::lists::removal::Removal;
 use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{By, Did, Turn};
@@ -33,7 +34,7 @@ use crate::store::outbox::sqlite::batches;
 const ROWS_PER_TURN: usize = 100;
 
 enum Step {
-    Remove,
+    Remove(Removal),
     Hold,
     Call,
     /// Like `Call`, but without stopping the message, which another step may change or remove.
@@ -71,9 +72,9 @@ impl Step {
         by: &By,
     ) -> rusqlite::Result<bool> {
         match self {
-            Self::Remove => return turn.remove_row(key, by),
+            Self::Remove(why) => return turn.remove_row(key, *why, by),
             Self::Change(change) if change.to.is_some_and(|slot| reached.contains(&slot)) => {
-                turn.remove_row(key, by)?;
+                turn.remove_row(key, Removal::AlreadyReminded, by)?;
                 return Ok(false);
             }
             Self::Change(change) => return change.apply(turn, key, by),
@@ -92,6 +93,7 @@ impl Step {
             Self::Restore => {
                 turn.set_to_call(key, false)?;
                 turn.set_superseded(key, false)?;
+                turn.forget_move(key)?;
             }
         }
         Ok(true)
@@ -132,6 +134,9 @@ impl Plan<'_> {
             return Ok(());
         };
 
+        let causes = self.causes(&update);
+        self.store_causes(operator, &update, &causes)?;
+
         let mut writer = Writer {
             operator,
             by: By::new(who, Did::SendList, None),
@@ -145,7 +150,9 @@ impl Plan<'_> {
         } else {
             &[]
         };
-        let too_late = writer.write(related, |one| (one.dedup_key.clone(), Step::Remove))?;
+        let too_late = writer.write(related, |one| {
+            (one.dedup_key.clone(), Step::Remove(Removal::OtherList))
+        })?;
         writer.write(&too_late, |one| (one.dedup_key.clone(), Step::AlsoCall))?;
 
         writer.write(&update.to_call_again, |key| own(key, Step::ForgetCall))?;
@@ -154,7 +161,8 @@ impl Plan<'_> {
         writer.write(&update.restored, |key| own(key, Step::Restore))?;
         writer.write(&update.held, |key| own(key, Step::Hold))?;
 
-        let not_removed = writer.write(&update.removed, |key| own(key, Step::Remove))?;
+        let not_removed =
+            writer.write(&update.removed, |key| own(key, Step::Remove(causes[key])))?;
         let mut missed = BTreeSet::from_iter(not_removed.into_iter().copied());
         writer
             .reached

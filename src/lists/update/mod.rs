@@ -5,9 +5,10 @@
 //! or removed. One that may have gone cannot be, so if it is out of date, somebody is asked to call
 //! its customer, unless a reminder of the new time goes soon enough to *supersede* it.
 //!
-//! `changes.rs` reports the plan, and `apply.rs` writes it.
+//! `changes.rs` reports the plan, `causes.rs` explains its removals, and `apply.rs` writes it.
 
 mod apply;
+mod causes;
 mod changes;
 
 use std::cell::LazyCell;
@@ -164,18 +165,25 @@ impl Plan<'_> {
         } else if is_outdated && known.facts.was_called {
             let remark = remark!(
                 "CHANGED",
-                "the row differs from its message, about which the customer was called. Call again if it has changed since",
+                "the customer was already called about this row. Call again if it has changed since",
                 "전화로 알린 고객입니다. 그 뒤에 또 바뀌었다면 다시 연락해 주세요"
             );
             self.count_changed(row.row, remark);
         } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
             self.report.changed += 1;
             self.update().to_call.push(row.key);
+        } else if is_outdated && known.status == Some(Status::Skipped) {
+            let remark = remark!(
+                "CHANGED",
+                "the row has changed, but its message was skipped and will not be sent",
+                "내용이 바뀌었지만 발송에서 제외된 메시지여서 보내지 않습니다"
+            );
+            self.count_changed(row.row, remark);
         } else if is_outdated || known.was_removed() {
             let remark = remark!(
                 "CHANGED",
-                "the row has changed or returned, but its message was cancelled or blocked, and is not sent again",
-                "내용이 바뀌었지만 취소했거나 수신 거부된 메시지여서 다시 보내지 않습니다"
+                "this row's message was cancelled earlier and will not be sent",
+                "전에 취소한 메시지여서 다시 보내지 않습니다"
             );
             self.count_changed(row.row, remark);
         } else {

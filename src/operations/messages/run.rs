@@ -12,6 +12,7 @@ use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
 use super::change::{Action, Change, Lift, with_holds};
 use super::denial::{Denial, Reasons, unfitting};
+use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
 use super::queue::nothing_selected;
 use super::replace;
@@ -35,6 +36,7 @@ pub(super) struct Run<'a> {
     vendors: VendorCheck<'a>,
     edits: EditCheck,
     reasons: Reasons,
+    early: EarlyReminders,
     versions: Versions,
     canceller: Canceller<'a>,
     /// What [`Run::matching`] was asked for.
@@ -61,6 +63,7 @@ impl<'a> Run<'a> {
             vendors,
             edits,
             reasons: Reasons::default(),
+            early: EarlyReminders::default(),
             versions: Versions::new(rule),
             canceller,
             selection: None,
@@ -181,6 +184,7 @@ impl<'a> Run<'a> {
             vendors,
             edits,
             reasons,
+            early,
             versions,
             changed,
             ..
@@ -199,6 +203,9 @@ impl<'a> Run<'a> {
             };
             if is_replacement {
                 replace::check(record, operator, vendors)?;
+            }
+            if planned.at_once {
+                early.note(record, operator);
             }
             Ok(planned)
         };
@@ -241,6 +248,7 @@ impl<'a> Run<'a> {
             _ => self.change.summarize(&mut self.changed),
         }
 
+        self.early.summarize(&mut self.changed);
         self.versions
             .summarize(&mut self.changed, self.change.dry_run);
         self.changed

@@ -176,7 +176,7 @@ impl<'a> Mailing<'a> {
         let title = self.name_of(column);
         Err(remark!(
             "CONSENT_COLUMN",
-            "column {name} seems to say who wants messages. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",
+            "column {name} looks like a consent column. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
         ))
     }

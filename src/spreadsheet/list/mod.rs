@@ -154,7 +154,7 @@ impl SelectedSheet<'_> {
                 let name = layout.locate(&layout.describe(column));
                 warnings.push(remark!(
                     "CONSENT_COLUMN",
-                    "column {name} seems to say who has opted out, but every row is imported. Select rows with a condition, or ignore the column",
+                    "column {name} appears to mark who has opted out, but every row is imported. Select rows with a condition, or ignore the column",
                     "{name} 열은 수신 거부 여부로 보이지만 모든 행을 등록합니다. 등록할 행의 조건을 적어 다시 올릴 수 있습니다"
                 ));
             }

@@ -98,7 +98,7 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
         ),
         Some(Flaw::EmptyDate) => remark!(
             "EMPTY_CELL",
-            "the cell has the format of a date, but no date",
+            "the cell is formatted as a date, but has no date",
             "날짜 형식이지만 날짜가 비어 있습니다. 날짜를 적어 주세요"
         ),
         None if text.starts_with(['#', 'E'])
@@ -133,7 +133,7 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
     if PLACEHOLDERS.contains(&text) || is_joined() || is_numeric && is_zero_date() {
         return Err(remark!(
             "EMPTY_CELL",
-            "the cell has {text}, which an export writes for a missing value",
+            "the cell has {text}, which exports use for a missing value",
             "칸에 값 대신 {text}이(가) 들어 있습니다. 값을 채워 주세요"
         ));
     }

@@ -79,6 +79,9 @@ impl Visit<'_> {
             others => self.other_reminders(one)?,
             conflict, id, path, fate, to, what, reason, then, back
         };
+        if path == "/now" && one.appointment().is_some() {
+            return self.ask_to_send_reminder(&story, values);
+        }
         Ok(self.render("one.html", values))
     }
 

@@ -29,6 +29,7 @@ impl Visit<'_> {
             to => one.recipient.as_str(),
             what => words.label(one),
             back => self.message_url(&one.message_id),
+            is_reminder => one.appointment().is_some(),
             planned => words.day_at(details.not_before_ms),
             deadline => details.expires_at_ms.map(|ms| words.day_at(ms)),
             chosen => self.field("at").unwrap_or(&current),

@@ -484,7 +484,7 @@ fn an_update_can_go_on_without_invalid_rows_and_holds_what_may_be_theirs() {
             &["--update", "--yes", "--expect-rows", "4"],
         ),
         65,
-        "cut short",
+        "truncated",
     );
     says(
         &run(

@@ -5,6 +5,7 @@ mod books;
 mod cells;
 mod durability;
 mod erased_conditions;
+mod explanations;
 mod formats;
 mod former;
 mod growth;

@@ -139,9 +139,11 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     (visits[7].4, visits[8].4) = ("고객 취소", "Postponed");
     desk.choose("이번 주.csv", &visits);
     assert_eq!(
-        browser.ask("document.querySelectorAll('fieldset small.call').length"),
+        browser.ask("document.querySelectorAll('[data-new-value]').length"),
         2
     );
+    browser.click("[value='상태!=고객 취소']");
+    browser.click("[value='상태!=Postponed']");
     picture(browser, "week-5-columns");
     go(
         browser,

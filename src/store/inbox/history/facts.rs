@@ -44,6 +44,11 @@ crate::base::named::named_enum! {
         Handled = "HANDLED",
         /// Its appointment has moved, and another reminder tells its customer in time.
         Superseded = "SUPERSEDED",
+        /// Its appointment has moved. The value is the key of the reminder for the new time.
+        MovedTo = "MOVED_TO",
+        /// It may have gone, and then lost its row. The value is the reason that would have
+        /// cancelled it.
+        LostRow = "LOST_ROW",
         /// Of a source: it was added with the file in the value.
         SourceFile = "SOURCE_FILE",
         /// Of a source: it was added, or removed, at the time in the value.

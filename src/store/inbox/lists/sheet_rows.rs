@@ -96,7 +96,8 @@ pub(crate) fn of_key(inbox: &Connection, key: &str) -> rusqlite::Result<Option<S
         .optional()
 }
 
-/// A page of a batch's rows with their keys, in the order of the sheet.
+/// A page of a batch's rows with their keys, in the order of the sheet. Those that it no longer has
+/// come last, by appointment and name.
 pub(crate) fn in_order(
     inbox: &Connection,
     batch_key: &str,
@@ -106,7 +107,7 @@ pub(crate) fn in_order(
     inbox
         .prepare_cached(
             "SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND NOT instr(dedup_key, '!')
-              ORDER BY number NULLS LAST, dedup_key LIMIT ?3 OFFSET ?2",
+              ORDER BY number NULLS LAST, appointment, name, dedup_key LIMIT ?3 OFFSET ?2",
         )?
         .query_map((batch_key, skip, limit), |row| Ok((row.lossy("dedup_key")?, read(row)?)))?
         .collect()

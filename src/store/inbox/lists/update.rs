@@ -11,6 +11,7 @@
 
 use rusqlite::params;
 
+use super::removal::Removal;
 use crate::base::clock;
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
@@ -24,7 +25,7 @@ use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key,
 };
 
-pub(crate) const REMOVED: &str = "ROW_REMOVED: an update of its list no longer has the row";
+pub(crate) const REMOVED: &str = Removal::Unknown.reason();
 pub(crate) const OUTDATED: &str = "its row has changed or was removed";
 
 impl Record {
@@ -118,12 +119,12 @@ impl Turn<'_> {
     }
 
     /// Cancels the message with this key. Returns false if it no longer waits.
-    pub(crate) fn remove_row(&self, key: &str, by: &By) -> rusqlite::Result<bool> {
+    pub(crate) fn remove_row(&self, key: &str, why: Removal, by: &By) -> rusqlite::Result<bool> {
         let Some(record) = self.untouched(key, by)? else {
             return Ok(false);
         };
 
-        if self.mark_removed(&record)? {
+        if self.mark_removed_as(&record, why)? {
             let before = record.status.as_str();
             let after = Status::Cancelled.as_str();
             self.audit(
@@ -191,10 +192,39 @@ impl Turn<'_> {
         }
     }
 
-    /// Cancels a message whose row was removed. Returns whether it was waiting.
+    /// Records what became of the row of a message that may have gone, for whoever calls its
+    /// customer.
+    pub(crate) fn note_outdated(&self, key: &str, fact: Fact, value: &str) -> rusqlite::Result<()> {
+        let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else {
+            return Ok(());
+        };
+
+        let id = record.message.message_id.as_str();
+        self.retract(fact, id)?;
+        self.establish(fact, id, value)
+    }
+
+    /// Forgets where a row had moved, because it is back.
+    pub(crate) fn forget_move(&self, key: &str) -> rusqlite::Result<()> {
+        match event_group::members(self, OWN, key)?.first() {
+            Some(record) => self.retract(Fact::MovedTo, record.message.message_id.as_str()),
+            None => Ok(()),
+        }
+    }
+
+    /// Cancels a message that an update removed in another history. Returns whether it was waiting.
     pub(in crate::store::inbox) fn mark_removed(&self, record: &Record) -> rusqlite::Result<bool> {
+        self.mark_removed_as(record, Removal::Unknown)
+    }
+
+    fn mark_removed_as(&self, record: &Record, why: Removal) -> rusqlite::Result<bool> {
         let is_removed = record.status.is_waiting()
-            && self.move_on(record.id, record.status, Status::Cancelled, Some(REMOVED))?;
+            && self.move_on(
+                record.id,
+                record.status,
+                Status::Cancelled,
+                Some(why.reason()),
+            )?;
         if !is_removed {
             return Ok(false);
         }

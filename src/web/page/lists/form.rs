@@ -164,6 +164,7 @@ impl Visit<'_> {
         });
         ignored.retain(|name| !questions.iter().any(|question| question.name == name));
 
+        let new_values = Vec::from_iter(questions.iter().flat_map(statuses::Question::new_values));
         let time_of_day = form
             .at
             .as_deref()
@@ -171,6 +172,7 @@ impl Visit<'_> {
             .map(|time| time.strftime("%H:%M").to_string());
         let values = context! {
             invalid, conditions, ignored, time_of_day,
+            new_values => Serde(&new_values),
             form => Serde(form),
             offers => self.offers(DEFAULT_KIND),
             file_name => file.name.as_str(),
@@ -186,20 +188,21 @@ impl Visit<'_> {
         Ok(self.render("lists/send.html", values))
     }
 
-    /// Whether a corrected file has a status that its form did not show.
+    /// Whether the file has a status without a yes or a no. A confirmation needs no check, because
+    /// its code comes from a preview that has passed one.
     pub(super) fn has_new_status(
         &self,
         form: &ListOptions,
         file: &Upload<'_>,
     ) -> Result<bool, ListError> {
-        if self.field("picked").is_none() || self.chosen_file().is_none() {
+        if self.field("picked").is_none() || self.field("confirm").is_some() {
             return Ok(false);
         }
 
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
         Ok(statuses::questions(form, &survey)
             .iter()
-            .any(statuses::Question::is_open))
+            .any(|question| question.new_values().next().is_some()))
     }
 
     /// The invalid rows, as far as they can be told before the form is complete.

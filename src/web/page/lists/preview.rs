@@ -10,6 +10,7 @@ use crate::lists::{Line, ListOptions, ListReport, RowRemark};
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
+use crate::web::page::words::say;
 
 /// The warnings that the preview omits, because it names their rows instead.
 const WARNINGS_OF_LEFT_OUT_ROWS: [&str; 3] = ["HIDDEN_ROWS", "STRUCK_ROWS", "IN_OTHER_BATCH"];
@@ -62,6 +63,7 @@ impl Visit<'_> {
             deadline => report.expires_at_ms.map(|time_ms| self.full_time(time_ms)),
             days => Serde(Vec::from_iter(report.days.iter().map(day))),
             lines => described,
+            related_times => Vec::from_iter(report.related.iter().map(|one| self.when(one.not_before_ms))),
             file_rows => report.file_rows() - report.titles,
             stopped => self.words.all_stopped(&self.overview),
             unsent => self.row_remarks(report.problems.iter().chain(unsent)),
@@ -109,13 +111,31 @@ impl Visit<'_> {
 
         context! {
             old_name, why,
+            when => self.when(line.change.to_ms),
             old => time(line.old_row()),
             new => time(line.new_row()),
             is_open_call => line.change.is_open_call,
             old_recipient => line.old_recipient(),
+            has_lookalike => line.has_lookalike,
             call => line.call.map(|call| call.dedup_key.as_str()),
             has_story => line.call.is_some_and(|call| call.status.is_some()),
             ..Value::from(Serde(line.change))
+        }
+    }
+
+    /// Completes "Sends": `now`, `today at 10:00` or `on 7 Jan at 10:00`.
+    fn when(&self, time_ms: Option<i64>) -> String {
+        let words = self.words;
+        let Some(time_ms) = time_ms else {
+            return words.say("now", "지금").to_owned();
+        };
+
+        let day = words.day(time_ms);
+        let time = words.time(time_ms, "%H:%M");
+        if day == words.day(words.now_ms) {
+            say!(words, "today at {time}", "오늘 {time}")
+        } else {
+            say!(words, "on {day} at {time}", "{day} {time}")
         }
     }
 

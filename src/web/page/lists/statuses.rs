@@ -1,6 +1,7 @@
 //! Asks which values of a column to send. The answers are conditions: `COLUMN=VALUE` for a ticked
 //! status, and `COLUMN!=VALUE` for any value without a tick. So a status that appears later has
-//! neither, is not sent, and is asked about.
+//! neither. It gets a yes and a no instead of a tick box, and there is no preview until one of them
+//! is chosen: a box that nobody noticed would cancel the reminder of a confirmed appointment.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +12,13 @@ use crate::spreadsheet::list::filter::{Condition, fold};
 use crate::spreadsheet::list::mailing::{Topic, is_booked, is_void};
 use crate::web::page::Visit;
 
+/// The prefix of the fields for new values. Each posts its answer as a condition.
+const ANSWER: &str = "answer-";
+
 #[derive(Serialize)]
 pub(super) struct Question<'a> {
+    /// Distinguishes its fields from those of the other questions.
+    number: usize,
     pub(super) name: &'a str,
     pub(super) is_consent: bool,
     /// Whether the column is a status. Any other is folded away, and its new values are sent.
@@ -29,10 +35,12 @@ struct Choice<'a> {
 }
 
 impl Question<'_> {
-    pub(super) fn is_open(&self) -> bool {
-        self.is_status
-            && !self.is_consent
-            && self.choices.iter().any(|choice| choice.is_sent.is_none())
+    /// The statuses that need a yes or a no. A new value for consent counts as no.
+    pub(super) fn new_values(&self) -> impl Iterator<Item = &str> {
+        self.choices
+            .iter()
+            .filter(|choice| choice.is_sent.is_none() && !self.is_consent)
+            .map(|choice| choice.value)
     }
 }
 
@@ -94,6 +102,7 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
         }
 
         all.push(Question {
+            number: all.len(),
             name: &column.name,
             is_consent: column.is_consent,
             is_status,
@@ -153,7 +162,7 @@ pub(super) fn propose(
 }
 
 impl Visit<'_> {
-    /// The conditions that the form's ticks stand for.
+    /// The conditions that the form's ticks and answers stand for.
     pub(super) fn ticked_conditions(&self) -> Vec<String> {
         let ticked = self.lines("sends");
         let statuses = self.lines("statuses");
@@ -177,6 +186,12 @@ impl Visit<'_> {
                 conditions.push(format!("{column}!={value}"));
             } else if is_in(&statuses) {
                 conditions.push(choice);
+            }
+        }
+
+        for (name, answer) in &self.fields {
+            if name.starts_with(ANSWER) && !ignored.iter().any(|column| is_about(answer, column)) {
+                conditions.push(answer.trim().to_owned());
             }
         }
         conditions

@@ -9,6 +9,7 @@ use super::*;
 use crate::model::content::{MessageType, Rendered};
 use crate::model::message::{Class, Message};
 use crate::store::db;
+use crate::store::inbox::lists::removal::Removal;
 use crate::store::inbox::{Arrival, By, Did, InitialStatus, Move, OWN, Record, records};
 
 const KEYS: usize = 8;
@@ -124,7 +125,7 @@ fn change_something(inbox: &mut Inbox, dice: &mut Rng) {
     };
     let may_change = from.is_waiting() || record.may_return();
     match dice.u8(..16) {
-        0..4 if may_change => turn.remove_row(key, &by).map(drop),
+        0..4 if may_change => turn.remove_row(key, Removal::Unknown, &by).map(drop),
         4..9 if may_change => {
             let new = Message {
                 payload: dice.u32(..).to_string(),

@@ -1,0 +1,151 @@
+//! Finds out why messages lose their rows, so that the list can give the true reason. Nothing here
+//! decides what is sent.
+
+use std::collections::BTreeMap;
+
+use jiff::civil::DateTime;
+
+use super::Update;
+use crate::lists::key::RowKey;
+use crate::lists::plan::Plan;
+use crate::lists::reading::Skip;
+use crate::lists::sheet_rows::write_each;
+use crate::operations::{Operator, Refusal};
+use crate::spreadsheet::list::mailing::Topic;
+use crate::store::inbox::Fact;
+use crate::store::inbox::lists::removal::Removal;
+
+pub(super) type Causes = BTreeMap<RowKey, Removal>;
+
+/// Identifies the row of a message, even if that row is skipped.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Booking {
+    /// A number, a time and the hash of a name.
+    Appointment(RowKey, Option<DateTime>, Option<u64>),
+    Plain(RowKey),
+}
+
+impl Plan<'_> {
+    /// The cause for each message that the update cancels, or whose customer is to be called.
+    pub(super) fn causes(&self, update: &Update) -> Causes {
+        let mut causes = Causes::new();
+        let mut missing = BTreeMap::new();
+
+        for key in &update.removed {
+            if let Some(row) = self.in_file.get(key) {
+                let is_too_late = self.is_too_late(row) || row.timing.is_too_late(self.now_ms);
+                let cause = if is_too_late {
+                    Removal::TooLate
+                } else {
+                    Removal::Duplicate
+                };
+                causes.insert(*key, cause);
+            }
+        }
+        for key in update.removed.iter().chain(&update.to_call) {
+            if !self.in_file.contains_key(key) {
+                causes.insert(*key, Removal::Deleted);
+                missing.insert(self.booking_of(*key), *key);
+            }
+        }
+
+        if !missing.is_empty() {
+            self.find_new_numbers(update, &missing, &mut causes);
+            self.find_skipped_rows(&missing, &mut causes);
+        }
+        causes
+    }
+
+    fn booking_of(&self, key: RowKey) -> Booking {
+        if !self.composer.has_appointments() {
+            return Booking::Plain(key);
+        }
+
+        let known = &self.members[&key];
+        let at = self.calendar.appointment_of(known);
+        Booking::Appointment(key.number(), at, known.person.name)
+    }
+
+    /// Finds the missing appointments whose name and time are in a new row with another number.
+    fn find_new_numbers(
+        &self,
+        update: &Update,
+        missing: &BTreeMap<Booking, RowKey>,
+        causes: &mut Causes,
+    ) {
+        let mut by_person = BTreeMap::new();
+        for (booking, key) in missing {
+            if let Booking::Appointment(_, Some(at), Some(name)) = booking {
+                by_person.insert((*at, *name), *key);
+            }
+        }
+
+        for row in self.additions.iter().chain(&update.returning) {
+            if let Some(appointment) = row.appointment
+                && let Some(name) = self.composer.person(&self.row(row.row)).name
+                && let Some(key) = by_person.get(&(appointment.at, name))
+                && key.number() != row.key.number()
+            {
+                causes.insert(*key, Removal::OtherNumber);
+            }
+        }
+    }
+
+    /// Finds the missing rows that are still in the file, but struck through or excluded.
+    fn find_skipped_rows(&self, missing: &BTreeMap<Booking, RowKey>, causes: &mut Causes) {
+        let composer = self.composer;
+        for row in composer.mailing.rows() {
+            let cause = match self.skip_of(&row) {
+                Some(Skip::Struck) => Removal::Struck,
+                Some(Skip::Excluded { column, .. }) => match composer.mailing.topic(column) {
+                    Topic::Status => Removal::Status,
+                    _ => Removal::Condition,
+                },
+                _ => continue,
+            };
+            let Some(key) = composer.key_of(&row) else {
+                continue;
+            };
+
+            let booking = if composer.has_appointments() {
+                let at = composer.appointment(&row).map(|(_, own)| own.at);
+                Booking::Appointment(key.number(), at, composer.person(&row).name)
+            } else {
+                Booking::Plain(key)
+            };
+            if let Some(key) = missing.get(&booking) {
+                causes.insert(*key, cause);
+            }
+        }
+    }
+
+    /// Stores what became of the appointments whose reminders have gone. Later, the list's rows
+    /// alone cannot tell a move from a cancellation beside a second appointment.
+    pub(super) fn store_causes(
+        &self,
+        operator: &Operator,
+        update: &Update,
+        causes: &Causes,
+    ) -> Result<(), Refusal> {
+        let mut facts = Vec::new();
+        for key in &update.to_call {
+            if let Some(cause) = causes.get(key) {
+                facts.push((*key, Fact::LostRow, cause.reason().to_owned()));
+            }
+        }
+        for (row, old_key) in &self.pairing.moved_from {
+            if let Some(new_key) = self.pairing.key_of(*row)
+                && new_key != *old_key
+            {
+                facts.push((*old_key, Fact::MovedTo, self.composer.dedup_key(new_key)));
+            }
+        }
+
+        let facts = facts
+            .into_iter()
+            .map(|(key, fact, value)| (self.composer.dedup_key(key), fact, value));
+        write_each(operator, facts, |turn, (key, fact, value)| {
+            turn.note_outdated(key, *fact, value)
+        })
+    }
+}
