@@ -69,14 +69,14 @@ impl Patient {
         format!("reminder {}", self.number)
     }
 
-    fn row(&self, version: u32) -> String {
+    fn row(&self, version: u32, status: &str) -> String {
         let name = self.name.map_or("", |name| NAMES[name][self.spelling]);
         // A patient with a name has the same chart at each visit.
         let chart = self.name.map_or(format!("V{}", self.number), |name| {
             format!("H{}-{name}", self.household)
         });
         format!(
-            "{chart},{},{},{name},{}: version {version} for {name}.\n",
+            "{chart},{},{},{name},{status},{}: version {version} for {name}.\n",
             self.phone(),
             self.visit,
             self.event()
@@ -243,9 +243,17 @@ impl Branch {
         if listed().next().is_none() {
             return;
         }
-        let rows = String::from_iter(listed().map(|one| one.row(*version)));
-        self.world
-            .write("week.csv", &format!("Chart,Phone,Visit,Name,Text\n{rows}"));
+        let mut rows = String::from_iter(listed().map(|one| one.row(*version, "Booked")));
+        // Half of the patients who leave keep their rows, with a status that is not sent.
+        for one in patients {
+            if !is_listed(&one) && one.number.is_multiple_of(2) {
+                rows += &one.row(*version, "Postponed");
+            }
+        }
+        self.world.write(
+            "week.csv",
+            &format!("Chart,Phone,Visit,Name,Status,Text\n{rows}"),
+        );
         let (file, batch) = (
             self.world.path("week.csv").display().to_string(),
             format!("week-{week}"),
@@ -260,7 +268,7 @@ impl Branch {
             None => "--before 1d".into(),
         };
         let options = format!(
-            "--text #{{Text}} --at-column Visit {times} --kind ORDER --update --cancel-most --yes{key}"
+            "--text #{{Text}} --at-column Visit {times} --where Status=Booked --kind ORDER --update --cancel-most --yes{key}"
         );
         let done = self.run(&Vec::from_iter(
             ["send", &file, "--batch", &batch]
@@ -333,8 +341,7 @@ impl Branch {
                 .map(|text| format!("{text} is outdated, and waits")),
         );
         // A colleague looks at the same sheet under another name.
-        let options =
-            "--text #{Text} --at-column Visit --before 1d --kind ORDER --batch copy --json";
+        let options = "--text #{Text} --at-column Visit --before 1d --where Status=Booked --kind ORDER --batch copy --json";
         let preview = self.world.command(&Vec::from_iter(
             ["send", &file].into_iter().chain(options.split(' ')),
         ));
