@@ -207,7 +207,7 @@ fn a_filter_finds_what_it_says() {
         (json!({}), vec!["c", "b2", "b1", "a2", "a1"]),
         (json!({"states": ["SENT", "ERROR"]}), vec!["a2", "a1"]),
         (json!({"states": ["PENDING"]}), vec!["b1"]),
-        (json!({"trouble": true}), vec!["b2", "a2"]),
+        (json!({"trouble": true}), vec!["c", "b2", "a2"]),
         (json!({"trouble": true, "states": ["SENT"]}), vec![]),
         (json!({"to": "5678"}), vec!["c", "b2", "b1", "a2", "a1"]),
         (
@@ -585,7 +585,7 @@ fn the_view_of_trouble_tells_the_whole_story() {
         })
         .expect("written");
     assert_eq!(world.list(filter(json!({"undelivered": true}))), ["SENT"]);
-    assert_eq!(world.list(filter(json!({"trouble": true}))).len(), 4);
+    assert_eq!(world.list(filter(json!({"trouble": true}))).len(), 6);
     assert_eq!(world.ask(GetStatus::default()).total.undelivered, 1);
     world.ask(Pause::default());
     let reader = world.operator.read().expect("a reader");

@@ -20,8 +20,8 @@ const QUESTIONS: &str = r#"
 queue | {} | queue --json | GET /v1/messages | /list
 queue | {"limit":3} | queue --json --limit 3 | GET /v1/messages?limit=3
 queue | {"filter":{"states":["HELD"]}} | queue --json --state HELD | GET /v1/messages?state=HELD | /list?show=HELD
-queue | {"filter":{"states":["ERROR","HELD","PARKED"]}} | queue --json --state ERROR,HELD,PARKED | GET /v1/messages?state=ERROR,HELD,PARKED | /list?show=needs
-queue | {"filter":{"trouble":true}} | queue --json --trouble | GET /v1/messages?trouble
+queue | {"filter":{"states":["ERROR","HELD","PARKED"]}} | queue --json --state ERROR,HELD,PARKED | GET /v1/messages?state=ERROR,HELD,PARKED
+queue | {"filter":{"trouble":true}} | queue --json --trouble | GET /v1/messages?trouble | /list?show=needs
 queue | {"filter":{"undelivered":true}} | queue --json --undelivered | GET /v1/messages?undelivered | /list?show=undelivered
 queue | {"filter":{"to":"5678"}} | queue --json --to 5678 | GET /v1/messages?to=5678 | /list?q=5678
 queue | {"filter":{"key":"un*"}} | queue --json --key un* | GET /v1/messages?key=un* | /list?q=un*

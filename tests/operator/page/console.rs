@@ -379,7 +379,10 @@ fn the_console_fits_a_phone_and_a_desk_in_both_languages() {
 
     // The form needs no JavaScript, and puts the filter into the address.
     browser.set("setScriptExecutionDisabled", json!({ "value": true }));
+    let phone = json!({ "width": 375, "height": 844, "deviceScaleFactor": 1, "mobile": true });
+    browser.set("setDeviceMetricsOverride", phone);
     page.visit(&browser, "/list?from=2040-02-14");
+    browser.click(".filters summary");
     browser.write("[name=kind]", "GRADE");
     browser.click("[name=show] [value=failed]");
     browser.click(".filters button");
