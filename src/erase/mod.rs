@@ -27,7 +27,6 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::outcome::{Erased, Leftover, Remainder};
 use self::sweep::Sweep;
 use crate::base::{clock, kill};
-use crate::jobs;
 use crate::lists::erased_conditions::erase_conditions;
 use crate::model::recipient::RecipientSearch;
 use crate::operations::maintenance::purge;
@@ -113,7 +112,7 @@ impl Request for Erase {
         for batch in &with_conditions {
             sweep.leave(Remainder::Conditions, batch);
         }
-        if let Some(jobs) = jobs::restore::yet_to_run(&*operator.read()?)? {
+        if let Some(jobs) = crate::operations::lost_period::yet_to_run(&*operator.read()?)? {
             sweep.leave(Remainder::Jobs, &jobs);
         }
         sweep.finish()

@@ -3,16 +3,15 @@
 use std::io::{self, IsTerminal, Write};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
-use std::time::Duration;
 
 use rusqlite::fallible_iterator::FallibleIterator;
 use rusqlite::types::ValueRef;
-use rusqlite::{Batch, Connection, OpenFlags, Statement};
+use rusqlite::{Batch, Statement};
 
 use crate::cli::print;
 use crate::operations::{Kind, Refusal};
+use crate::store::db;
 
-const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of rows that set the column widths, so that a long result need not fit into memory.
 const MEASURED_ROWS: usize = 10_000;
 
@@ -32,14 +31,15 @@ pub(super) fn run(
             .exec();
         return Err(Refusal::new(
             Kind::Io,
-            format!("cannot start again in the agent's time zone: {error}"),
+            format!("cannot restart in the agent's time zone: {error}"),
         ));
     }
 
     let sql = match query {
         Some(query) => query.to_owned(),
         None if io::stdin().is_terminal() => {
-            let text = "the prompt needs sqlite3 3.37 or later. Without that, give the query as an argument";
+            let text =
+                "the prompt needs sqlite3 3.37 or later. Otherwise, pass the query as an argument";
             return Err(Refusal::unavailable(text));
         }
         None => io::read_to_string(io::stdin())?,
@@ -49,7 +49,7 @@ pub(super) fn run(
         return Err(Refusal::unavailable(text));
     }
 
-    let inbox = open(inbox_uri, attach).map_err(failed)?;
+    let inbox = db::open_for_shell(inbox_uri, attach).map_err(failed)?;
     let mut statements = Batch::new(&inbox, &sql);
     while let Some(mut statement) = statements.next().map_err(failed)? {
         print_result(&mut statement)?;
@@ -60,14 +60,6 @@ pub(super) fn run(
 /// Gives an SQL error the exit code 1, as the shell does.
 fn failed(error: rusqlite::Error) -> Refusal {
     Refusal::new(Kind::No, error.to_string())
-}
-
-fn open(inbox_uri: &str, attach: &str) -> rusqlite::Result<Connection> {
-    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
-    let inbox = Connection::open_with_flags(inbox_uri, flags)?;
-    inbox.busy_timeout(BUSY_TIMEOUT)?;
-    inbox.execute_batch(attach)?;
-    Ok(inbox)
 }
 
 fn print_result(statement: &mut Statement<'_>) -> Result<(), Refusal> {

@@ -11,7 +11,6 @@ use rusqlite::Connection;
 use super::batch::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
 use super::change::Action;
 use super::denial::unfitting;
-use crate::jobs;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
@@ -103,10 +102,12 @@ impl<'a> Canceller<'a> {
     /// A warning about the messages that a restore has lost, and that this command therefore cannot
     /// find.
     fn may_come_back(&self, messages: &str) -> Result<Option<String>, Refusal> {
-        let jobs = jobs::restore::yet_to_run(&*self.operator.read()?)?;
-        Ok(jobs.map(|jobs| {
-            format!("{jobs} can bring {messages} back. Cancel again after that has run")
-        }))
+        let jobs = crate::operations::lost_period::yet_to_run(&*self.operator.read()?)?;
+        Ok(
+            jobs.map(|jobs| {
+                format!("{jobs} can bring {messages} back. Cancel again after it runs")
+            }),
+        )
     }
 
     /// Cancels all matches. Those in flight or in ERROR cannot be cancelled, but they are not
@@ -282,7 +283,7 @@ impl<'a> Canceller<'a> {
                     let verb = if self.dry_run {
                         "would stop"
                     } else {
-                        "has stopped"
+                        "stopped"
                     };
                     let why = format!(
                         "it is {}, so the command {verb} only {}",
@@ -307,7 +308,7 @@ impl<'a> Canceller<'a> {
         }
         for id in self.conflicts {
             done.text += &format!(
-                " {id} has the same key and other content, and stays on hold because it may be a correction: use `onceward release --replace` or `cancel` with that ID."
+                " {id} has the same key but different content, and stays on hold because it may be a correction: use `onceward release --replace` or `cancel` with that ID."
             );
         }
     }

@@ -138,3 +138,13 @@ pub(super) fn prepare_own(connection: &Connection) -> rusqlite::Result<()> {
         connection.query_row("PRAGMA journal_size_limit = 33554432", [], |row| row.get(0))?;
     Ok(())
 }
+
+/// Opens a database for a person's own queries, read-only. `attach` is the statement that adds
+/// another.
+pub(crate) fn open_for_shell(uri: &str, attach: &str) -> rusqlite::Result<Connection> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
+    let connection = Connection::open_with_flags(uri, flags)?;
+    connection.busy_timeout(std::time::Duration::from_secs(5))?;
+    connection.execute_batch(attach)?;
+    Ok(connection)
+}

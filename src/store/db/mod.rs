@@ -37,6 +37,7 @@ use std::time::Duration;
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 
+pub(crate) use self::connection::open_for_shell;
 pub use self::connection::{BUSY_TIMEOUT, Use, check_file, create, open};
 pub(crate) use self::connection::{
     FORMER_PAGE_BYTES, INBOX_PAGE_BYTES, OUTBOX_PAGE_BYTES, create_with_pages, is_writable,
