@@ -33,6 +33,7 @@ mod opt_outs;
 mod pause;
 mod payload;
 mod print;
+mod problems;
 mod qr;
 mod queue;
 pub mod reach;
@@ -139,7 +140,7 @@ enum Command {
     Send(lists::SendArgs),
     /// Queue the messages or reminders that a SQL file selects from a database
     Job(job::command::Args),
-    /// Show the progress of lists that were queued with `send`
+    /// Show the progress of lists queued with `send`
     Batch(lists::BatchArgs),
     /// List messages
     Queue(queue::QueueArgs),
@@ -157,9 +158,9 @@ enum Command {
     Reschedule(reschedule::Args),
     /// Record the outcome of ERROR messages, after checking with the vendor
     Settle(settle::SettleArgs),
-    /// Send a copy of messages that provably never reached the customer
+    /// Resend messages that are known not to have reached the customer
     Resend(resend::Args),
-    /// Take failures and calls off the list of what needs attention
+    /// Mark failures and customer calls as handled
     Handled(handled::Args),
     /// Show the sending status, the backlog and what needs attention
     Status(status::StatusArgs),
@@ -335,7 +336,18 @@ fn suggest(error: &mut clap::Error) {
     let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else {
         return;
     };
+    if matches!(given.as_str(), "log" | "logs") {
+        let tip = "for the agent's log, run `journalctl -u onceward`. For what happened to messages, use `onceward events`";
+        error.remove(ContextKind::SuggestedSubcommand);
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![tip.into()]),
+        );
+        return;
+    }
+
     let meant = match given.as_str() {
+        "doctor" | "diagnose" => "check",
         "stop" => "pause",
         "start" => "resume",
         "list" => "queue",

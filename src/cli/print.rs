@@ -62,6 +62,11 @@ pub fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
     println!("{label}  {}", plain(text));
 }
 
+/// Prints a line whose second part is bold.
+pub fn emphasised(start: &str, text: &str) {
+    println!("{}{}", plain(start), console::style(plain(text)).bold());
+}
+
 pub fn command(purpose: &str, command: &str) {
     println!(
         "  {} {}",

@@ -11,9 +11,11 @@ use super::reach::Context;
 use crate::base::clock;
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
-use crate::model::problem::ProblemKind;
+use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason::{Holds, ReasonCode};
+use crate::model::unused::UnusedInput;
 use crate::model::wait::WaitReason;
+use crate::operations::health::status::Overview;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::text::words;
 use crate::operations::{GetStatus, Queue, QueueSelection, Refusal};
@@ -49,13 +51,13 @@ pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
 
     let limit = args.limit.unwrap_or(50);
     // A running agent of an earlier release knows only the plain request.
-    let page = |after, limit| match filter.meant_before_ms {
-        None => context.ask(&Queue {
+    let page = |after, limit| match filter.is_plain() {
+        true => context.ask(&Queue {
             filter: filter.filter.clone(),
             after,
             limit,
         }),
-        Some(_) => context.ask(&QueueSelection {
+        false => context.ask(&QueueSelection {
             filter: filter.clone(),
             after,
             limit,
@@ -92,9 +94,14 @@ pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         print::table(&heads, rows);
     }
 
+    let overview = filter.trouble.then(|| context.ask(&GetStatus::default()));
+    let has_unused_input = matches!(&overview, Some(Ok(one)) if !one.unused_input.is_empty());
     for remark in &all.remarks {
-        errln!("{remark}");
+        if !(has_unused_input && remark.starts_with("No message needs attention")) {
+            errln!("{remark}");
+        }
     }
+
     // The rows have this advice too, but a terminal truncates them.
     if std::io::stdout().is_terminal() && all.messages.iter().any(is_held_conflict) {
         errln!(
@@ -104,30 +111,44 @@ pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     if all.next.is_some() {
         errln!("More messages match. Raise --limit to list them.");
     }
-    if filter.trouble {
-        print_other_trouble(context);
+    match overview {
+        Some(Ok(overview)) => print_other_trouble(&overview),
+        Some(Err(refusal)) => errln!("Cannot tell what else needs attention: {}", refusal.text),
+        None => {}
     }
     Ok(())
 }
 
 /// Prints what `status` counts as needing attention, but the rows of `--trouble` lack or do not
 /// explain. Filters do not narrow it.
-fn print_other_trouble(context: &Context) {
-    let problems = match context.ask(&GetStatus::default()) {
-        Ok(overview) => overview.problems,
-        Err(refusal) => return errln!("Cannot tell what else needs attention: {}", refusal.text),
-    };
-
-    for problem in problems.iter().filter(|problem| problem.count.is_some()) {
+fn print_other_trouble(overview: &Overview) {
+    for problem in &overview.problems {
         match problem.kind {
-            ProblemKind::UnknownOutcome
-            | ProblemKind::Held
-            | ProblemKind::Parked
-            | ProblemKind::Undelivered => {}
             ProblemKind::ToCall => errln!("Needs a call: {}.", problem.what()),
-            _ => errln!("Needs attention: {}", problem.text()),
+            ProblemKind::HtmlResponses => errln!("Needs attention: {}", problem.text()),
+            ProblemKind::InputUnused => print_unused(problem, &overview.unused_input),
+            _ => {}
         }
     }
+}
+
+/// Such input has no message, so it goes to standard error, where it does not disturb the table.
+fn print_unused(problem: &Problem, inputs: &[UnusedInput]) {
+    errln!("{}:", problem.headline);
+    for input in inputs {
+        let key = input.dedup_key.as_deref().unwrap_or("(no key)");
+        errln!(
+            "  {key}, from {} {} ago: {}",
+            input.origin,
+            ago(input.at_ms),
+            input.explanation()
+        );
+    }
+
+    if problem.count > Some(inputs.len() as u32) {
+        errln!("  These are the latest. The table unused_input in inbox.db has all.");
+    }
+    errln!("Correct the input and repeat it, or dismiss it with `onceward handled --unused`.");
 }
 
 /// The words for why a message waits, or `None` if the status, the due time or the stored reason in
@@ -139,7 +160,7 @@ fn waiting_for(reason: WaitReason) -> Option<&'static str> {
         Paused => "paused",
         EarlierMessage => "behind an earlier message",
         Source => "waits for its outbox",
-        Destination => "its destination is closed",
+        Destination => "its destination is unavailable",
         Throttled => "its destination is throttled",
         Turn => "waits for its turn",
         Ingest => "not ingested yet",

@@ -1,8 +1,8 @@
 //! `status`: the state of the destinations, outboxes and jobs.
 
 use super::print::{self, ago, outln};
+use super::problems;
 use super::reach::{Context, ask_agent};
-use crate::model::problem::Severity;
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
 use crate::operations::health::jobs::JobStatus;
@@ -48,15 +48,7 @@ pub fn run(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
         return print::json(&overview);
     }
 
-    outln!("{}", overview.text);
-    for remark in &overview.remarks {
-        outln!("{remark}");
-    }
-    for problem in &overview.problems {
-        if problem.severity == Severity::Notice {
-            outln!("{}", problem.text());
-        }
-    }
+    problems::print(&overview, &context.settings.agent.timezone);
 
     outln!();
     if args.wanted.by_age {
@@ -104,10 +96,7 @@ pub fn run(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
 
     if !overview.unused_input.is_empty() {
         outln!();
-        print::table(
-            &["UNUSED INPUT", "FROM", "AGE", "FIELD", "CAUSE"],
-            overview.unused_input.iter().map(unused_row),
-        );
+        print_unused(&overview.unused_input);
     }
     Ok(())
 }
@@ -143,6 +132,11 @@ fn print_warnings(job: &JobStatus) {
             warning.text
         );
     }
+}
+
+fn print_unused(inputs: &[UnusedInput]) {
+    const HEADS: [&str; 5] = ["UNUSED INPUT", "FROM", "AGE", "FIELD", "CAUSE"];
+    print::table(&HEADS, inputs.iter().map(unused_row));
 }
 
 fn unused_row(input: &UnusedInput) -> Vec<String> {

@@ -3,16 +3,13 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
-
 use crate::base::text::identifier;
 
 const KINDS_MAX: usize = 8;
 const IDS_MAX: usize = 3;
 const UUID_DIGITS: usize = 32;
 
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Examples {
     kinds: Vec<String>,
     has_other_kinds: bool,
@@ -24,22 +21,21 @@ impl Examples {
     pub(crate) fn add(&mut self, kind: &str, id: &str, key: &str) {
         self.add_kind(kind);
 
-        // A key often names the customer, and so would an id that is derived from it.
-        let is_from_key = key.contains(id) || id.contains(key);
-        let looks_harmless = identifier::is_plain(id) || is_hex(id, UUID_DIGITS);
-        if is_generated(id) || looks_harmless && !is_from_key {
+        if may_show(id, key) {
             self.add_id(id);
         }
     }
 
-    pub(crate) fn extend(&mut self, more: &Self) {
-        for kind in &more.kinds {
-            self.add_kind(kind);
-        }
-        self.has_other_kinds |= more.has_other_kinds;
+    /// The first of the recorded ids.
+    pub(crate) fn first_id(&self) -> Option<&str> {
+        self.ids.first().map(String::as_str)
+    }
 
-        for id in &more.ids {
-            self.add_id(id);
+    /// The same kinds, without the ids.
+    pub(crate) fn without_ids(&self) -> Self {
+        Self {
+            ids: Vec::new(),
+            ..self.clone()
         }
     }
 
@@ -60,6 +56,14 @@ impl Examples {
             self.ids.push(id.to_owned());
         }
     }
+}
+
+/// Whether an alert may contain this message id. A key often names the customer, and so would an id
+/// that is derived from it.
+pub(crate) fn may_show(id: &str, key: &str) -> bool {
+    let is_from_key = key.contains(id) || id.contains(key);
+    let looks_harmless = identifier::is_plain(id) || is_hex(id, UUID_DIGITS);
+    is_generated(id) || (looks_harmless && !is_from_key)
 }
 
 /// Whether the agent generated an id: `ow-`, a digit or a letter for its role, and 26 hexadecimal
@@ -91,11 +95,7 @@ impl fmt::Display for Examples {
         }
 
         if !self.ids.is_empty() {
-            write!(
-                formatter,
-                " Ids for `onceward show`: {}",
-                self.ids.join(", ")
-            )?;
+            write!(formatter, " Ids: {}.", self.ids.join(", "))?;
         }
         Ok(())
     }
@@ -121,7 +121,7 @@ mod tests {
         }
         assert_eq!(
             examples.to_string(),
-            format!(" Kinds: ORDER and others. Ids for `onceward show`: {generated}, order-7")
+            format!(" Kinds: ORDER and others. Ids: {generated}, order-7.")
         );
     }
 }

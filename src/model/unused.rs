@@ -27,6 +27,15 @@ pub(crate) struct UnusedInput {
 }
 
 impl UnusedInput {
+    /// The cause with its field, such as `recipient: is not a valid phone number`.
+    pub(crate) fn explanation(&self) -> String {
+        if self.field.is_empty() {
+            self.cause.clone()
+        } else {
+            format!("{}: {}", self.field, self.cause)
+        }
+    }
+
     pub(crate) fn new(origin: &str, key: Option<&str>, field: &str, error: &str) -> Self {
         Self {
             at_ms: clock::wall_ms(),

@@ -77,7 +77,7 @@ fn f02_what_waited_for_days_goes_out_unless_its_deadline_has_passed() {
     wait("people hear of it", || {
         agent
             .log()
-            .contains("alert: EXPIRED at gateway, DEADLINE: 1 message")
+            .contains("alert: 1 message for gateway has expired")
     });
     agent.stop();
 }
@@ -212,9 +212,7 @@ fn f23_other_content_under_a_known_key_waits_for_a_person() {
     world.ends(&first, "SENT", 1);
     wait("the others are held", || world.count("HELD") == 2);
     wait("people hear of it", || {
-        agent
-            .log()
-            .contains("alert: HELD at gateway, OTHER_CONTENT")
+        agent.log().contains("for gateway is on hold. The key")
     });
     let id = |wanted: &str| -> String {
         let sql = format!("SELECT {wanted}(message_id) FROM inbox WHERE status = 'HELD'");
@@ -284,8 +282,6 @@ fn f28_a_message_that_can_never_be_sent_is_parked_and_holds_nobody_up() {
     world.ends(&good, "SENT", 1);
     world.ends(&no_json, "PARKED", 0);
     world.ends(&to_nowhere, "PARKED", 0);
-    wait("people hear of it", || {
-        agent.log().contains("alert: PARKED at ")
-    });
+    wait("people hear of it", || agent.log().contains(" parked. "));
     agent.stop();
 }

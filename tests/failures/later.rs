@@ -246,7 +246,7 @@ fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_
     let agent = world.start();
     wait("people hear of it", || !alerts().is_empty());
     assert!(
-        alerts().contains("ERROR at gateway, AGENT_DIED: 1 message. The outcome is unknown"),
+        alerts().contains("1 message for gateway has an unknown outcome. The agent stopped"),
         "{}",
         alerts()
     );
@@ -262,13 +262,10 @@ fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_
     world.faults(&["status=500"]);
     world.insert("another");
     wait("people hear of the next", || {
-        alerts().contains("ERROR at gateway, status 500: 1 message. The outcome is unknown")
+        alerts().contains("(ERROR at gateway, status 500). Nothing is sent again")
     });
     assert_eq!(alerts().matches("AGENT_DIED").count(), 1, "{}", alerts());
     let log = std::fs::read_to_string(world.path("log")).expect("read");
-    assert_eq!(
-        log.matches("alert: ERROR at gateway, AGENT_DIED").count(),
-        1
-    );
+    assert_eq!(log.matches("(ERROR at gateway, AGENT_DIED)").count(), 1);
     agent.stop();
 }

@@ -83,7 +83,10 @@ fn a_correction_replaces_the_waiting_versions() {
     assert_eq!(advice(&world, &robert)[0], "onceward release ID --replace");
     for command in [&["status"][..], &["queue", "--trouble"], &["show", &bob]] {
         assert!(
-            world.command(command).text().contains("release --replace"),
+            world
+                .command(command)
+                .unwrapped()
+                .contains("release --replace"),
             "{command:?}"
         );
     }
@@ -119,7 +122,12 @@ fn a_corrected_number_takes_one_step_and_nothing_advises_a_resend() {
     let invalid = insert(&world, "ORDER invalid", PHONE, "a");
     has(&world, "a=UNDELIVERED");
     assert_eq!(advice(&world, &invalid), [""; 0]);
-    assert!(!world.command(&["status"]).text().contains("resend"));
+    assert!(
+        !world
+            .command(&["status", "--json"])
+            .text()
+            .contains("resend")
+    );
 
     let rejected = insert(&world, "ORDER rejected", PHONE, "b");
     has(&world, "a=UNDELIVERED b=FAILED");
@@ -137,7 +145,7 @@ fn a_corrected_number_takes_one_step_and_nothing_advises_a_resend() {
     assert!(
         world
             .exits(0, &["resend", "--all", "--yes"])
-            .contains("skipped")
+            .contains("skipped, because a correction was released.")
     );
     assert!(world.exits(1, &["resend", &rejected]).contains("cancelled"));
 }
@@ -155,7 +163,7 @@ fn a_replacement_can_follow_a_plain_release_and_can_be_repeated() {
     assert!(
         world
             .exits(0, &["release", "--replace", "ORDER a"])
-            .contains("at its own time")
+            .contains("on its own schedule")
     );
     world.exits(0, &["release", "--replace", "ORDER a"]);
     has(&world, "Bob=CANCELLED Robert=PENDING");

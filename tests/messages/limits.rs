@@ -49,7 +49,7 @@ fn a_runaway_job_sends_one_message_and_raises_one_alert() {
     wait("the released one is sent", || {
         (world.count("SENT"), world.count("CANCELLED")) == (4, 498)
     });
-    assert_eq!(agent.log().matches("alert: HELD").count(), 1);
+    assert_eq!(agent.log().matches(" on hold. ").count(), 1);
 }
 
 #[test]

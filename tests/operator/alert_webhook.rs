@@ -73,7 +73,7 @@ fn a_permanent_error_is_reported_and_not_retried() {
         assert_eq!(server.counts().1, 1);
         agent.log().contains("alert: The alert webhook is failing")
     });
-    assert!(agent.log().contains("not retried: PARKED"));
+    assert!(agent.log().contains("not retried: 1 message is parked"));
     assert!(is_failing(&world));
     for command in ["status", "check"] {
         assert!(
@@ -88,7 +88,9 @@ fn a_permanent_error_is_reported_and_not_retried() {
     world.faults(&["reset"]);
     world.insert("unknown");
     world.hurry("a new alert is posted", || {
-        agent.log().contains("not retried: ERROR")
+        agent
+            .log()
+            .contains("not retried: 1 message for gateway has an unknown outcome")
     });
     agent.stop();
     assert!(is_failing(&world));

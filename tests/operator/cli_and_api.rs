@@ -318,6 +318,19 @@ fn exit_codes_are_those_of_sysexits() {
 }
 
 #[test]
+fn a_guessed_command_points_to_the_one_that_does_the_job() {
+    let world = World::new();
+
+    for (guess, meant, similar) in [
+        ("doctor", "'check'", "adopt"),
+        ("logs", "journalctl -u onceward", "logins"),
+    ] {
+        let said = world.exits(64, &[guess]);
+        assert!(said.contains(meant) && !said.contains(similar), "{said}");
+    }
+}
+
+#[test]
 fn the_demo_shows_the_whole_path() {
     let folder = tempfile::tempdir().expect("a folder");
     let demo = std::process::Command::new(env!("CARGO_BIN_EXE_onceward"))

@@ -9,10 +9,13 @@ mod support;
 
 mod alert_webhook;
 mod backups;
+mod bad_morning;
+mod chat_services;
 mod cli_and_api;
 mod containers;
 mod counters;
 mod doubtful_settings;
+mod duplicates;
 mod embedded;
 mod lists;
 mod logging;

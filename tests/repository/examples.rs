@@ -36,10 +36,7 @@ fn the_loyalty_programme_has_its_day() {
             && said.contains("(광고)Corner Shop")
             && !said.contains("HELD")
     );
-    assert!(
-        first_with("Kinds:")
-            .contains("Kinds: MONTHLY_AWARDS_CLOSING. Run `onceward show ow-")
-    );
+    assert!(first_with("Kinds:").contains("Kinds: MONTHLY_AWARDS_CLOSING. Run `onceward show ow-"));
     assert_eq!(
         ["requests: ", "requests: 1, accepted: 1"].map(|text| said.matches(text).count()),
         [5, 5]

@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::service::alert;
+use crate::service::alert::{self, Receipt};
+
+const QUEUED: &str = "the service has only queued the test alert (status 202), so check that it arrived. A Teams workflow discards it: see docs/administrators/alerts.md";
 
 /// Sends test alerts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -17,12 +19,13 @@ impl Request for TryAlerts {
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Verdicts, Refusal> {
         let mut verdicts = Verdicts::default();
-        alert::try_hooks(&operator.settings, |hook, done| match done {
-            Ok(()) if hook == "heartbeat" => {
+        alert::test_hooks(&operator.settings, |hook, done| match done {
+            Ok(_) if hook == "heartbeat" => {
                 verdicts.add(Grade::Ok, hook, "the monitor accepted a call")
             }
-            Ok(()) if hook == "log" => verdicts.add(Grade::Ok, hook, "test alert logged"),
-            Ok(()) => verdicts.add(Grade::Ok, hook, "test alert sent"),
+            Ok(_) if hook == "log" => verdicts.add(Grade::Ok, hook, "test alert logged"),
+            Ok(Receipt::Queued) => verdicts.add(Grade::Warning, hook, QUEUED),
+            Ok(Receipt::Delivered) => verdicts.add(Grade::Ok, hook, "test alert sent"),
             Err(why) => verdicts.add(Grade::Bad, hook, why),
         })
         .map_err(|why| Refusal::new(Kind::Settings, why))?;

@@ -1,7 +1,7 @@
 //! `metrics`: Prometheus metrics. Most come from `status`, and none scans old messages.
 //!
-//! Labels never contain values from applications: an unknown destination is `OTHER`. Counters keep
-//! the series of a removed destination.
+//! An application cannot put arbitrary text into a label: an unknown destination is `OTHER`, and so
+//! is a kind that is rare or could be personal. Counters keep the series of a removed destination.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::count::Count;
 use super::jobs;
-use super::status_summary::summarize;
+use super::status_summary::{brief, summarize};
 use crate::base::clock::{self, DAY_MS};
 use crate::model::problem::{Problem, ProblemKind};
 use crate::model::unused::UnusedInput;
@@ -82,6 +82,12 @@ pub struct Overview {
     /// The latest 20 inputs that were refused or partly ignored.
     #[serde(default)]
     pub(crate) unused_input: Vec<UnusedInput>,
+    /// Like `text`, but without the cause of a stop, which `problems` has.
+    #[serde(default)]
+    pub(crate) brief: String,
+    /// What is left to do after `adopt`. `remarks` ends with these.
+    #[serde(default)]
+    pub(crate) steps: Vec<String>,
 }
 
 const UNUSED_SHOWN: usize = 20;
@@ -209,6 +215,8 @@ impl Request for GetStatus {
             unused_input,
             agent: inbox::agent_id(&reader)?,
             text: String::new(),
+            brief: String::new(),
+            steps: Vec::new(),
             remarks: Vec::new(),
             sends: stops.is_empty() && destinations.iter().any(DestinationStatus::sends),
             paused_at_ms,
@@ -242,10 +250,11 @@ impl Request for GetStatus {
         };
         (overview.text, overview.remarks) =
             summarize(&overview, &stops, &obstacles, troubled, now_ms);
+        overview.brief = brief(&overview, &obstacles, troubled, now_ms);
+
         if self.destination.is_none() {
-            overview
-                .remarks
-                .extend(unfinished_steps(operator, &reader)?);
+            overview.steps = unfinished_steps(operator, &reader)?;
+            overview.remarks.extend(overview.steps.clone());
         }
 
         for status in &mut overview.destinations {

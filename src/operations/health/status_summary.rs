@@ -27,7 +27,7 @@ pub(super) fn summarize(
             remarks.extend(blocked.iter().copied().cloned());
             match first {
                 Some(why) => why.clone(),
-                None if !overview.sends => "Not sending: no destination is open.".into(),
+                None if !overview.sends => "Not sending: no destination is available.".into(),
                 None => sending_state(overview),
             }
         }
@@ -43,6 +43,21 @@ pub(super) fn summarize(
 
     remarks.extend(overview.problems.iter().filter_map(remark));
     (text, remarks)
+}
+
+/// The first line of `status`, above the table of problems.
+pub(super) fn brief(
+    overview: &Overview,
+    obstacles: &Obstacles<'_>,
+    troubled: u32,
+    now_ms: i64,
+) -> String {
+    let state = if overview.sends {
+        sending_state(overview)
+    } else {
+        "Not sending.".to_owned()
+    };
+    format!("{state} {}", backlog(overview, obstacles, troubled, now_ms))
 }
 
 /// The first sentence for an agent that can send.

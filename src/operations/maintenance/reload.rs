@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::clock;
+use crate::operations::messages::parked;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::agent::ReloadError;
@@ -70,6 +72,13 @@ impl Request for Reload {
                 "messages that waited for a retry are",
             );
             lines.push(format!("{many} now in ERROR, because only the same account would recognise the repeat. See `onceward queue --trouble`."));
+        }
+
+        // The reload has succeeded, whether or not the parked messages can be read.
+        if let Some(reloaded) = operator.successor()
+            && let Ok(Some(line)) = parked::can_go_now(&reloaded, clock::wall_ms())
+        {
+            lines.push(line);
         }
 
         Ok(Reloaded { lines })

@@ -13,10 +13,12 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
 use crate::model::reports::Resemblance;
+use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
-use crate::operations::{Operator, Refusal, Request};
+use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::fitness;
+use crate::service::unused;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::{self, Attempt, AuditEntry, By, Did, KeptReport};
 
@@ -103,6 +105,29 @@ pub struct Details {
     pub warnings: Vec<String>,
 }
 
+/// The latest input with this key that was refused or partly ignored.
+fn unused_input(
+    operator: &Operator,
+    reader: &rusqlite::Connection,
+    key: &str,
+) -> Result<Option<UnusedInput>, Refusal> {
+    let state_dir = &operator.settings.agent.state_dir;
+    let inputs = unused::all(reader, state_dir, operator.dispatcher.as_ref())?;
+    Ok(inputs
+        .into_iter()
+        .find(|input| input.dedup_key.as_deref() == Some(key)))
+}
+
+/// Explains a key that has no message, because its input was refused.
+fn refused(key: &str, input: &UnusedInput) -> String {
+    let age = words::span(clock::wall_ms() - input.at_ms);
+    format!(
+        "{key:?} could not be queued. It came from {} {age} ago ({}). Correct the input and repeat it, or dismiss it with `onceward handled` and this key",
+        input.origin,
+        input.explanation()
+    )
+}
+
 impl Request for Show {
     const NAME: &'static str = "show";
     type Answer = Story;
@@ -111,7 +136,17 @@ impl Request for Show {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
 
-        let mut story = match operator.find(&reader, &self.message, self.source.as_deref())? {
+        let found = match operator.find(&reader, &self.message, self.source.as_deref()) {
+            Err(mut refusal) if refusal.kind == Kind::NotFound => {
+                if let Some(input) = unused_input(operator, &reader, &self.message)? {
+                    refusal.text = refused(&self.message, &input);
+                }
+                return Err(refusal);
+            }
+            found => found?,
+        };
+
+        let mut story = match found {
             Found::Taken(mut record) => {
                 if record.rendered.is_none() && !record.status.is_finished() {
                     let mut input = record.message.clone();
@@ -177,7 +212,7 @@ impl Show {
         let problems =
             attention::of_message(reader, message.message_id.as_str(), clock::wall_ms())?;
         if problems.contains(&ProblemKind::ToCall) {
-            next += " An update of its list has outdated it: call the customer, then use `onceward handled`.";
+            next += " Its list has changed since, so it is out of date: call the customer, then use `onceward handled`.";
         }
         let destination = message.destination.as_str();
         if matches!(record.status, Status::Pending | Status::Sent)

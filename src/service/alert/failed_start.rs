@@ -9,6 +9,7 @@ use crossbeam_channel::bounded;
 use super::POLL_EVERY;
 use super::hook::Hook;
 use super::memory::REPEAT_EVERY;
+use super::words::Alert;
 use crate::base::{clock, systemd, user};
 use crate::config::{AlertSettings, Settings};
 use crate::service::last_start::{self, Failure};
@@ -54,14 +55,20 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
 
     let text = last_start::working_settings(state_dir, &current.file);
     let alert = AlertSettings::from_text(path, text.as_deref().unwrap_or(current.text.as_str()));
-    let line = format!("{HEADLINE}, so nothing is sent: {why}. Run `onceward check`");
-    if systemd::extending_timeout("reporting a failed start", || tell(&alert, &line)) {
+    let news = Alert {
+        text: format!(
+            "{HEADLINE}, so nothing is sent: {}.",
+            why.trim_end_matches('.')
+        ),
+        command: "onceward check".into(),
+    };
+    if systemd::extending_timeout("reporting a failed start", || tell(&alert, &news)) {
         let _ = record(Some(now_ms));
     }
 }
 
 /// Delivers the alert to every hook but the log, and returns whether any has accepted it.
-fn tell(alert: &AlertSettings, line: &str) -> bool {
+fn tell(alert: &AlertSettings, news: &Alert) -> bool {
     // A webhook with an unreadable CA file must not silence the command.
     let mut hooks = Hook::all(alert)
         .or_else(|_| {
@@ -85,8 +92,9 @@ fn tell(alert: &AlertSettings, line: &str) -> bool {
     let (_running, stop) = bounded(0);
     let mut is_told = false;
     loop {
-        hooks.retain(|hook| match hook.tell(&[line], &stop) {
-            Ok(()) => {
+        // Without an agent there is no page to link to.
+        hooks.retain(|hook| match hook.tell(&[news], None, &stop) {
+            Ok(_) => {
                 is_told = true;
                 false
             }

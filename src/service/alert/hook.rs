@@ -8,6 +8,8 @@ use std::time::Duration;
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use super::refusal;
+use super::words::{self, Alert};
 use crate::base::clock;
 use crate::config::{AlertSettings, Secret};
 use crate::model::reason;
@@ -23,16 +25,16 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The command's `PATH`. It inherits nothing from the agent's environment, which may hold secrets.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// The only response bodies that are quoted. Any other could echo the webhook's secret URL.
-const SLACK_ERRORS: [&str; 7] = [
-    "action_prohibited",
-    "channel_is_archived",
-    "channel_not_found",
-    "invalid_payload",
-    "invalid_token",
-    "no_service",
-    "user_not_found",
-];
+/// The most characters of alerts in one post. Discord takes 2,000, which must include the ending.
+const POST_CHARS_MAX: usize = 1_600;
+
+/// What a hook's acceptance proves.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Receipt {
+    Delivered,
+    /// Status 202: the service will look at the alert later, and may still discard it.
+    Queued,
+}
 
 /// Why a hook did not accept an alert.
 #[derive(Debug)]
@@ -56,13 +58,8 @@ impl DeliveryError {
 
     fn from_response(response: &Answer) -> Self {
         let status = response.status;
-        let code = SLACK_ERRORS
-            .iter()
-            .find(|code| code.as_bytes() == response.body.trim_ascii());
-        let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
-
         Self {
-            reason: format!("the webhook returned status {status}{code}"),
+            reason: refusal::explain(status, &response.body),
             is_permanent: is_permanent(status),
             retry_after: pace::pause(response),
         }
@@ -108,29 +105,40 @@ impl Hook {
         }
     }
 
-    /// Delivers an alert. `stop` shortens a command's timeout.
-    pub fn tell(&self, lines: &[&str], stop: &Receiver<()>) -> Result<(), DeliveryError> {
-        if let Self::Log = self {
-            for line in lines {
-                log::error!("alert: {line}");
+    /// How many of these alerts go into one delivery. At least the first does.
+    pub fn how_many_fit<'a>(&self, alerts: impl Iterator<Item = &'a Alert>) -> usize {
+        let mut count = 0;
+        let mut chars = 0;
+        for alert in alerts {
+            chars += alert.text.chars().count() + 1;
+            if matches!(self, Self::Webhook(..)) && count > 0 && chars > POST_CHARS_MAX {
+                break;
             }
-            return Ok(());
+            count += 1;
         }
+        count
+    }
 
-        let host = rustix::system::uname()
-            .nodename()
-            .to_string_lossy()
-            .into_owned();
-        let text = format!(
-            "Onceward on {host}:\n{}\nRun `onceward status` on that host.\n",
-            lines.join("\n")
-        );
-
+    /// Delivers alerts together. `page` is the page's public address, and `stop` shortens a
+    /// command's timeout.
+    pub(crate) fn tell(
+        &self,
+        alerts: &[&Alert],
+        page: Option<&str>,
+        stop: &Receiver<()>,
+    ) -> Result<Receipt, DeliveryError> {
         match self {
-            Self::Log => Ok(()),
-            Self::Webhook(client, url) => post(client, url.reveal(), &text),
-            Self::Command(words, timeout) => {
-                run(words, *timeout, &text, stop).map_err(DeliveryError::transient)
+            Self::Log => {
+                for alert in alerts {
+                    log::error!("alert: {}", alert.line());
+                }
+                Ok(Receipt::Delivered)
+            }
+            Self::Webhook(client, url) => post(client, url.reveal(), &words::message(alerts, page)),
+            Self::Command(command, timeout) => {
+                let text = words::message(alerts, page);
+                run(command, *timeout, &text, stop).map_err(DeliveryError::transient)?;
+                Ok(Receipt::Delivered)
             }
         }
     }
@@ -148,7 +156,7 @@ pub(super) fn client(alert: &AlertSettings) -> Result<Client, String> {
     })
 }
 
-fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
+fn post(client: &Client, url: &str, text: &str) -> Result<Receipt, DeliveryError> {
     if url.is_empty() {
         return Err(DeliveryError::transient(
             "the webhook's URL is a secret that only a running agent can read. Start the agent",
@@ -164,13 +172,14 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
     let headers = [("Content-Type", "application/json")];
 
     match client.post_once(url, &headers, body.as_bytes()).0 {
-        Exchange::Answered(answer) if (200..300).contains(&answer.status) => Ok(()),
+        Exchange::Answered(answer) if answer.status == 202 => Ok(Receipt::Queued),
+        Exchange::Answered(answer) if (200..300).contains(&answer.status) => Ok(Receipt::Delivered),
         Exchange::Answered(answer) => Err(DeliveryError::from_response(&answer)),
         // The status decides, even if the body is cut off or too long.
         Exchange::Unknown {
             status: Some(200..300),
             ..
-        } => Ok(()),
+        } => Ok(Receipt::Delivered),
         Exchange::Unknown { status, reason } => {
             let reason = reason::detail(&reason).to_owned();
             Err(DeliveryError {

@@ -1,14 +1,20 @@
 //! Deduplicates a hook's alerts. A problem is reported when it begins, daily while it lasts, and
 //! when it is resolved, but at most once per interval. An alert stays pending until it is
 //! delivered.
+//!
+//! # Invariant
+//!
+//! **An alert is true when it is sent.** The history keeps no text of a pending alert about
+//! messages, only the change number from which to count them. They are counted when the alert is
+//! due.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+use super::words::Alert;
 use crate::base::clock::ms;
-use crate::model::examples::Examples;
 
 /// Delay before "Resolved", because a problem can briefly disappear after a restart.
 const RESOLVED_AFTER: Duration = Duration::from_secs(60);
@@ -20,10 +26,11 @@ const SUMMARIES_MAX: usize = 10;
 /// An ongoing problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lasting {
-    /// The headline, which also identifies the problem and so must be stable.
-    pub what: String,
-    /// The cause and its consequences.
-    pub why: String,
+    /// Identifies the problem in the history, and so must be stable.
+    pub name: String,
+    pub alert: Alert,
+    /// What follows "Resolved:" when it has ended.
+    pub resolved: String,
     /// How long the problem must last to be reported.
     pub after: Duration,
 }
@@ -46,6 +53,9 @@ pub struct Memory {
     /// Summaries of outages that are not delivered yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     summaries: Vec<String>,
+    /// The command for the last of them.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    summary_command: String,
     /// When each unreported start or end of a problem was first seen.
     #[serde(skip)]
     differs: BTreeMap<String, Instant>,
@@ -55,49 +65,116 @@ pub struct Memory {
 struct Known {
     /// When the last alert was delivered, in UTC milliseconds.
     told_ms: Option<i64>,
-    /// The number of affected messages that are not reported yet.
+    /// Not 0 while a group of messages has an alert pending.
     untold: u32,
-    /// What has happened to them, in sentences.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    meaning: String,
+    /// The change number after which those messages got into trouble.
     #[serde(default)]
-    examples: Examples,
+    after: i64,
+    /// What follows "Resolved:". Empty in a history from before 0.6.0, whose problems had other
+    /// names.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    resolved: String,
     /// Whether the problem was reported as ongoing, and not yet as resolved.
     lasts: bool,
 }
 
-/// A pending alert.
+/// An alert that is due.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct News {
-    what: String,
-    /// The text to deliver.
-    pub line: String,
-    lasts: bool,
+    name: String,
+    pub alert: Alert,
+    /// Set for a problem that lasts: what to say when it ends.
+    resolved: Option<String>,
 }
 
-impl Memory {
-    /// Counts messages affected by the problem `what`.
-    pub fn add(&mut self, what: String, messages: u32, meaning: String, examples: &Examples) {
-        let known = self.known.entry(what).or_default();
-        known.untold += messages;
-        known.meaning = meaning;
-        known.examples.extend(examples);
-    }
+/// A group of messages whose alert is due, if any of them is still in trouble.
+pub struct DueGroup {
+    pub name: String,
+    /// The change number from which to count.
+    pub after: i64,
+}
 
-    /// Records a problem that was reported while no agent ran, so that its end is reported too.
-    pub fn add_reported(&mut self, what: &str) {
-        self.known.entry(what.to_owned()).or_default().lasts = true;
-    }
-
-    /// Adds the summary of an outage, unless that outage has been added before.
-    pub fn add_summary(&mut self, began_ms: i64, line: String) {
-        let is_new = self.last_outage_ms.replace(began_ms) != Some(began_ms);
-        if is_new && self.summaries.len() < SUMMARIES_MAX {
-            self.summaries.push(line);
+impl News {
+    /// An alert about something that has happened, and will not be reported as resolved.
+    pub fn event(name: String, alert: Alert) -> Self {
+        Self {
+            name,
+            alert,
+            resolved: None,
         }
     }
 
-    /// The alerts that are due. `lasting` must list every ongoing problem.
+    fn of(problem: &Lasting, prefix: &str) -> Self {
+        let mut alert = problem.alert.clone();
+        alert.text.insert_str(0, prefix);
+
+        Self {
+            name: problem.name.clone(),
+            alert,
+            resolved: Some(problem.resolved.clone()),
+        }
+    }
+}
+
+impl Known {
+    /// Whether the last alert of this name is at least `interval` ago.
+    fn is_quiet(&self, interval: Duration, now_ms: i64) -> bool {
+        self.told_ms
+            .is_none_or(|told_ms| (now_ms - told_ms).abs() >= ms(interval))
+    }
+}
+
+impl Memory {
+    /// Notes that messages of a group got into trouble after the change number `after`.
+    pub fn add(&mut self, name: String, after: i64) {
+        let known = self.known.entry(name).or_default();
+        if known.untold == 0 {
+            known.untold = 1;
+            known.after = after;
+        }
+    }
+
+    /// The groups of messages whose alerts are due.
+    pub fn due_groups(&self, interval: Duration, now_ms: i64) -> Vec<DueGroup> {
+        let mut due = Vec::new();
+        for (name, known) in &self.known {
+            if known.untold > 0 && known.is_quiet(interval, now_ms) {
+                due.push(DueGroup {
+                    name: name.clone(),
+                    after: known.after,
+                });
+            }
+        }
+        due
+    }
+
+    /// Drops the pending alert of a group whose messages have all been dealt with.
+    pub fn withdraw(&mut self, name: &str) {
+        self.known.remove(name);
+    }
+
+    /// Records a problem that was reported while no agent ran, so that its end is reported too.
+    pub fn add_reported(&mut self, name: &str) {
+        let known = self.known.entry(name.to_owned()).or_default();
+        known.lasts = true;
+        known.resolved = name.to_owned();
+    }
+
+    /// Adds the summary of an outage. If that outage's summary is still pending, it is replaced.
+    pub fn add_summary(&mut self, began_ms: i64, alert: Alert) {
+        let is_new = self.last_outage_ms.replace(began_ms) != Some(began_ms);
+        if is_new && self.summaries.len() < SUMMARIES_MAX {
+            self.summaries.push(String::new());
+        }
+
+        if let Some(last) = self.summaries.last_mut() {
+            *last = alert.text;
+            self.summary_command = alert.command;
+        }
+    }
+
+    /// The alerts about outages and problems that are due. `lasting` must list every ongoing
+    /// problem.
     pub fn news(
         &mut self,
         lasting: &[Lasting],
@@ -106,120 +183,85 @@ impl Memory {
         now_ms: i64,
     ) -> Vec<News> {
         let mut news = Vec::new();
-        let is_quiet = |known: Option<&Known>| {
-            let told_ms = known.and_then(|known| known.told_ms);
-            told_ms.is_none_or(|told_ms| (now_ms - told_ms).abs() >= ms(interval))
-        };
-
-        // Messages in trouble, by cause.
-        for (what, known) in &self.known {
-            if known.untold == 0 || !is_quiet(Some(known)) {
-                continue;
-            }
-
-            let messages = if known.untold == 1 {
-                "message"
-            } else {
-                "messages"
-            };
-            let mut line = format!("{what}: {} {messages}", known.untold);
-            if !known.meaning.is_empty() {
-                line += &format!(". {}{}", known.meaning, known.examples);
-            }
-            news.push(News {
-                what: what.clone(),
-                line,
-                lasts: false,
-            });
-        }
+        let is_quiet =
+            |known: Option<&Known>| known.is_none_or(|known| known.is_quiet(interval, now_ms));
 
         // Summaries of outages.
         if is_quiet(self.known.get(OUTAGE)) {
-            news.extend(self.summaries.iter().map(|line| News {
-                what: OUTAGE.into(),
-                line: line.clone(),
-                lasts: false,
-            }));
+            for text in &self.summaries {
+                let alert = Alert {
+                    text: text.clone(),
+                    command: self.summary_command.clone(),
+                };
+                news.push(News::event(OUTAGE.into(), alert));
+            }
         }
 
-        // Problems that have begun, still last or have ended.
-        let known_to_last = self
-            .known
-            .iter()
-            .filter(|(_, known)| known.lasts)
-            .map(|(what, _)| what);
-        let all: BTreeSet<String> = known_to_last
-            .chain(lasting.iter().map(|one| &one.what))
-            .cloned()
-            .collect();
-        self.differs.retain(|what, _| all.contains(what));
+        // An earlier release had other names for problems, so it is not known that these have
+        // ended.
+        self.known
+            .retain(|_, known| !known.lasts || !known.resolved.is_empty());
 
-        for what in all {
-            let known = self.known.get(&what);
-            let lasts = lasting.iter().find(|one| one.what == what);
+        // Problems that have begun or still last, the most urgent first.
+        for problem in lasting {
+            let known = self.known.get(&problem.name);
+            if news.iter().any(|one| one.name == problem.name) {
+                continue;
+            }
 
-            let is_unchanged = known.is_some_and(|known| known.lasts) == lasts.is_some();
-            if is_unchanged {
-                self.differs.remove(&what);
-                let silent_ms = known
-                    .and_then(|known| known.told_ms)
-                    .map_or(0, |told_ms| (now_ms - told_ms).abs());
-                if let Some(one) = lasts
-                    && silent_ms >= ms(REPEAT_EVERY.max(interval))
-                {
-                    news.push(News {
-                        line: format!("Not resolved: {what}: {}", one.why),
-                        what,
-                        lasts: true,
-                    });
+            if let Some(known) = known.filter(|known| known.lasts) {
+                self.differs.remove(&problem.name);
+                if known.told_ms.is_some() && known.is_quiet(REPEAT_EVERY.max(interval), now_ms) {
+                    news.push(News::of(problem, "Not resolved: "));
                 }
                 continue;
             }
 
-            let since = *self.differs.entry(what.clone()).or_insert(now);
-            let elapsed = now.saturating_duration_since(since);
-            match lasts {
-                Some(one) if elapsed >= one.after && is_quiet(known) => {
-                    news.push(News {
-                        line: format!("{what}: {}", one.why),
-                        what,
-                        lasts: true,
-                    });
-                }
-                None if elapsed >= RESOLVED_AFTER => {
-                    news.push(News {
-                        line: format!("Resolved: {what}"),
-                        what,
-                        lasts: false,
-                    });
-                }
-                _ => {}
+            let since = *self.differs.entry(problem.name.clone()).or_insert(now);
+            if now.saturating_duration_since(since) >= problem.after && is_quiet(known) {
+                news.push(News::of(problem, ""));
             }
         }
+
+        // Problems that have ended.
+        let is_ongoing = |name: &str| lasting.iter().any(|problem| problem.name == name);
+        for (name, known) in &self.known {
+            if !known.lasts || is_ongoing(name) {
+                continue;
+            }
+
+            let since = *self.differs.entry(name.clone()).or_insert(now);
+            if now.saturating_duration_since(since) >= RESOLVED_AFTER {
+                let alert = Alert::remark(format!("Resolved: {}.", known.resolved));
+                news.push(News::event(name.clone(), alert));
+            }
+        }
+
+        let is_reported = |name: &str| self.known.get(name).is_some_and(|known| known.lasts);
+        self.differs
+            .retain(|name, _| is_ongoing(name) || is_reported(name));
         news
     }
 
     /// Records that these alerts were delivered.
     pub fn heard(&mut self, news: &[News], interval: Duration, now_ms: i64) {
-        if news.iter().any(|one| one.what == OUTAGE) {
-            self.summaries.clear();
-        }
+        let summaries = news.iter().filter(|one| one.name == OUTAGE).count();
+        self.summaries.drain(..summaries.min(self.summaries.len()));
 
         for one in news {
-            let known = self.known.entry(one.what.clone()).or_default();
-            let is_over = known.lasts && !one.lasts;
+            let known = self.known.entry(one.name.clone()).or_default();
+            let is_over = known.lasts && one.resolved.is_none();
             *known = Known {
                 told_ms: if is_over { known.told_ms } else { Some(now_ms) },
-                lasts: one.lasts,
+                lasts: one.resolved.is_some(),
+                resolved: one.resolved.clone().unwrap_or_default(),
                 ..Known::default()
             };
+            self.differs.remove(&one.name);
         }
 
         self.known.retain(|_, known| {
-            let is_recent = known
-                .told_ms
-                .is_some_and(|told_ms| (now_ms - told_ms).abs() < ms(interval));
-            known.untold > 0 || known.lasts || is_recent
+            known.untold > 0 || known.lasts || !known.is_quiet(interval, now_ms)
         });
     }
 }
@@ -234,10 +276,12 @@ mod tests {
         let begin = Instant::now();
         let mut memory = Memory::default();
         let closed = [Lasting {
-            what: "gateway is closed".into(),
-            why: "no connection".into(),
+            name: "gateway is down".into(),
+            alert: Alert::remark("gateway is closed: no connection"),
+            resolved: "the outage is over".into(),
             after: Duration::from_secs(30),
         }];
+        let mut untold = 0;
         for (second, messages, lasts, works, lines) in [
             (0, 3, false, true, &["ERROR: 3 messages"][..]),
             (5, 1, false, true, &[]),
@@ -250,7 +294,7 @@ mod tests {
             (950, 0, false, true, &[]),
             (980, 0, true, true, &[]), // flapping
             (990, 0, false, true, &[]),
-            (1_050, 0, false, true, &["Resolved: gateway is closed"]),
+            (1_050, 0, false, true, &["Resolved: the outage is over."]),
             (1_060, 0, true, true, &[]),
             (1_100, 0, true, true, &[]), // reported only 160 s ago
             (
@@ -271,17 +315,23 @@ mod tests {
             (88_245, 0, true, true, &[]),
         ] {
             if messages > 0 {
-                memory.add(
-                    "ERROR".into(),
-                    messages,
-                    String::new(),
-                    &Examples::default(),
-                );
+                memory.add("ERROR".into(), 0);
+                untold += messages;
             }
             let now_ms = 1_000 * second;
             let now = begin + Duration::from_secs(second as u64);
-            let news = memory.news(&closed[..usize::from(lasts)], interval, now, now_ms);
-            let said: Vec<&str> = news.iter().map(|news| news.line.as_str()).collect();
+
+            let count = crate::base::text::format::count(untold, "message", "messages");
+            let groups = memory.due_groups(interval, now_ms).into_iter();
+            let alert = Alert::remark(format!("ERROR: {count}"));
+            let mut news =
+                Vec::from_iter(groups.map(|group| News::event(group.name, alert.clone())));
+            if works && !news.is_empty() {
+                untold = 0;
+            }
+            news.extend(memory.news(&closed[..usize::from(lasts)], interval, now, now_ms));
+
+            let said: Vec<&str> = news.iter().map(|news| news.alert.text.as_str()).collect();
             assert_eq!(said, lines, "after {second} s");
             if works {
                 memory.heard(&news, interval, now_ms);

@@ -15,6 +15,7 @@ mod heartbeat;
 mod hook;
 mod memory;
 mod ongoing;
+mod refusal;
 mod words;
 
 use std::sync::Arc;
@@ -26,8 +27,10 @@ use rusqlite::Connection;
 
 pub(crate) use self::failed_start::report_failed_start;
 use self::heartbeat::{Heartbeat, Monitor};
+pub(crate) use self::hook::Receipt;
 use self::hook::{DeliveryError, Hook};
 use self::memory::{Lasting, Memory, News};
+use self::words::Alert;
 use crate::base::health::Thread;
 use crate::base::{channel, clock};
 use crate::config::{AlertSettings, Settings};
@@ -38,7 +41,7 @@ use crate::service::last_start::Failure;
 use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
-use crate::store::inbox::{self, Explained};
+use crate::store::inbox;
 
 const POLL_EVERY: Duration = Duration::from_secs(5);
 const UNREADABLE: &str = "inbox.db cannot be read";
@@ -186,20 +189,25 @@ impl Notifier {
     /// Updates the problems that are known without `inbox.db`, and assumes that the others persist.
     fn note_unreadable_inbox(&mut self, error: &DbError) {
         let known = Survey::without_inbox(&self.dispatcher);
-        self.problems.retain(|one| {
-            one.what != UNREADABLE && known.iter().all(|problem| problem.headline != one.what)
-        });
-
         let state_dir = &self.settings.agent.state_dir;
-        let alerts = known
-            .iter()
-            .filter_map(|one| ongoing::alert(one, state_dir));
-        self.problems.extend(alerts);
-        self.problems.push(Lasting {
-            what: UNREADABLE.into(),
-            why: error.to_string(),
+        let mut current = Vec::from_iter(
+            known
+                .iter()
+                .filter_map(|one| ongoing::alert(one, state_dir)),
+        );
+        current.push(Lasting {
+            name: UNREADABLE.into(),
+            alert: Alert {
+                text: format!("{UNREADABLE}: {error}."),
+                command: "onceward check".into(),
+            },
+            resolved: UNREADABLE.into(),
             after: Duration::ZERO,
         });
+
+        self.problems
+            .retain(|old| current.iter().all(|new| new.name != old.name));
+        self.problems.extend(current);
     }
 
     /// Loads the hook's history. A new hook starts from the log's history, so that it skips old
@@ -236,7 +244,7 @@ impl Notifier {
         if self.stored.is_none() {
             self.load_memory(inbox)?;
         }
-        self.count_troubled_messages(inbox)?;
+        self.note_troubled_messages(inbox)?;
         if let Some(outages) = &mut self.outages {
             outages.follow(&self.settings, inbox, &self.dispatcher)?;
         }
@@ -247,8 +255,8 @@ impl Notifier {
             .iter()
             .find(|one| one.kind == ProblemKind::OutageEnded)
         {
-            let line = format!("{}. {}", summary.what(), summary.action);
-            self.memory.add_summary(summary.since_ms, line);
+            self.memory
+                .add_summary(summary.since_ms, Alert::of_problem(summary));
         }
 
         // A hook is not told of its own failure.
@@ -268,53 +276,93 @@ impl Notifier {
         Ok(())
     }
 
-    /// Adds the messages that have got into trouble since the last round to the history, by cause.
-    fn count_troubled_messages(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
-        let (groups, seen) = inbox::explained_trouble(inbox, self.memory.seen)?;
+    /// Notes the groups of messages that have got into trouble since the last round.
+    fn note_troubled_messages(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
+        let after = self.memory.seen;
+        let (groups, seen) = inbox::explained_trouble(inbox, after)?;
         self.memory.seen = seen;
 
         for group in groups {
-            let Explained {
-                trouble,
-                code,
-                examples,
-            } = group;
-            if trouble.status == Status::Failed && !self.settings.alert.failed {
-                continue;
+            if group.trouble.status != Status::Failed || self.settings.alert.failed {
+                self.memory
+                    .add(words::group_name(&self.settings, &group.trouble), after);
             }
-
-            let headline = words::headline(&self.settings, &trouble);
-            let meaning = words::meaning(trouble.status, code);
-            self.memory.add(headline, trouble.count, meaning, &examples);
         }
         Ok(())
+    }
+
+    /// The due alerts about messages, counted now. An alert that has waited for its interval or for
+    /// the hook is dropped if its messages have been dealt with since. If `inbox.db` cannot be
+    /// read, the alerts stay pending.
+    fn news_of_messages(&mut self, now_ms: i64) -> Vec<News> {
+        let mut news = Vec::new();
+        for due in self.memory.due_groups(self.settings.alert.interval, now_ms) {
+            let Ok(inbox) = self.inbox.get() else { break };
+            let Ok(groups) = inbox::trouble_between(&inbox, due.after, self.memory.seen) else {
+                break;
+            };
+
+            let is_due = |group: &&inbox::Explained| {
+                words::group_name(&self.settings, &group.trouble) == due.name
+            };
+            let before = news.len();
+            for group in groups.iter().filter(is_due) {
+                news.push(News::event(
+                    due.name.clone(),
+                    Alert::of_messages(&self.settings, group),
+                ));
+            }
+
+            if news.len() == before {
+                self.memory.withdraw(&due.name);
+            }
+        }
+        news
     }
 
     fn deliver(&mut self) {
         let now = clock::mono();
         let now_ms = clock::wall_ms();
         let interval = self.settings.alert.interval;
-        let news = self.memory.news(&self.problems, interval, now, now_ms);
-        let rejected = self.memory.rejected;
 
+        let mut news = self.memory.news(&self.problems, interval, now, now_ms);
+        let is_backing_off = now < self.next_try;
+        if is_backing_off && !self.memory.due_groups(interval, now_ms).is_empty() {
+            return; // the messages are counted just before the next attempt
+        }
+        news.extend(self.news_of_messages(now_ms));
+
+        let rejected = self.memory.rejected;
         if news.is_empty() && rejected == 0 {
             self.memory.failure = None; // nothing is left to deliver
             return;
         }
-        if now < self.next_try || (news.is_empty() && self.was_rejected) {
+        if is_backing_off || (news.is_empty() && self.was_rejected) {
             return;
         }
 
-        let missed = (rejected > 0)
-            .then(|| format!("Earlier alerts that this webhook rejected: {rejected}. See the log"));
-        let lines: Vec<&str> = news
-            .iter()
-            .map(|news| news.line.as_str())
-            .chain(missed.as_deref())
-            .collect();
+        // The rest stays pending for the next round.
+        news.truncate(self.hook.how_many_fit(news.iter().map(|one| &one.alert)));
 
-        match self.hook.tell(&lines, &self.stop) {
-            Ok(()) => {
+        let missed = Alert {
+            text: format!(
+                "Earlier alerts that this webhook rejected: {rejected}. They are in the log."
+            ),
+            command: "journalctl -u onceward".into(),
+        };
+        let mut alerts = Vec::from_iter(news.iter().map(|one| &one.alert));
+        if rejected > 0 {
+            alerts.push(&missed);
+        }
+
+        let page = self
+            .settings
+            .listen
+            .public_url
+            .as_ref()
+            .map(ToString::to_string);
+        match self.hook.tell(&alerts, page.as_deref(), &self.stop) {
+            Ok(_) => {
                 self.memory.heard(&news, interval, now_ms);
                 self.memory.failure = None;
                 self.memory.rejected = 0;
@@ -333,7 +381,7 @@ impl Notifier {
             for one in news {
                 log::error!(
                     "[alert] {name}: {reason}. Not delivered, and not retried: {}",
-                    one.line
+                    one.alert.line()
                 );
             }
             self.memory
@@ -382,9 +430,18 @@ pub fn try_hooks(
     settings: &Settings,
     mut found: impl FnMut(&str, Result<(), String>),
 ) -> Result<(), String> {
+    test_hooks(settings, |hook, result| found(hook, result.map(drop)))
+}
+
+/// Like [`try_hooks`], with what each hook's response proves.
+pub(crate) fn test_hooks(
+    settings: &Settings,
+    mut found: impl FnMut(&str, Result<Receipt, String>),
+) -> Result<(), String> {
     let (_stop, stopped) = bounded(0);
+    let alert = Alert::remark("This is a test alert. No action is needed.");
     for hook in Hook::all(&settings.alert)? {
-        let result = hook.tell(&["This is a test alert. No action is needed"], &stopped);
+        let result = hook.tell(&[&alert], None, &stopped);
         found(hook.name(), result.map_err(|error| error.reason));
     }
 
@@ -397,7 +454,7 @@ pub fn try_hooks(
         } else {
             monitor.call()
         };
-        found(heartbeat::NAME, result);
+        found(heartbeat::NAME, result.map(|()| Receipt::Delivered));
     }
     Ok(())
 }

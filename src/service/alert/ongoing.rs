@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::POLL_EVERY;
 use super::memory::{Lasting, REPEAT_EVERY};
+use super::words::Alert;
 use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::service::last_backup;
@@ -23,8 +24,7 @@ const POLLS: Duration = Duration::from_secs(3_600);
 /// hour, and the backup takes time.
 const CATCH_UP: Duration = Duration::from_secs(3_600);
 
-/// The alert for a problem, or `None` if it is not reported as an ongoing one. The headline
-/// identifies an alert in the stored history, so it must be stable.
+/// The alert for a problem, or `None` if it is not reported as an ongoing one.
 pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     use ProblemKind::*;
     let after = match problem.kind {
@@ -57,13 +57,12 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         UnknownOutcome | Held | Parked | ToCall
             if clock::wall_ms() - problem.since_ms >= clock::ms(REPEAT_EVERY) =>
         {
-            let what = format!(
-                "Messages have needed attention for over a day ({})",
-                problem.kind.as_str()
-            );
+            let mut alert = Alert::of_problem(problem);
+            alert.text = format!("{}, the oldest for over a day.", problem.headline);
             return Some(Lasting {
-                what,
-                why: format!("{}. {}", problem.headline, problem.action),
+                name: format!("{} for over a day", problem.kind.as_str()),
+                alert,
+                resolved: "the messages that waited for over a day have been dealt with".into(),
                 after: Duration::ZERO,
             });
         }
@@ -75,9 +74,25 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         BackupMissing | FallbackIncomplete => return None,
     };
 
+    // The headline names an alert in the stored history, unless it changes while the problem lasts.
+    let subject = &problem.subject;
+    let (name, resolved) = match problem.kind {
+        DestinationDown => (
+            format!("{subject} is down"),
+            format!("the outage of {subject} is over"),
+        ),
+        AccountTrouble => (
+            format!("account of {subject}"),
+            format!("the trouble with the account of {subject} is over"),
+        ),
+        InputUnused => ("unused input".into(), "no refused input is left".into()),
+        _ => (problem.headline.clone(), problem.headline.clone()),
+    };
+
     Some(Lasting {
-        what: problem.headline.clone(),
-        why: problem.explanation(),
+        name,
+        alert: Alert::of_problem(problem),
+        resolved,
         after,
     })
 }

@@ -1,29 +1,119 @@
-//! What an alert says about a group of messages.
+//! What an alert says: first what has happened, and last the one command or link that helps.
 
+use crate::base::text::format;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
+use crate::model::problem::Problem;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::NewTrouble;
+use crate::store::inbox::{Explained, NewTrouble};
 
-/// A group's headline, such as `ERROR at gateway, no answer within 15 s`. It omits an unknown
-/// destination, whose name comes from an application and could contain anything.
-pub(super) fn headline(settings: &Settings, trouble: &NewTrouble) -> String {
-    let NewTrouble {
-        status,
-        destination,
-        cause,
-        ..
-    } = trouble;
-    let is_known = settings.destination(destination).is_some();
-    let place = if is_known {
-        format!(" at {destination}")
-    } else {
-        String::new()
+/// The text of one alert.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Alert {
+    /// What has happened, in sentences.
+    pub text: String,
+    /// The command that helps. Empty if nothing needs to be done.
+    pub command: String,
+}
+
+impl Alert {
+    /// An alert that needs no action.
+    pub(super) fn remark(text: impl Into<String>) -> Self {
+        Self {
+            text: text.into(),
+            command: String::new(),
+        }
+    }
+
+    /// An alert ends with its one command, so sentences of the advice that have a command are left
+    /// out.
+    pub(super) fn of_problem(problem: &Problem) -> Self {
+        let mut text = format!("{}.", problem.what());
+        for sentence in problem.action.split(". ") {
+            let has_command = ["`onceward ", "`sudo ", "`journalctl "]
+                .iter()
+                .any(|start| sentence.contains(start));
+            if !has_command && !sentence.is_empty() {
+                text += &format!(" {sentence}.");
+            }
+        }
+
+        Self {
+            text,
+            command: problem.command.clone(),
+        }
+    }
+
+    /// The alert about a group of messages. A reason's own detail can quote the application, so
+    /// only its code is explained.
+    pub(super) fn of_messages(settings: &Settings, group: &Explained) -> Self {
+        let trouble = &group.trouble;
+        let mut text = what_happened(settings, trouble);
+
+        if trouble.status != Status::Sent {
+            text += &cause(group, &group_name(settings, trouble));
+        }
+        if group.code == Some(ReasonCode::OtherContent) {
+            text += " A correction needs `release --replace`.";
+        }
+        if trouble.status == Status::Error {
+            text += " Nothing is sent again without proof that it did not arrive.";
+        }
+
+        let command = match group.examples.first_id() {
+            Some(id) if trouble.count == 1 => {
+                text += &group.examples.without_ids().to_string();
+                format!("onceward show {id}")
+            }
+            _ => {
+                text += &group.examples.to_string();
+                listing(trouble.status)
+            }
+        };
+        Self { text, command }
+    }
+
+    /// The alert as one line of the log.
+    pub(super) fn line(&self) -> String {
+        if self.command.is_empty() {
+            self.text.clone()
+        } else {
+            format!("{} Run `{}`", self.text, self.command)
+        }
+    }
+}
+
+/// The message that a webhook or a command gets for these alerts. `page` is the page's public
+/// address.
+pub(super) fn message(alerts: &[&Alert], page: Option<&str>) -> String {
+    let mut message = String::new();
+    let mut commands = Vec::new();
+    for alert in alerts {
+        message += &format!("{}\n", alert.text);
+        if !alert.command.is_empty() && !commands.contains(&alert.command.as_str()) {
+            commands.push(alert.command.as_str());
+        }
+    }
+
+    let uname = rustix::system::uname();
+    let host = uname.nodename().to_string_lossy();
+    let ending = match (&commands[..], page) {
+        ([], _) => format!("From Onceward on {host}."),
+        (_, Some(page)) => format!("Onceward on {host}: {page}/"),
+        ([command], None) => format!("On {host}, run `{command}`"),
+        (_, None) => format!("On {host}, run `onceward status`"),
+    };
+    message + &ending + "\n"
+}
+
+/// The name under which a hook's history knows a group, such as `ERROR at gateway, status 500`.
+pub(super) fn group_name(settings: &Settings, trouble: &NewTrouble) -> String {
+    let NewTrouble { status, cause, .. } = trouble;
+    let place = match known_destination(settings, trouble) {
+        Some(name) => format!(" at {name}"),
+        None => String::new(),
     };
 
-    if *status == Status::Sent {
-        return format!("Undelivered{place}");
-    }
     if cause.is_empty() {
         format!("{status}{place}")
     } else {
@@ -31,27 +121,56 @@ pub(super) fn headline(settings: &Settings, trouble: &NewTrouble) -> String {
     }
 }
 
-/// The consequence and the cause. A reason's own detail can quote the application, so only its code
-/// is explained.
-pub(super) fn meaning(status: Status, code: Option<ReasonCode>) -> String {
-    let consequence = match status {
-        Status::Error => "The outcome is unknown, so nothing is sent again without proof.",
-        Status::Held => "On hold until somebody decides.",
-        Status::Parked => "Not sent until the cause is fixed.",
-        Status::Failed if code == Some(ReasonCode::VendorRejected) => "Not sent.",
-        Status::Failed => "Rejected by the vendor.",
-        Status::Expired => "Not sent in time.",
-        _ => return "The vendor reports that the delivery has failed.".to_owned(),
+/// `None` for an unknown destination, whose name comes from an application and could contain
+/// anything.
+fn known_destination<'a>(settings: &Settings, trouble: &'a NewTrouble) -> Option<&'a str> {
+    settings.destination(&trouble.destination)?;
+    Some(&trouble.destination)
+}
+
+fn what_happened(settings: &Settings, trouble: &NewTrouble) -> String {
+    let (one, many) = match trouble.status {
+        Status::Error => ("has an unknown outcome", "have unknown outcomes"),
+        Status::Held => ("is on hold", "are on hold"),
+        Status::Parked => ("is parked", "are parked"),
+        Status::Failed => ("was rejected", "were rejected"),
+        Status::Expired => ("has expired", "have expired"),
+        _ => ("was not delivered", "were not delivered"),
+    };
+    let verb = if trouble.count == 1 { one } else { many };
+
+    let amount = format::count(trouble.count, "message", "messages");
+    match known_destination(settings, trouble) {
+        Some(name) => format!("{amount} for {name} {verb}."),
+        None => format!("{amount} {verb}."),
+    }
+}
+
+/// A sentence on the cause, with a leading space. It ends with the group's `name`, which has the
+/// status, and the code or the vendor's response. Scripts search the log for that.
+fn cause(group: &Explained, name: &str) -> String {
+    let meaning = match group.code {
+        None | Some(ReasonCode::Other) => return format!(" Details: {name}."),
+        Some(ReasonCode::NoTemplate) if !group.missing_templates.is_empty() => {
+            let names = Vec::from_iter(
+                group
+                    .missing_templates
+                    .iter()
+                    .map(|name| format!("{name:?}")),
+            );
+            format!("The settings have no template {}", names.join(" or "))
+        }
+        Some(code) => code.meaning().trim_end_matches('.').to_owned(),
     };
 
-    match code {
-        None | Some(ReasonCode::Other) => consequence.to_owned(),
-        Some(code @ ReasonCode::OtherContent) => {
-            format!(
-                "{consequence} {} If it is a correction, `onceward release --replace ID` sends it instead.",
-                code.meaning()
-            )
-        }
-        Some(code) => format!("{consequence} {}", code.meaning()),
+    format!(" {meaning} ({name}).")
+}
+
+/// The command that lists the messages with this status that need attention.
+fn listing(status: Status) -> String {
+    match status {
+        Status::Sent => "onceward queue --trouble --undelivered".to_owned(),
+        Status::Failed | Status::Expired => format!("onceward queue --trouble --state {status}"),
+        _ => format!("onceward queue --state {status}"),
     }
 }

@@ -40,15 +40,18 @@ impl Survey<'_> {
         }
 
         if let Some(why) = inbox::needs_adopt(self.inbox)? {
-            let command = match FinalMark::read(self.inbox)? {
-                Some(_) => {
-                    "`onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
-                }
-                None => "`onceward adopt`",
-            };
-            self.add(NeedsAdopt, Critical, "", "Nothing is sent")
+            let is_final = FinalMark::read(self.inbox)?.is_some();
+            let problem = self
+                .add(NeedsAdopt, Critical, "", "Sending is suspended")
                 .because(why)
-                .advise(format!("To send from this data, run {command}"));
+                .advise("To send from this data, run `onceward adopt`");
+
+            if is_final {
+                // Only a person knows which of the two commands is safe.
+                problem
+                    .advise("To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`")
+                    .run("onceward check");
+            }
         }
 
         let folder = &self.settings.agent.state_dir;
@@ -81,7 +84,7 @@ impl Survey<'_> {
                 let headline = "outbox.db was moved or replaced";
                 add(&mut found, OutboxMoved, Critical, "", headline)
                     .because(why)
-                    .advise("No source sends until then, because that file has the opt-outs");
+                    .advise("Until then, nothing is sent from any source, because that file has the opt-outs");
             }
             None | Some(Suspension::NoWorkers | Suspension::DiskFull | Suspension::NeedsAdopt) => {}
         }
@@ -110,7 +113,8 @@ impl Survey<'_> {
             file if file == Path::new(DEFAULT_PATH) => "sudo systemctl start onceward".to_owned(),
             file => format!("onceward --config {} run", file.display()),
         };
-        let (why, action) = if Retirement::exists(self.inbox)? {
+        let is_retired = Retirement::exists(self.inbox)?;
+        let (why, action) = if is_retired {
             match Retirement::EXPLANATION.split_once(". ") {
                 Some((why, action)) => (why, action.into()),
                 None => (Retirement::EXPLANATION, String::new()),
@@ -130,7 +134,8 @@ impl Survey<'_> {
         self.add(NotRunning, Critical, "", "Sending is suspended")
             .because(why)
             .since(seen_ms)
-            .advise(action);
+            .advise(action)
+            .run(if is_retired { "onceward check" } else { &start });
         Ok(())
     }
 

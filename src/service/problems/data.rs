@@ -2,6 +2,8 @@
 
 use super::Survey;
 use crate::base::text::format;
+use crate::model::examples;
+use crate::model::message::MessageId;
 use crate::model::problem::ProblemKind::{self, *};
 use crate::model::problem::Severity::{Critical, Warning};
 use crate::model::reason::ReasonCode;
@@ -13,6 +15,9 @@ use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::{self, COUNT_MAX};
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{self, Record, SourceState};
+
+/// The advice for held messages among which is a key conflict.
+const REPLACE: &str = "Use `onceward release --replace` for a correction, and otherwise `release` or `cancel`. See `onceward queue --trouble`";
 
 impl Survey<'_> {
     pub(super) fn sources(&mut self, sources: &[SourceState]) {
@@ -40,7 +45,7 @@ impl Survey<'_> {
                     SourceWarning,
                     format!("The columns of the source {name} have changed"),
                     format!(
-                        "If a column was renamed, give it its name again. Otherwise accept the table as it is: `onceward source add {name} FILE --follow`"
+                        "If a column was renamed, restore its former name. Otherwise accept the table as it is: `onceward source add {name} FILE --follow`"
                     ),
                 ),
                 (_, true) if source.reason.is_some() => (
@@ -74,15 +79,22 @@ impl Survey<'_> {
 
         let count = inputs.len() as u32;
         let at_least = if inputs.len() == KEPT_MAX {
-            "at least "
+            "At least "
         } else {
             ""
         };
-        let amount = format::count(count, "message or list was", "messages or lists were");
-        self.add(InputUnused, Warning, "", "Input was not used")
-            .because(format!("{at_least}{amount} refused or partly ignored"))
+        let are_refused_messages = inputs
+            .iter()
+            .all(|input| input.origin != "send" && !input.origin.starts_with("source "));
+        let headline = if are_refused_messages {
+            format::count(count, "message", "messages") + " could not be queued"
+        } else {
+            format::count(count, "input was", "inputs were") + " refused or partly ignored"
+        };
+
+        self.add(InputUnused, Warning, "", format!("{at_least}{headline}"))
             .since(Some(oldest.at_ms))
-            .advise("`onceward status` has the keys. Correct and repeat the input, or use `onceward handled --unused`")
+            .advise("Correct the input and repeat it, or dismiss it with `onceward handled --unused`. See `onceward queue --trouble`")
             .count = Some(count);
         Ok(())
     }
@@ -109,26 +121,26 @@ impl Survey<'_> {
             ),
             (
                 Rejected,
-                "was rejected in the last 7 days, and not resent",
-                "were rejected in the last 7 days, and not resent",
+                "was rejected",
+                "were rejected",
                 "Tell the customers in another way, then use `onceward handled`. See `onceward queue --state FAILED`",
             ),
             (
                 Undelivered,
-                "was not delivered in the last 7 days, nor resent",
-                "were not delivered in the last 7 days, nor resent",
+                "was not delivered",
+                "were not delivered",
                 "Tell the customers in another way, then use `onceward handled`. See `onceward queue --undelivered`",
             ),
             (
                 Expired,
-                "expired in the last 7 days",
-                "expired in the last 7 days",
+                "has expired",
+                "have expired",
                 "Tell the customers in another way, then use `onceward handled`. See `onceward queue --state EXPIRED`",
             ),
             (
                 ToCall,
-                "is out of date after an update of its list, and the customer may have it",
-                "are out of date after an update of their list, and the customers may have them",
+                "is out of date, and its customer needs a call",
+                "are out of date, and their customers need a call",
                 "Call the customers, then use `onceward handled`. See `onceward queue --trouble`",
             ),
         ] {
@@ -146,12 +158,33 @@ impl Survey<'_> {
             };
             let action = self.special_advice(kind)?.unwrap_or(action);
 
-            self.add(kind, Warning, "", headline)
-                .since(Some(since_ms))
-                .advise(action)
-                .count = Some(count);
+            let only_id = if count == 1 {
+                self.only_id(kind)?
+            } else {
+                None
+            };
+
+            let problem = self.add(kind, Warning, "", headline);
+            if action == REPLACE {
+                problem.because("a key was reused. A correction needs `release --replace`");
+            }
+            problem.since(Some(since_ms)).advise(action).count = Some(count);
+            if let Some(id) = only_id {
+                problem.run(format!("onceward show {id}"));
+            }
         }
         Ok(())
+    }
+
+    /// The id of the one message with this problem, unless the id could be personal.
+    fn only_id(&self, kind: ProblemKind) -> rusqlite::Result<Option<MessageId>> {
+        let ids = attention::still_current(self.inbox, kind, self.now_ms, 1)?;
+        let Some(Record { message, .. }) = inbox::records(self.inbox, &ids)?.pop() else {
+            return Ok(None);
+        };
+
+        let is_harmless = examples::may_show(message.message_id.as_str(), &message.dedup_key);
+        Ok(is_harmless.then_some(message.message_id))
     }
 
     /// Advice that fits the messages better than the usual one for their kind. It judges by a
@@ -177,9 +210,7 @@ impl Survey<'_> {
         };
 
         Ok(Some(match kind {
-            Held if sample.iter().any(Record::is_held_conflict) => {
-                "Use `onceward release --replace` for a correction, and otherwise `release` or `cancel`. See `onceward queue --trouble`"
-            }
+            Held if sample.iter().any(Record::is_held_conflict) => REPLACE,
             Held => return Ok(None),
             _ if !can_resend() => return Ok(None),
             _ if has_invalid_numbers() => {
@@ -200,11 +231,11 @@ impl Survey<'_> {
         };
 
         let words = period.in_words(&self.settings.agent.timezone);
-        self.add(PeriodMissing, Warning, "", "New rows of lists are put on hold")
-            .because(format!("the period {words} is missing. New messages of jobs are held too"))
+        self.add(PeriodMissing, Warning, "", "New messages of lists and jobs are put on hold")
+            .because(format!("the restore has lost the period {words}"))
             .since(Some(period.until_ms))
             .advise(
-                "When its uploads have been repeated and each job has run, run `onceward adopt --accounted`",
+                "Repeat the uploads of that period, and let each job run once. Then run `onceward adopt --accounted`",
             );
         Ok(())
     }

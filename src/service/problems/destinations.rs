@@ -41,6 +41,23 @@ pub(crate) fn is_paused_everywhere(
         .is_some_and(|order| order.is_paused)
 }
 
+/// The headline for a destination that gets no messages, which names the cause.
+fn why_closed(name: &str, code: Option<ReasonCode>) -> String {
+    use ReasonCode::*;
+    let cause = match code {
+        Some(Unreachable) => "is unreachable",
+        Some(TlsFailed) => "has no secure connection",
+        Some(Misconfigured) => "has a wrong URL or header",
+        Some(Timeout | ConnectionLost | UnclearResponse | HtmlResponse) => "gives no clear answers",
+        Some(AccessDenied) => "denies access",
+        Some(InvalidSender) => "refuses the sender's number",
+        Some(NoBalance) => "has run out of credit",
+        Some(AccountLimit) => "has reached the account's limit",
+        _ => "is unavailable",
+    };
+    format!("{name} {cause}")
+}
+
 impl Survey<'_> {
     /// Pauses, and what the dispatcher has stored about each destination of the settings.
     pub(super) fn destination_states(&mut self) -> rusqlite::Result<()> {
@@ -83,12 +100,14 @@ impl Survey<'_> {
             ("", "")
         };
 
-        let mut action = format!("To resume, run `onceward resume{argument}{flag}`");
-        if !everywhere && !shared.is_empty() {
-            action += &format!(
-                ". Other servers that share {shared} keep sending until they are paused, too: add --all-servers"
-            );
-        }
+        let command = format!("onceward resume{argument}{flag}");
+        let caveat = if everywhere || shared.is_empty() {
+            String::new()
+        } else {
+            format!(
+                "other servers that share {shared} keep sending, unless you pause with --all-servers"
+            )
+        };
 
         let since = format::time(paused_at_ms, self.now_ms, &self.settings.agent.timezone);
         let note = row
@@ -98,8 +117,10 @@ impl Survey<'_> {
             .unwrap_or_default();
         let headline = format!("{what} has been paused{extent} since {since}{note}");
         self.add(Paused, Warning, &row.name, headline)
+            .because(caveat)
             .since(Some(paused_at_ms))
-            .advise(action);
+            .advise(format!("To resume, run `{command}`"))
+            .run(command);
     }
 
     fn state(&mut self, row: &DestinationRow) {
@@ -119,20 +140,20 @@ impl Survey<'_> {
         let problem = match row.condition() {
             Some(DestinationCondition::Closed) if code.is_some_and(ReasonCode::is_about_the_account) => {
                 let fix = if code == Some(ReasonCode::NoBalance) { "Top up" } else { "Fix" };
-                self.add(AccountTrouble, Critical, name, format!("{name} is closed"))
+                self.add(AccountTrouble, Critical, name, why_closed(name, code))
                     .since(row.since_ms)
-                    .advise(format!("{queued}. {fix} the account, then run `onceward check {name}` to retry now"))
+                    .advise(format!("{queued}. {fix} the account. To retry at once, run `onceward check {name}`"))
             }
             Some(DestinationCondition::Closed) => self
-                .add(DestinationDown, Critical, name, format!("{name} is closed"))
+                .add(DestinationDown, Critical, name, why_closed(name, code))
                 .since(row.since_ms)
-                .advise(format!("{queued}. Sending resumes when the vendor responds; run `onceward check {name}` to retry now")),
+                .advise(format!("{queued}. Sending resumes when the vendor responds. To retry at once, run `onceward check {name}`")),
             Some(DestinationCondition::Waiting) => self
-                .add(Throttled, Warning, name, format!("{name} is waiting"))
+                .add(Throttled, Warning, name, format!("{name} is limiting the rate of requests"))
                 .since(row.since_ms)
                 .advise("If this happens often, lower its `rate`"),
             _ if code == Some(ReasonCode::KindWaits) => self
-                .add(KindsWait, Warning, name, format!("Some kinds of messages for {name} wait"))
+                .add(KindsWait, Warning, name, format!("Some kinds of messages for {name} are held back"))
                 .advise("Inspect one of them with `onceward show`"),
             _ => return,
         };
@@ -165,11 +186,15 @@ impl Survey<'_> {
                     .advise("If this lasts while the vendor is reachable, ask it whether polling is enabled for the account");
             }
 
-            if destination.is_practice()
-                && let Some((what, action)) = PRACTICE.split_once(". ")
-            {
-                self.add(SandboxVendor, Warning, name, format!("{name} is {what}"))
-                    .advise(action);
+            if destination.is_practice() {
+                self.add(
+                    SandboxVendor,
+                    Warning,
+                    name,
+                    format!("{name} is in test mode"),
+                )
+                .because("the mock vendor delivers no real messages")
+                .advise("Remove `url` from the settings to use the real vendor");
             }
 
             self.overdue_results(name)?;
@@ -283,7 +308,7 @@ impl Survey<'_> {
                 self.add(FailingOver, Warning, &failover.from, failover.headline())
                     .because(format!("{} is down", failover.from))
                     .advise(format!(
-                        "Run `onceward check {}`. It takes over again when it recovers",
+                        "Its messages return to it when it recovers. To test it, run `onceward check {}`",
                         failover.from
                     ))
                     .fallback = Some(failover.to.clone());

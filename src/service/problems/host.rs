@@ -96,17 +96,22 @@ impl Survey<'_> {
             }
             Some(_) => return,
         };
-        let advice = match self.settings.file.as_path() {
-            file if file == Path::new(DEFAULT_PATH) => DAILY_BACKUPS.to_owned(),
-            file => format!(
-                "Run `onceward --config {} backup --keep 7 FOLDER` daily",
-                file.display()
-            ),
-        };
-
-        self.add(BackupMissing, Notice, "", "A backup is due")
+        let file = self.settings.file.clone();
+        let problem = self
+            .add(BackupMissing, Notice, "", "A backup is due")
             .because(why)
-            .advise(advice);
+            .advise(DAILY_BACKUPS);
+
+        // The packaged unit knows only the default settings.
+        if file != Path::new(DEFAULT_PATH) {
+            let command = format!(
+                "onceward --config {} backup --keep 7 FOLDER",
+                file.display()
+            );
+            problem
+                .advise(format!("Run `{command}` daily"))
+                .run(command);
+        }
     }
 
     fn incomplete_erasure(&mut self, folder: &Path) -> rusqlite::Result<()> {

@@ -5,7 +5,7 @@ use crate::base::clock::{self, DAY_MS};
 use crate::base::text::format;
 use crate::model::job_warning;
 use crate::model::problem::ProblemKind::{
-    JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue,
+    self, JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue,
 };
 use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
@@ -24,14 +24,36 @@ fn is_recent(at_ms: Option<i64>, now_ms: i64) -> bool {
     at_ms.is_some_and(|at_ms| (now_ms - at_ms).abs() < DAY_MS)
 }
 
+/// The command for a problem of a job that the packaged units run.
+fn command_of_unit(kind: ProblemKind, name: &str) -> String {
+    match kind {
+        JobFailed => format!("journalctl -u onceward-job@{name} -n 20"),
+        JobOverdue | JobGap => format!("systemctl status onceward-job@{name}.timer"),
+        _ => format!("sudo onceward job {name} --dry-run"),
+    }
+}
+
 impl Survey<'_> {
     pub(super) fn jobs(&mut self) -> rusqlite::Result<()> {
         for job in jobs::all(self.inbox)? {
+            let first = self.found.len();
             self.last_run(&job)?;
             self.damaged_output(&job);
             self.recent_events(&job);
+
+            if self.found.len() > first && self.has_file(&job) {
+                for problem in &mut self.found[first..] {
+                    problem.run(command_of_unit(problem.kind, &job.name));
+                }
+            }
         }
         Ok(())
+    }
+
+    /// Whether the job is a SQL file, which the packaged units run.
+    fn has_file(&self, job: &Job) -> bool {
+        let folder = self.settings.file.with_file_name("jobs");
+        folder.join(format!("{}.sql", job.name)).exists()
     }
 
     fn last_run(&mut self, job: &Job) -> rusqlite::Result<()> {
@@ -39,15 +61,15 @@ impl Survey<'_> {
         let retire = format!("If the job is retired, run `onceward source remove --job {name}`");
 
         if let Some(why) = &job.failure {
-            let headline = format!("The job {name} has failed");
+            let headline = format!("Job {name:?} failed");
             self.add(JobFailed, Warning, name, headline)
                 .because(why)
                 .advise(format!(
-                    "The output of its last run has the details, as has a --dry-run. {retire}"
+                    "The details are in the output of its last run, and a --dry-run shows them again. {retire}"
                 ));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
-            let headline = format!("The job {name} is overdue");
+            let headline = format!("Job {name:?} is overdue");
             self.add(JobOverdue, Warning, name, headline)
                 .because(format!("it last succeeded at {last}"))
                 .since(Some(job.since_ms + job.overdue_ms))
@@ -64,7 +86,7 @@ impl Survey<'_> {
         };
 
         let name = &job.name;
-        let headline = format!("The output of the job {name} seems damaged");
+        let headline = format!("The output of job {name:?} seems damaged");
         self.add(JobOutputDamaged, Warning, name, headline)
             .because(job_warning::explain(code))
             .advise("Look at it with --dry-run, and correct the data, the query or the client's options");
@@ -102,7 +124,7 @@ impl Survey<'_> {
             && shows_gap(job, self.now_ms)
         {
             let headline = format!(
-                "The job {name} had a gap of {}, until {}",
+                "Job {name:?} had a gap of {}, until {}",
                 format::span(gap_ms),
                 self.date_and_time(until_ms)
             );
@@ -115,7 +137,7 @@ impl Survey<'_> {
             && is_recent(job.cancelled_at_ms, self.now_ms)
         {
             let headline = format!(
-                "The job {name} cancelled most of its waiting messages at {}",
+                "Job {name:?} cancelled most of its waiting messages at {}",
                 self.date_and_time(at_ms)
             );
             self.add(JobCancelledMost, Warning, name, headline)

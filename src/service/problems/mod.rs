@@ -17,6 +17,7 @@
 //!   runs its text (`src/store/inbox/queries/views.rs`), so SQL and the agent cannot disagree.
 
 mod agent;
+mod commands;
 mod data;
 mod destinations;
 mod host;
@@ -152,6 +153,7 @@ fn add<'a>(
         headline: headline.into(),
         detail: String::new(),
         action: String::new(),
+        command: commands::usual(kind, subject),
         fallback: None,
     })
 }
@@ -169,6 +171,12 @@ impl Problem {
 
     fn advise(&mut self, action: impl Into<String>) -> &mut Self {
         self.action = action.into();
+        self
+    }
+
+    /// Replaces the command that is usual for this kind of problem.
+    fn run(&mut self, command: impl Into<String>) -> &mut Self {
+        self.command = command.into();
         self
     }
 }

@@ -25,8 +25,9 @@ impl Survey<'_> {
 
         if let Some(advice) = record.advice_on_namesakes() {
             self.add(OffsiteFailing, Critical, "restore", NOT_RESTORED)
-                .because("this server sends without that one's opt-outs and keys")
-                .advise(&advice);
+                .because("this server sends without the opt-outs and keys of that branch")
+                .advise(&advice)
+                .run("onceward check");
         }
 
         if let Some(branch) = record.recent_fork() {
@@ -35,7 +36,8 @@ impl Survey<'_> {
                 .because(format!(
                     "it has continued the branch {branch}. {TWO_SERVERS}"
                 ))
-                .advise("Stop one of them. This is shown for a week");
+                .advise("Stop one of them. This is shown for a week")
+                .run("onceward check");
         }
 
         if let Some(id) = record.unreadable.first() {

@@ -217,7 +217,9 @@ impl Survey<'_> {
             waiting,
         } = summary.counts;
 
-        let closed = destinations.iter().map(|name| format!("{name} was closed"));
+        let closed = destinations
+            .iter()
+            .map(|name| format!("{name} was unavailable"));
         let mut causes: Vec<String> = closed.collect();
         if *was_agent_down {
             causes.push("the agent was not running".into());
@@ -241,6 +243,11 @@ impl Survey<'_> {
             (0, 1..) => "See `onceward queue --state EXPIRED,HELD,ERROR`",
             (0, 0) => "No action is needed",
         };
+        let command = match (waiting, expired + held + unknown) {
+            (1.., _) => "onceward queue --state PENDING",
+            (0, 1..) => "onceward queue --trouble",
+            (0, 0) => "",
+        };
         let headline = format!(
             "An outage of {} has ended",
             format::span(ended_ms - began_ms)
@@ -249,7 +256,8 @@ impl Survey<'_> {
         self.add(ProblemKind::OutageEnded, Severity::Notice, "", headline)
             .because(detail)
             .since(Some(*began_ms))
-            .advise(action);
+            .advise(action)
+            .run(command);
         Ok(())
     }
 }

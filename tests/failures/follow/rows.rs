@@ -135,7 +135,7 @@ fn an_invalid_action_holds_the_scheduled_message_that_it_names() {
     shop.skip(Duration::from_secs(3_601));
     shop.expect(&format!("a=HELD b=HELD c=SENT {parked}"));
     assert!(
-        shop.reason("a").contains("invalid action"),
+        shop.reason("a").contains("invalid action") && !shop.reason("a").contains("edited"),
         "{}",
         shop.reason("a")
     );

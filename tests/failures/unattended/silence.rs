@@ -221,11 +221,11 @@ fn a_lasting_problem_is_repeated_daily() {
     world.ends(&world.insert("unknown"), "ERROR", 1);
     world.insert("refused");
     let count = |text| agent.log().matches(text).count();
-    world.hurry("the alert", || count("alert: gateway is closed") == 1);
+    world.hurry("the alert", || count("alert: gateway is unreachable") == 1);
     for day in 1..=2 {
         world.skip(24 * HOUR);
         wait("the repeat", || {
-            count("alert: Not resolved: gateway is closed") == day
+            count("alert: Not resolved: gateway is unreachable") == day
                 && count("over a day (UNKNOWN_OUTCOME)") == day
         });
     }
@@ -286,7 +286,7 @@ fn the_alert_lines_that_init_writes_work_when_uncommented() {
 /// Waits for a whole round of the log's alerts, which the alert about a new PARKED message proves.
 #[track_caller]
 fn alerts_are_current(world: &World, agent: &Agent) {
-    let count = || agent.log().matches("alert: PARKED").count();
+    let count = || agent.log().matches(" parked. ").count();
     let before = count();
     let id = world.insert_with(
         &format!("parked {}", world.now_ms()),

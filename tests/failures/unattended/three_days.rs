@@ -161,7 +161,7 @@ fn three_days_offline_wake_nobody_and_are_summed_up_once() {
     println!("{summary}");
     let counts = format!("{} expired, 0 held, 1 unknown, ", world.count("EXPIRED"));
     assert!(
-        summary.contains("An outage of 3 days has ended: bizppurio was closed")
+        summary.contains("An outage of 3 days has ended: bizppurio was unavailable")
             && summary.contains(&counts),
         "{summary}"
     );

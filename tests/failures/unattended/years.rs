@@ -87,7 +87,9 @@ fn undecided_messages_end_after_counted_days_and_send_nothing() {
     assert!(
         world
             .exits(0, &["queue", "--trouble"])
-            .contains("Needs attention: 2 messages expired")
+            .matches(" EXPIRED ")
+            .count()
+            == 2
     );
 
     pass_days(&world, 12, DAY);

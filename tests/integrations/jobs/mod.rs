@@ -219,7 +219,7 @@ fn a_missing_file_or_client_is_a_failed_run() {
     let shop = Shop::new("/bin/true".as_ref());
     shop.job(66, &["shipped", "--dry-run"]);
     shop.job(1, &["shipped"]);
-    shop.alerts("The job shipped has failed: its file is missing or invalid");
+    shop.alerts("Job \"shipped\" failed: its file is missing or invalid");
 
     shop.world.write("jobs/shipped.sql", job_file("2."));
     assert!(
@@ -281,7 +281,7 @@ fn each_way_in_which_a_job_breaks_raises_an_alert() {
             hanging_view,
             "DROP VIEW orders; RENAME TABLE real_orders TO orders",
             "1s",
-            "did not end",
+            "did not finish",
         ),
     ] {
         database.sql(fault);
@@ -291,16 +291,16 @@ fn each_way_in_which_a_job_breaks_raises_an_alert() {
             &database,
         );
         shop.job(1, &["shipped"]);
-        shop.alerts(&format!("The job shipped has failed: the program {cause}"));
+        shop.alerts(&format!("Job \"shipped\" failed: the program {cause}"));
 
         database.sql(repair);
         shop.add_job("shipped", job_file("2."), &database);
         shop.job(0, &["shipped"]);
-        shop.alerts("Resolved: The job shipped has failed");
+        shop.alerts("Resolved: Job \"shipped\" failed");
     }
 
     shop.world.skip(Duration::from_secs(16 * 60));
-    shop.alerts("The job shipped is overdue");
+    shop.alerts("Job \"shipped\" is overdue");
     assert!(
         !shop.agent.log().contains("onceward_job"),
         "the program's words stay out of the log"
@@ -361,7 +361,7 @@ fn reminders_follow_a_booking_system() {
         "15:00."
     );
     assert_eq!(waiting_time("UPDATE visits SET status = 'cancelled'"), "");
-    shop.alerts("The job visits cancelled most");
+    shop.alerts("Job \"visits\" cancelled most");
     assert_eq!(
         waiting_time("UPDATE visits SET status = 'booked'"),
         "15:00."

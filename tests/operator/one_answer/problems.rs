@@ -98,8 +98,8 @@ fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
     for one in [
         "unknown outcome: ",
         "UNDELIVERED",
-        "1 message was rejected",
-        "Input was not used",
+        "FAILED",
+        "1 message could not be queued",
     ] {
         assert!(queue.contains(one), "{queue}");
     }
@@ -570,11 +570,11 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
         }
         ErasureIncomplete | PeriodMissing => (headline, 24 * 3_600),
         Held | ToCall => return None, // by an operator
-        UnknownOutcome => ("ERROR at gateway", 0),
-        Parked => ("PARKED", 0),
-        Rejected => ("FAILED at gateway", 0),
-        Undelivered => ("Undelivered at sol", 0),
-        Expired => ("EXPIRED", 0),
+        UnknownOutcome => ("for gateway has an unknown outcome", 0),
+        Parked => ("is parked", 0),
+        Rejected => ("for gateway was rejected", 0),
+        Undelivered => ("for sol was not delivered", 0),
+        Expired => ("has expired", 0),
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing
         | EventWebhookFailing => (headline, 30),
         ClockUntrusted | WalBlocked | SettingsInvalid | OffsiteOverdue => (headline, 15 * 60),
@@ -635,7 +635,14 @@ fn is_in_every_view(kind: ProblemKind) {
         let text = world.command(&[command]).text();
         assert!(text.contains(part), "{command} lacks {part:?}:\n{text}");
     };
-    says("status", if kind == Stopping { headline } else { action });
+    let command = problem["command"].as_str().expect("text");
+    assert_eq!(
+        command.is_empty(),
+        kind == Stopping || action == "No action is needed"
+    );
+    says("status", command);
+    let status = world.command(&["status"]).unwrapped();
+    assert!(status.contains(headline), "{status}");
     says(
         "metrics",
         &format!(

@@ -99,7 +99,7 @@ fn only_status_and_the_page_have_keys_and_nothing_has_values() {
     assert!(scene.get("/", &cookie).contains("&lt;b&gt;ORDER"));
 
     slowly("it is reported", || {
-        scene.agent().log().contains("Input was not used")
+        scene.agent().log().contains("could not be queued")
     });
     for text in [
         scene.agent().log(),

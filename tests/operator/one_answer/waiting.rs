@@ -120,14 +120,14 @@ fn cause(reason: WaitReason) -> (Scene, [&'static str; 3]) {
         Destination => (
             Scene::unreachable(World::new()),
             [
-                "gateway is closed",
-                "its destination is closed",
+                "gateway is unreachable",
+                "its destination is unavailable",
                 "gateway: ",
             ],
         ),
         Throttled => (
             Scene::after_fault("", "status=429,retry_after=600"),
-            ["gateway is waiting", "is throttled", "gateway: "],
+            ["gateway is limiting the rate", "is throttled", "gateway: "],
         ),
         Clock => {
             let world = World::new();

@@ -33,7 +33,7 @@ fn an_empty_balance_stops_sending_until_a_trial_is_delivered() {
     wait("the alert names the cause", || {
         std::fs::read_to_string(world.path("log"))
             .expect("the log")
-            .contains("biz is closed: prepaid balance used up")
+            .contains("biz has run out of credit: prepaid balance used up")
     });
     assert!(
         world

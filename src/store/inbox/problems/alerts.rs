@@ -1,9 +1,10 @@
 //! Data for alerts: messages with new problems, and what each alert hook has been sent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::Connection;
 
+use crate::base::text::identifier;
 use crate::model::examples::Examples;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
@@ -12,6 +13,8 @@ use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// The condition of the index `inbox_alert`.
 pub(in crate::store::inbox) const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
+
+const TEMPLATES_MAX: usize = 3;
 
 /// A group of messages with the same problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -33,6 +36,9 @@ pub(crate) struct Explained {
     pub trouble: NewTrouble,
     pub code: Option<ReasonCode>,
     pub examples: Examples,
+    /// The templates that these messages name but the settings lack, except names that could be
+    /// personal.
+    pub missing_templates: BTreeSet<String>,
 }
 
 /// Returns the problems after change number `after`, and the number to continue from. Omits
@@ -57,6 +63,16 @@ pub(crate) fn explained_trouble(
         return Ok((Vec::new(), after));
     };
 
+    Ok((trouble_between(inbox, after, last)?, last))
+}
+
+/// The messages that got into trouble with a change number above `after` and up to `last`, and that
+/// are still in it.
+pub(crate) fn trouble_between(
+    inbox: &Connection,
+    after: i64,
+    last: i64,
+) -> rusqlite::Result<Vec<Explained>> {
     let mut statement = inbox
         .prepare_cached(&format!(
             "SELECT status, destination, reason, kind, message_id, dedup_key
@@ -64,6 +80,12 @@ pub(crate) fn explained_trouble(
               WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
                 AND (reason GLOB 'LIMIT_*' -- a limit can hold a message in the turn that releases it
                      OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'))
+                AND (status IN ('ERROR', 'HELD', 'PARKED')
+                     OR NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED'
+                                       AND value IN ('REJECTED', 'UNDELIVERED', 'EXPIRED'))
+                    AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key AND copy.role = 'COPY'
+                                       AND copy.dedup_key > inbox.dedup_key || '#' AND copy.dedup_key < inbox.dedup_key || '$' -- for the index
+                                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED')))
               ORDER BY change"
         ))?;
     let mut rows = statement.query([after, last])?;
@@ -88,6 +110,7 @@ pub(crate) fn explained_trouble(
             trouble,
             code,
             examples: Examples::default(),
+            missing_templates: BTreeSet::new(),
         });
         group.trouble.count += 1;
 
@@ -95,8 +118,26 @@ pub(crate) fn explained_trouble(
         let id: String = row.lossy("message_id")?;
         let key: String = row.lossy("dedup_key")?;
         group.examples.add(&kind, &id, &key);
+
+        if let Some(name) = reason.and_then(missing_template)
+            && group.missing_templates.len() < TEMPLATES_MAX
+        {
+            group.missing_templates.insert(name.to_owned());
+        }
     }
-    Ok((found.into_values().collect(), last))
+    Ok(found.into_values().collect())
+}
+
+/// The name that a NO_TEMPLATE reason quotes, unless it could be personal.
+fn missing_template(reason: Reason<'_>) -> Option<&str> {
+    if reason.code != ReasonCode::NoTemplate {
+        return None;
+    }
+    reason
+        .detail
+        .split('"')
+        .nth(1)
+        .filter(|name| identifier::is_plain(name))
 }
 
 /// The state that [`Turn::note_heard`] stored for a hook.

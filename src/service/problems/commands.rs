@@ -1,0 +1,48 @@
+//! The one command that `status` and an alert give for each kind of problem.
+//!
+//! It either ends the problem, or shows what is needed to end it. It never sends or drops a
+//! message.
+
+use crate::model::problem::ProblemKind::{self, *};
+
+/// `onceward check` tests the cause again, and prints the problem's whole advice.
+const CHECK: &str = "onceward check";
+
+/// The command for a problem, unless its detector knows a better one.
+pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
+    let command = match kind {
+        AccountTrouble | DestinationDown | HtmlResponses | Throttled | FailingOver | BalanceLow
+        | BalanceUnknown | ReportsFailing | VendorOptOutsFailing | SandboxVendor => {
+            return format!("{CHECK} {subject}");
+        }
+        KindsWait | Late => return format!("onceward queue --state PENDING --dest {subject}"),
+        SourceDrift => return format!("onceward migrate {subject} --sql"),
+
+        UnknownOutcome => "onceward queue --state ERROR",
+        Held => "onceward queue --state HELD",
+        Parked => "onceward queue --state PARKED",
+        Rejected => "onceward queue --trouble --state FAILED",
+        Undelivered => "onceward queue --trouble --undelivered",
+        Expired => "onceward queue --trouble --state EXPIRED",
+        ToCall | NoResult | InputUnused => "onceward queue --trouble",
+
+        NeedsAdopt => "onceward adopt",
+        Paused => "onceward resume",
+        NotRunning => "sudo systemctl start onceward",
+        SourceUnusable => "onceward source list",
+        AlertHookFailing => "onceward check --alerts",
+        ErasureIncomplete => "onceward purge",
+        BackupMissing => "sudo systemctl start onceward-backup",
+        OffsiteFailing | OffsiteOverdue => "sudo onceward backup --offsite",
+        ThreadFailed | Crashed => "journalctl -u onceward",
+        ClockUntrusted => "timedatectl",
+
+        InboxUnwritable | OutboxMoved | DiskFull | DiskLow | WalBlocked | SourceWarning
+        | RowsMissed | JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged
+        | OptOutsInvalid | EventWebhookFailing | SettingsInvalid | PeriodMissing
+        | FallbackIncomplete => CHECK,
+
+        Stopping | OutageEnded => "",
+    };
+    command.to_owned()
+}
