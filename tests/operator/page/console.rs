@@ -325,14 +325,13 @@ fn a_bad_morning_names_its_causes_in_the_readers_language() {
     );
 }
 
-/// Also runs axe-core, if `ONCEWARD_AXE` names its `axe.min.js`.
 #[test]
-#[ignore = "needs Chromium and chromedriver"]
+#[ignore = "needs Chromium, chromedriver, and axe-core from .ci/install-frameworks"]
 fn the_console_fits_a_phone_and_a_desk_in_both_languages() {
     let page = bad_morning();
     let browser = page.browser();
-    let axe =
-        std::env::var("ONCEWARD_AXE").map(|path| std::fs::read_to_string(path).expect("axe-core"));
+    let axe = crate::support::manual::path("target/tools/axe/node_modules/axe-core/axe.min.js");
+    let axe = std::fs::read_to_string(axe).expect("axe-core is installed");
 
     let mut wrong = Vec::new();
     for width in [375, 1280] {
@@ -365,13 +364,11 @@ fn the_console_fits_a_phone_and_a_desk_in_both_languages() {
                 let found = faults(&browser, &screen).into_iter();
                 wrong.extend(found.filter(|fault| width < 720 || !fault.ends_with("for a finger")));
 
-                if let Ok(axe) = &axe {
-                    let violations = browser.ask(&format!(
+                let violations = browser.ask(&format!(
                         "(() => {{ {axe}\n; return axe.run() }})().then(done => done.violations.map(one => one.id + ' ' + one.nodes[0].html))"
                     ));
-                    let violations = violations.as_array().expect("a list");
-                    wrong.extend(violations.iter().map(|one| format!("{screen}: {one}")));
-                }
+                let violations = violations.as_array().expect("a list");
+                wrong.extend(violations.iter().map(|one| format!("{screen}: {one}")));
             }
         }
     }
