@@ -32,7 +32,9 @@ pub struct LastCount(Mutex<Option<(Instant, Count)>>);
 
 /// The cached counts of a busy day, and their expiry.
 #[derive(Debug, Default)]
-pub(crate) struct LastDay(Mutex<Option<(Instant, Vec<(String, Results)>)>>);
+pub(crate) struct LastDay(Mutex<Option<(Instant, ResultsByKind)>>);
+
+type ResultsByKind = Vec<(String, Results)>;
 
 impl Operator {
     /// Today's messages by kind, counted as `report` does.
@@ -40,7 +42,7 @@ impl Operator {
         &self,
         reader: &Connection,
         now_ms: i64,
-    ) -> rusqlite::Result<Vec<(String, Results)>> {
+    ) -> rusqlite::Result<ResultsByKind> {
         let mut last = self
             .last_day
             .0

@@ -251,10 +251,15 @@ impl Selection {
         self.filter.can_match_waiting() && !self.refinement.delivered
     }
 
-    /// Whether a search includes other agents' messages. A refined one does not, because the report
-    /// does not count them.
+    /// Whether a search includes other agents' messages. The report does not count those, so its
+    /// links to a list's messages omit them.
     pub(crate) fn is_specific(&self) -> bool {
-        self.filter.is_specific() && self.refinement.is_empty()
+        let is_list = |key: &String| key.starts_with(PREFIX) && key.ends_with('*');
+        let is_from_report = self.to.is_none()
+            && self.key.as_ref().is_some_and(is_list)
+            && !self.refinement.is_empty();
+
+        self.filter.is_specific() && !is_from_report
     }
 
     /// SQL conditions on an outbox, each beginning with AND. Appends their parameters to `values`.
@@ -332,8 +337,10 @@ impl Selection {
             first = first.max(first_unwiped(inbox)?.unwrap_or(last + 1));
         }
         let mut before = before.min(last + 1);
-        if let Some(until_ms) = self.refinement.until_ms {
-            before = before.min(period::id_bound(inbox, until_ms)?);
+        if let Some(until_ms) = self.refinement.until_ms
+            && self.possible_states() == [Status::Sent]
+        {
+            before = before.min(period::sent_id_bound(inbox, until_ms)?);
         }
 
         let mut values = vec![Value::Null; 3];

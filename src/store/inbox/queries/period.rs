@@ -13,6 +13,7 @@ use rusqlite::{Connection, OptionalExtension, Result};
 use super::usage::requested_ms;
 use crate::model::lifecycle::Status;
 use crate::store::db::Lossy;
+use crate::store::inbox::last_adoption_ms;
 
 const SAMPLE_STEP: i64 = 200;
 /// SQL: when the application wanted the message to go. Valid in the inbox and in an outbox.
@@ -49,9 +50,10 @@ pub(super) fn ended(
 
     let names = Vec::from_iter(statuses.iter().map(|status| format!("'{status}'"))).join(", ");
     let start_ms = period.start;
-    let before_id = id_bound(inbox, period.end)?;
+    let before_id = sent_id_bound(inbox, period.end)?;
     Ok(format!(
-        "FROM inbox {index} WHERE {HAS_ENDED} AND status IN ({names}) AND updated_at_ms >= {start_ms} AND id < {before_id}"
+        "FROM inbox {index} WHERE {HAS_ENDED} AND status IN ({names}) AND updated_at_ms >= {start_ms}
+            AND (id < {before_id} OR +status <> 'SENT')"
     ))
 }
 
@@ -83,9 +85,17 @@ pub(super) fn candidates(
     Ok(queries.join(" UNION ALL "))
 }
 
-/// An id higher than that of every message that existed at `end_ms`. Samples rows backwards from
-/// the newest, because one wrong timestamp could mislead a binary search.
-pub(super) fn id_bound(inbox: &Connection, end_ms: i64) -> Result<i64> {
+/// An id higher than that of every SENT message that counts before `end_ms`. Other messages have no
+/// such bound: without a request, they count when they were due, which may be days before ingest.
+///
+/// Samples rows backwards from the newest, because one wrong timestamp could mislead a binary
+/// search.
+pub(super) fn sent_id_bound(inbox: &Connection, end_ms: i64) -> Result<i64> {
+    // `adopt` gives new ids to messages that were sent earlier.
+    if last_adoption_ms(inbox)? >= Some(end_ms) {
+        return Ok(i64::MAX);
+    }
+
     let mut sample = inbox.prepare_cached("SELECT id, min(created_at_ms, taken_at_ms) AS at_ms FROM inbox WHERE id <= ?1 ORDER BY id DESC LIMIT 1")?;
     let mut bound = i64::MAX;
     loop {
@@ -114,11 +124,17 @@ mod tests {
 
     const PERIOD: Range<i64> = 1_000_000..2_000_000;
 
+    fn new_inbox(folder: &std::path::Path) -> Connection {
+        let inbox = db::create(&folder.join("inbox.db"), db::schema("inbox")).expect("made");
+        crate::store::inbox::set_agent_id(&inbox, "agent").expect("named");
+        inbox
+    }
+
     /// How often each view of `PERIOD` reads a message's time, beside `older` messages. They were
     /// wiped recently, so they have the highest change numbers.
     fn rows_read(older: u32) -> Vec<u64> {
         let folder = tempfile::tempdir().expect("a folder");
-        let inbox = db::create(&folder.path().join("inbox.db"), db::schema("inbox")).expect("made");
+        let inbox = new_inbox(folder.path());
         let fill = format!(
             "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {older} + 300),
                   m AS (SELECT i, iif(i > {older}, 1000000 + i - {older}, i) AS at FROM n)
@@ -171,6 +187,39 @@ mod tests {
         assert_eq!(found, 300);
         counts.push(statement.get_status(rusqlite::StatementStatus::VmStep) as u64);
         counts
+    }
+
+    #[test]
+    fn a_message_that_was_ingested_days_late_counts_on_its_own_day() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let inbox = new_inbox(folder.path());
+        let fill = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 500),
+                         m AS (SELECT i, i BETWEEN 451 AND 470 AS is_late FROM n),
+                         t AS (SELECT i, is_late, iif(is_late, 1500000, 9000000) AS at FROM m)
+             INSERT INTO inbox (id, message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
+                                not_before_ms, due_ms, created_at_ms, taken_at_ms, status, change, updated_at_ms)
+             SELECT i, i, 'outbox', i, 'K', 'TRANSACTIONAL', 'gateway', '', '', 5, 10, at, at, at, 9000000,
+                    iif(is_late, 'EXPIRED', 'SENT'), i, 9000000 FROM t";
+        inbox.execute_batch(fill).expect("filled");
+
+        let mut counted = 0;
+        usage::visit(&inbox, PERIOD, None, |_| counted += 1).expect("counted");
+        assert_eq!(counted, 20);
+
+        for period in [
+            Refinement::within(PERIOD),
+            Refinement {
+                until_ms: Some(PERIOD.end),
+                ..Refinement::default()
+            },
+        ] {
+            let selection = Selection {
+                refinement: period,
+                ..Selection::default()
+            };
+            let found = selection.find_in(Region::KOREA, &inbox, i64::MAX, 1_000);
+            assert_eq!(found.expect("found").ids.len(), 20);
+        }
     }
 
     #[test]

@@ -51,8 +51,7 @@ pub(in crate::store::inbox) fn requested_ms(inbox: &Connection) -> rusqlite::Res
     ))
 }
 
-/// Visits the messages that count in `period`. Reads only rows that were created before the
-/// period's end and finished after its start.
+/// Visits the messages that count in `period`. Reads only rows that finished after its start.
 pub(crate) fn visit(
     inbox: &Connection,
     period: Range<i64>,
