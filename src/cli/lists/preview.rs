@@ -158,10 +158,10 @@ pub(super) fn print_changes(title: &str, lines: &[Line<'_>], zone: &TimeZone) {
             parts.push("the earlier message is cancelled".to_owned());
         }
         if line.change.action != RowAction::Call {
-            parts.push(outcome(line.change, zone));
+            parts.push(outcome(line, line.change, zone));
         }
         if let Some(call) = line.call {
-            parts.push(outcome(call, zone));
+            parts.push(outcome(line, call, zone));
         }
 
         let advice = if line.call.is_some() {
@@ -218,7 +218,7 @@ fn what_to_tell(line: &Line<'_>) -> &'static str {
     }
 }
 
-fn outcome(change: &RowChange, zone: &TimeZone) -> String {
+fn outcome(line: &Line<'_>, change: &RowChange, zone: &TimeZone) -> String {
     let RowChange {
         action,
         status,
@@ -237,10 +237,10 @@ fn outcome(change: &RowChange, zone: &TimeZone) -> String {
             "the earlier text may have been sent already. Call the customer".to_owned()
         }
         RowAction::Call => {
-            let what = if change.row.number.is_some() {
+            let what = if line.new_row().is_some() {
                 "changed"
             } else {
-                "removed or moved"
+                "no longer in the list"
             };
             let status = status.map_or("not queued", |status| status.as_str());
             format!(

@@ -1,7 +1,7 @@
 //! Finds out why messages lose their rows, so that the list can give the true reason. Nothing here
 //! decides what is sent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
@@ -50,6 +50,7 @@ impl Plan<'_> {
         }
 
         if !missing.is_empty() {
+            self.find_similar_rows(update, &missing, &mut causes);
             self.find_new_numbers(update, &missing, &mut causes);
             self.find_skipped_rows(&missing, &mut causes);
         }
@@ -64,6 +65,30 @@ impl Plan<'_> {
         let known = &self.members[&key];
         let at = self.calendar.appointment_of(known);
         Booking::Appointment(key.number(), at, known.person.name)
+    }
+
+    /// Finds the missing appointments whose number or name is in a new row. They may have moved, so
+    /// nobody must be told that they are cancelled.
+    fn find_similar_rows(
+        &self,
+        update: &Update,
+        missing: &BTreeMap<Booking, RowKey>,
+        causes: &mut Causes,
+    ) {
+        let mut numbers = BTreeSet::new();
+        let mut names = BTreeSet::new();
+        for row in self.additions.iter().chain(&update.returning) {
+            numbers.insert(row.key.number());
+            names.extend(self.composer.person(&self.row(row.row)).name);
+        }
+
+        for (booking, key) in missing {
+            if let Booking::Appointment(number, _, name) = booking
+                && (numbers.contains(number) || name.is_some_and(|name| names.contains(&name)))
+            {
+                causes.insert(*key, Removal::Unmatched);
+            }
+        }
     }
 
     /// Finds the missing appointments whose name and time are in a new row with another number.

@@ -96,4 +96,10 @@ fn a_cancelled_reminder_has_its_true_reason_and_is_not_counted() {
     let done = update(&world, &[&corrected, BOB, moved]);
     says(&done, 0, "not the same number as the removed row");
     assert_eq!(field(&world, "status", "0012"), "PENDING");
+
+    // With a new number and a new time, Dan may well be booked still.
+    assert_eq!(
+        field(&world, "reason", "0014"),
+        "ROW_REMOVED: its row is gone, and a new row may replace it"
+    );
 }

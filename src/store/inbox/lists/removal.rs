@@ -10,6 +10,8 @@ pub(crate) enum Removal {
     /// The cause was not recorded, or a restore has lost it.
     Unknown,
     Deleted,
+    /// Its row is gone, but a new row has its number or its name.
+    Unmatched,
     Struck,
     /// The row fails the condition on a status column.
     Status,
@@ -26,8 +28,9 @@ pub(crate) enum Removal {
 }
 
 impl Removal {
-    const KNOWN: [Self; 9] = [
+    const KNOWN: [Self; 10] = [
         Self::Deleted,
+        Self::Unmatched,
         Self::Struck,
         Self::Status,
         Self::Condition,
@@ -43,6 +46,7 @@ impl Removal {
         match self {
             Self::Unknown => "ROW_REMOVED: an update of its list cancelled it",
             Self::Deleted => "ROW_REMOVED: it is no longer in its list",
+            Self::Unmatched => "ROW_REMOVED: its row is gone, and a new row may replace it",
             Self::Struck => "ROW_REMOVED: its row was struck through",
             Self::Status => "ROW_REMOVED: its status changed to one that its list does not send",
             Self::Condition => "ROW_REMOVED: its row has a value that its list does not send",
