@@ -221,9 +221,10 @@ pub(crate) fn requests_to_replay(
     Ok(requests)
 }
 
-/// The owner of a file until `adopt` has read all of it, so that no relay serves it.
+/// The owner of a file until `adopt` has read all of it, so that no relay serves it. Outboxes store
+/// this text, so it must not change.
 pub(crate) fn interim_owner(agent: &str) -> String {
-    format!("{agent}, which has not finished taking it over")
+    format!("{agent}, which has not taken all of it over yet")
 }
 
 /// Makes `agent` the file's owner, so that no other agent can claim its rows.
