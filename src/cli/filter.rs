@@ -111,13 +111,17 @@ impl FilterArgs {
     }
 }
 
-/// Whether any filter other than `--source` is set.
+/// Whether any filter is set other than `--source` and `--no-lists`, which can both select
+/// everything.
 pub fn narrows(selection: &Selection) -> bool {
     let only_source = Filter {
         source: selection.source.clone(),
         ..Filter::default()
     };
-    *selection != only_source.into()
+    let mut everything = Selection::from(only_source);
+    everything.refinement.no_lists = selection.refinement.no_lists;
+
+    *selection != everything
 }
 
 fn state(text: &str) -> Result<Status, String> {

@@ -13,10 +13,15 @@ const WIDTH: usize = 80;
 
 pub(super) fn print(overview: &Overview, zone: &TimeZone) {
     // A running agent of an earlier release has only sentences.
-    if overview.brief.is_empty() {
+    if overview.is_from_earlier_release() {
         outln!("{}", overview.text);
         for remark in &overview.remarks {
             outln!("{remark}");
+        }
+        for problem in &overview.problems {
+            if problem.severity == Severity::Notice {
+                outln!("{}", problem.text());
+            }
         }
         return;
     }
@@ -77,6 +82,12 @@ fn print_rows(overview: &Overview, zone: &TimeZone, width: usize) {
         }
         if !problem.command.is_empty() {
             print::emphasised(&start, &problem.command);
+            continue;
+        }
+
+        let advice = problem.action.split(". ").next().unwrap_or_default();
+        for line in wrap(advice, text_width) {
+            outln!("{start}{line}");
         }
     }
 }

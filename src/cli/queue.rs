@@ -108,6 +108,15 @@ pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
             "A message reuses a key. If it is a correction, `onceward release --replace ID` sends it instead of the other versions."
         );
     }
+    if all
+        .messages
+        .iter()
+        .any(|message| message.status == Status::Error)
+    {
+        errln!(
+            "Ask the vendor about each unknown outcome. Then run `onceward settle ID --sent`, or `--failed`."
+        );
+    }
     if all.next.is_some() {
         errln!("More messages match. Raise --limit to list them.");
     }
@@ -127,6 +136,10 @@ fn print_other_trouble(overview: &Overview) {
             ProblemKind::ToCall => errln!("Needs a call: {}.", problem.what()),
             ProblemKind::HtmlResponses => errln!("Needs attention: {}", problem.text()),
             ProblemKind::InputUnused => print_unused(problem, &overview.unused_input),
+            // A running agent of an earlier release has no rows for these.
+            _ if overview.is_from_earlier_release() && problem.count.is_some() => {
+                errln!("Needs attention: {}", problem.text());
+            }
             _ => {}
         }
     }

@@ -169,7 +169,11 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
             .map(Some)
             .map_err(|error| broken(&error));
     }
-    let refusal = serde_json::from_slice(&answer)
+
+    let mut refusal: Refusal = serde_json::from_slice(&answer)
         .unwrap_or_else(|_| broken(&String::from_utf8_lossy(&answer).trim()));
+    if refusal.text.starts_with("invalid request: ") && refusal.text.contains("not a known field") {
+        refusal.text += ". The running agent is older than this command, so restart it";
+    }
     Err(refusal)
 }

@@ -36,6 +36,12 @@ pub(super) struct Args {
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let selection = args.filters.build(&context.settings.agent.timezone)?;
     let has_filter = filter::narrows(&selection);
+    if selection.trouble {
+        super::print::errln!(
+            "With resend, --trouble selects nothing. Use --state FAILED or --undelivered alone."
+        );
+    }
+
     let Selection {
         filter,
         meant_before_ms,

@@ -33,7 +33,7 @@ impl BatchName {
 
         Err(remark!(
             "INVALID_NAME",
-            "a list name has up to {NAME_CHARS_MAX} letters, digits, spaces and . , - _ / ~ ( ), and starts with a letter or digit",
+            "a list name has up to {NAME_CHARS_MAX} letters, digits, spaces or punctuation marks, and starts with a letter or digit. The marks are . , - _ / ~ ( )",
             "발송 이름은 글자나 숫자로 시작하고, 글자, 숫자, 공백과 . , - _ / ~ ( )만 {NAME_CHARS_MAX}자까지 쓸 수 있습니다"
         ))
     }

@@ -84,7 +84,7 @@ pub(crate) struct ListOptions {
     /// Send only to the rows with this value, or with != to those without it; can be repeated
     #[arg(long = "where", value_name = "COLUMN=VALUE")]
     pub(crate) conditions: Vec<String>,
-    /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
+    /// Ignore this column, even if it looks like consent or phone numbers; can be repeated
     #[arg(long = "ignore-column", value_name = "COLUMN")]
     pub(crate) ignored: Vec<String>,
     /// Column that distinguishes rows with the same number (not needed for appointments); can

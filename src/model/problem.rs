@@ -179,7 +179,7 @@ pub struct Problem {
     pub detail: String,
     /// What to do.
     pub action: String,
-    /// The one command that helps most. Empty if nothing needs to be done.
+    /// The one command that helps most. Empty if there is none.
     #[serde(default)]
     pub(crate) command: String,
     /// The destination that has taken over, for the page's own wording of FAILING_OVER.

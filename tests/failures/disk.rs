@@ -180,7 +180,7 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
     });
     let status = world.command(&["status"]).out;
     assert!(
-        status.contains("Sending is suspended") && status.contains("disk"),
+        status.starts_with("Not sending.") && status.contains("The disk is full"),
         "{status}"
     );
     assert_eq!(world.vendor.ledger().totals().arrived, 5);

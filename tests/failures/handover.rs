@@ -212,7 +212,7 @@ fn f23_other_content_under_a_known_key_waits_for_a_person() {
     world.ends(&first, "SENT", 1);
     wait("the others are held", || world.count("HELD") == 2);
     wait("people hear of it", || {
-        agent.log().contains("for gateway is on hold. The key")
+        agent.log().contains(" on hold. The key")
     });
     let id = |wanted: &str| -> String {
         let sql = format!("SELECT {wanted}(message_id) FROM inbox WHERE status = 'HELD'");

@@ -39,7 +39,7 @@ fn init_does_not_give_away_the_target_of_a_link() {
              rm -rf home/*
              as_agent ln -s "$PWD/private" home/$name
              fails onceward init
-             grep 'a link that root has not made' said
+             grep 'a link that root did not create' said
            done
            test "$(find private -printf '%u %f,')" = 'root private,root file,'"#,
     );

@@ -76,7 +76,10 @@ fn seven_problems_fit_on_one_screen_and_each_has_a_command_that_works() {
             .map(str::trim)
             .filter(|line| line.starts_with("onceward ")),
     );
-    assert!(commands.len() >= 7, "{top}");
+    assert!(
+        commands.len() >= 6 && top.contains("with --dry-run"),
+        "{top}"
+    );
     assert!(top.lines().count() <= 24, "{top}");
     assert!(top.lines().all(|line| line.chars().count() <= 80), "{top}");
     assert!(!top.contains("onceward status"), "{top}");
@@ -180,6 +183,27 @@ fn an_alert_that_has_waited_counts_its_messages_again() {
 }
 
 #[test]
+fn a_waiting_alert_survives_the_removal_of_its_destination() {
+    let world = World::new();
+    with_hook(&world, "");
+    let agent = world.start();
+    world.insert_with("a", &[GRADE]);
+    world.hurry("the hook has failed", || {
+        agent.log().contains("will be retried")
+    });
+    agent.stop();
+
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write("onceward.toml", &settings.replace("gateway", "other"));
+    world.write("works", "");
+    let _agent = world.start();
+
+    world.hurry("the alert", || {
+        alerts(&world).contains("1 message is parked")
+    });
+}
+
+#[test]
 fn an_alert_ends_with_the_pages_address_unless_nothing_is_to_do() {
     let world = World::new();
     world.write("works", "");
@@ -205,4 +229,41 @@ fn an_alert_ends_with_the_pages_address_unless_nothing_is_to_do() {
         test.starts_with("This is a test alert") && !test.contains(['`', '/']),
         "{test}"
     );
+}
+
+#[test]
+fn several_alerts_keep_their_own_commands_and_an_old_pending_one_keeps_its_count() {
+    let world = World::new();
+    with_hook(&world, "");
+    world.write("works", "");
+    let history = r#"{"seen": 0, "known": {"FAILED at gateway, status 400": {"told_ms": null, "untold": 2, "lasts": false},
+                      "gateway is closed": {"told_ms": 1, "untold": 0, "lasts": true}}}"#;
+    let insert = "INSERT INTO meta (key, value) VALUES ('alerts command', ?1)";
+    world.open("inbox").execute(insert, [history]).unwrap();
+    let id = world.insert_with("a", &[GRADE]);
+    world.exits(0, &["pause"]); // ingests it before the agent's first round of alerts
+
+    let _agent = world.start();
+    world.hurry("both alerts", || {
+        alerts(&world).contains("is parked") && alerts(&world).contains("upgrade")
+    });
+    world.skip(Duration::from_secs(120));
+    let text = alerts(&world);
+    assert!(
+        text.contains(&format!("Run `onceward show {id}`\n")),
+        "{text}"
+    );
+    assert!(
+        text.contains("2 messages got into trouble before the upgrade"),
+        "{text}"
+    );
+    assert!(!text.contains("Resolved"), "{text}");
+}
+
+#[test]
+fn leaving_out_lists_is_no_filter_that_replaces_a_confirmation() {
+    let world = World::new();
+    world.insert("a");
+    world.exits(64, &["cancel", "--all", "--no-lists"]);
+    assert_eq!(world.count("CANCELLED"), 0);
 }

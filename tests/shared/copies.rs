@@ -81,7 +81,7 @@ fn a_machine_that_went_back_to_a_snapshot_sends_nothing_again() {
     wait("it knows", || is_copy(&worlds[0]));
     let status = worlds[0].command(&["status"]);
     assert!(
-        status.out.starts_with("Sending is suspended: ") && status.out.contains("onceward adopt"),
+        status.out.contains("Sending is suspended: ") && status.out.contains("onceward adopt"),
         "{}",
         status.text()
     );
@@ -105,7 +105,7 @@ fn a_machine_that_went_back_with_its_memory_stops_by_itself() {
         worlds[0]
             .command(&["status"])
             .out
-            .starts_with("Sending is suspended: ")
+            .contains("Sending is suspended: ")
     });
     assert_eq!(worlds[0].vendor.ledger().totals().arrived, 5);
     agent.stop();

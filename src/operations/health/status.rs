@@ -92,6 +92,13 @@ pub struct Overview {
 
 const UNUSED_SHOWN: usize = 20;
 
+impl Overview {
+    /// Whether it comes from a running agent of release 0.5.0 or earlier.
+    pub(crate) fn is_from_earlier_release(&self) -> bool {
+        self.brief.is_empty()
+    }
+}
+
 impl Request for GetStatus {
     const NAME: &'static str = "status";
     type Answer = Overview;

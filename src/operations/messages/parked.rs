@@ -16,6 +16,7 @@ use crate::store::inbox::{self, Record};
 const EXAMINED_MAX: u32 = 1_000;
 /// Up to this many messages are named by their ids.
 const NAMED_MAX: usize = 5;
+const LISTING: &str = "onceward queue --state PARKED";
 
 /// A line that says how to release those messages, or `None` if there are none. It releases
 /// nothing, because a message may be too old to be wanted.
@@ -35,16 +36,17 @@ pub(crate) fn can_go_now(operator: &Operator, now_ms: i64) -> Result<Option<Stri
         return Ok(None);
     }
 
-    let at_least = if ids.len() == EXAMINED_MAX as usize {
-        "At least "
-    } else {
-        ""
-    };
+    let has_seen_all = ids.len() < EXAMINED_MAX as usize;
+    let at_least = if has_seen_all { "" } else { "At least " };
     let amount = words::count(ready.len() as u32, "parked message", "parked messages");
     let kinds = BTreeSet::from_iter(ready.iter().map(|record| record.message.kind.as_str()));
     let kind_list = Vec::from_iter(kinds.iter().copied()).join(", ");
 
-    let command = command(&ready, &stuck, &kinds);
+    let command = if has_seen_all {
+        command(&ready, &stuck, &kinds)
+    } else {
+        LISTING.to_owned()
+    };
     Ok(Some(format!(
         "{at_least}{amount} ({kind_list}) can be sent now: {command}"
     )))
@@ -63,10 +65,8 @@ fn command(ready: &[Record], stuck: &[Record], kinds: &BTreeSet<&str>) -> String
             .iter()
             .map(|record| record.message.message_id.as_str()),
     );
-    let is_one_word = |id: &&str| {
-        id.bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
-    };
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+    let is_one_word = |id: &&str| !id.starts_with('-') && id.bytes().all(is_plain);
     if ids.len() <= NAMED_MAX && ids.iter().all(is_one_word) {
         return format!("onceward release {}", ids.join(" "));
     }
@@ -80,5 +80,5 @@ fn command(ready: &[Record], stuck: &[Record], kinds: &BTreeSet<&str>) -> String
     {
         return format!("onceward release --all --state PARKED --kind {kind}");
     }
-    "onceward queue --state PARKED".to_owned()
+    LISTING.to_owned()
 }

@@ -115,6 +115,10 @@ impl Telling<'_> {
                 self.waits_for_you(),
             ),
             Status::Parked => match self.can_go() {
+                Ok(()) if record.attempts == 0 => (
+                    format!("It was parked at {at}: {why}. The current settings can send it."),
+                    self.waits_for_you(),
+                ),
                 Ok(()) => (format!("Not sent: {why}."), self.waits_for_you()),
                 Err(why) => (format!("Not sent: {why}."), self.keeps_others()),
             },
@@ -131,7 +135,7 @@ impl Telling<'_> {
         if matches!(record.status, Status::Failed | Status::Sent)
             && has_invalid_number(reader, record)?
         {
-            text += " The vendor says that the number is invalid.";
+            text += " The vendor says that the number is invalid. To correct it, queue the message again with the same key and the right number, and release that one with --replace.";
         }
 
         let members = event_group::members(reader, &record.source, &record.message.dedup_key)?;

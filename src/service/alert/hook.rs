@@ -110,7 +110,7 @@ impl Hook {
         let mut count = 0;
         let mut chars = 0;
         for alert in alerts {
-            chars += alert.text.chars().count() + 1;
+            chars += alert.line().chars().count() + 1;
             if matches!(self, Self::Webhook(..)) && count > 0 && chars > POST_CHARS_MAX {
                 break;
             }

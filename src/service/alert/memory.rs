@@ -65,11 +65,12 @@ pub struct Memory {
 struct Known {
     /// When the last alert was delivered, in UTC milliseconds.
     told_ms: Option<i64>,
-    /// Not 0 while a group of messages has an alert pending.
+    /// The number of messages that have got into trouble, and are not reported yet.
     untold: u32,
-    /// The change number after which those messages got into trouble.
-    #[serde(default)]
-    after: i64,
+    /// The change number after which those messages got into trouble. A history from before 0.6.0
+    /// lacks it, and has their number in `untold` instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    after: Option<i64>,
     /// What follows "Resolved:". Empty in a history from before 0.6.0, whose problems had other
     /// names.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -91,7 +92,9 @@ pub struct News {
 pub struct DueGroup {
     pub name: String,
     /// The change number from which to count.
-    pub after: i64,
+    pub after: Option<i64>,
+    /// The number of messages, if `after` is unknown.
+    pub count: u32,
 }
 
 impl News {
@@ -126,12 +129,12 @@ impl Known {
 
 impl Memory {
     /// Notes that messages of a group got into trouble after the change number `after`.
-    pub fn add(&mut self, name: String, after: i64) {
+    pub fn add(&mut self, name: String, messages: u32, after: i64) {
         let known = self.known.entry(name).or_default();
         if known.untold == 0 {
-            known.untold = 1;
-            known.after = after;
+            known.after = Some(after);
         }
+        known.untold = known.untold.saturating_add(messages);
     }
 
     /// The groups of messages whose alerts are due.
@@ -142,6 +145,7 @@ impl Memory {
                 due.push(DueGroup {
                     name: name.clone(),
                     after: known.after,
+                    count: known.untold,
                 });
             }
         }
@@ -315,7 +319,7 @@ mod tests {
             (88_245, 0, true, true, &[]),
         ] {
             if messages > 0 {
-                memory.add("ERROR".into(), 0);
+                memory.add("ERROR".into(), messages, 0);
                 untold += messages;
             }
             let now_ms = 1_000 * second;

@@ -41,7 +41,7 @@ use crate::service::last_start::Failure;
 use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
-use crate::store::inbox;
+use crate::store::inbox::{self, Explained, NewTrouble};
 
 const POLL_EVERY: Duration = Duration::from_secs(5);
 const UNREADABLE: &str = "inbox.db cannot be read";
@@ -284,8 +284,8 @@ impl Notifier {
 
         for group in groups {
             if group.trouble.status != Status::Failed || self.settings.alert.failed {
-                self.memory
-                    .add(words::group_name(&self.settings, &group.trouble), after);
+                let name = words::group_name(&self.settings, &group.trouble);
+                self.memory.add(name, group.trouble.count, after);
             }
         }
         Ok(())
@@ -297,24 +297,32 @@ impl Notifier {
     fn news_of_messages(&mut self, now_ms: i64) -> Vec<News> {
         let mut news = Vec::new();
         for due in self.memory.due_groups(self.settings.alert.interval, now_ms) {
+            let Some(after) = due.after else {
+                let alert = Alert::of_old_group(&due.name, due.count);
+                news.push(News::event(due.name, alert));
+                continue;
+            };
+
             let Ok(inbox) = self.inbox.get() else { break };
-            let Ok(groups) = inbox::trouble_between(&inbox, due.after, self.memory.seen) else {
+            let Ok(groups) = inbox::trouble_between(&inbox, after, self.memory.seen) else {
                 break;
             };
 
-            let is_due = |group: &&inbox::Explained| {
-                words::group_name(&self.settings, &group.trouble) == due.name
+            let named = |name: fn(&Settings, &NewTrouble) -> String| {
+                let is_due = |group: &&Explained| name(&self.settings, &group.trouble) == due.name;
+                Vec::from_iter(groups.iter().filter(is_due))
             };
-            let before = news.len();
-            for group in groups.iter().filter(is_due) {
-                news.push(News::event(
-                    due.name.clone(),
-                    Alert::of_messages(&self.settings, group),
-                ));
+            let mut matches = named(words::group_name);
+            if matches.is_empty() {
+                matches = named(words::earlier_group_name);
             }
 
-            if news.len() == before {
+            if matches.is_empty() {
                 self.memory.withdraw(&due.name);
+            }
+            for group in matches {
+                let alert = Alert::of_messages(&self.settings, group);
+                news.push(News::event(due.name.clone(), alert));
             }
         }
         news

@@ -50,11 +50,11 @@ impl Alert {
         let trouble = &group.trouble;
         let mut text = what_happened(settings, trouble);
 
-        if trouble.status != Status::Sent {
+        if trouble.status != Status::Sent || group.code.is_some() {
             text += &cause(group, &group_name(settings, trouble));
         }
         if group.code == Some(ReasonCode::OtherContent) {
-            text += " A correction needs `release --replace`.";
+            text += " If the original has not gone, `release --replace` sends this one instead.";
         }
         if trouble.status == Status::Error {
             text += " Nothing is sent again without proof that it did not arrive.";
@@ -73,7 +73,16 @@ impl Alert {
         Self { text, command }
     }
 
-    /// The alert as one line of the log.
+    /// The alert that an earlier release has left pending. Its messages cannot be counted again.
+    pub(super) fn of_old_group(name: &str, count: u32) -> Self {
+        let amount = format::count(count, "message", "messages");
+        Self {
+            text: format!("{amount} got into trouble before the upgrade ({name})."),
+            command: "onceward queue --trouble".into(),
+        }
+    }
+
+    /// The alert and its command, as one line.
     pub(super) fn line(&self) -> String {
         if self.command.is_empty() {
             self.text.clone()
@@ -86,35 +95,52 @@ impl Alert {
 /// The message that a webhook or a command gets for these alerts. `page` is the page's public
 /// address.
 pub(super) fn message(alerts: &[&Alert], page: Option<&str>) -> String {
-    let mut message = String::new();
-    let mut commands = Vec::new();
-    for alert in alerts {
-        message += &format!("{}\n", alert.text);
-        if !alert.command.is_empty() && !commands.contains(&alert.command.as_str()) {
-            commands.push(alert.command.as_str());
-        }
-    }
-
     let uname = rustix::system::uname();
     let host = uname.nodename().to_string_lossy();
-    let ending = match (&commands[..], page) {
-        ([], _) => format!("From Onceward on {host}."),
-        (_, Some(page)) => format!("Onceward on {host}: {page}/"),
-        ([command], None) => format!("On {host}, run `{command}`"),
-        (_, None) => format!("On {host}, run `onceward status`"),
-    };
-    message + &ending + "\n"
+    let needs_action = alerts.iter().any(|alert| !alert.command.is_empty());
+
+    if let Some(page) = page
+        && needs_action
+    {
+        let texts = Vec::from_iter(alerts.iter().map(|alert| alert.text.as_str()));
+        return format!("{}\nOnceward on {host}: {page}/\n", texts.join("\n"));
+    }
+    if let [alert] = alerts
+        && needs_action
+    {
+        return format!("{}\nOn {host}, run `{}`\n", alert.text, alert.command);
+    }
+
+    // Each of several alerts keeps its own command.
+    let lines = Vec::from_iter(alerts.iter().map(|alert| alert.line()));
+    format!("{}\nFrom Onceward on {host}.\n", lines.join("\n"))
 }
 
 /// The name under which a hook's history knows a group, such as `ERROR at gateway, status 500`.
 pub(super) fn group_name(settings: &Settings, trouble: &NewTrouble) -> String {
+    name_at(known_destination(settings, trouble), trouble)
+}
+
+/// The name that the group had before a reload added or removed its destination.
+pub(super) fn earlier_group_name(settings: &Settings, trouble: &NewTrouble) -> String {
+    match known_destination(settings, trouble) {
+        Some(_) => name_at(None, trouble),
+        None => name_at(Some(&trouble.destination), trouble),
+    }
+}
+
+fn name_at(destination: Option<&str>, trouble: &NewTrouble) -> String {
     let NewTrouble { status, cause, .. } = trouble;
-    let place = match known_destination(settings, trouble) {
+    let place = match destination {
         Some(name) => format!(" at {name}"),
         None => String::new(),
     };
 
-    if cause.is_empty() {
+    if *status == Status::Sent && cause.is_empty() {
+        format!("Undelivered{place}")
+    } else if *status == Status::Sent {
+        format!("Undelivered{place}, {cause}")
+    } else if cause.is_empty() {
         format!("{status}{place}")
     } else {
         format!("{status}{place}, {cause}")
@@ -158,8 +184,15 @@ fn cause(group: &Explained, name: &str) -> String {
                     .iter()
                     .map(|name| format!("{name:?}")),
             );
-            format!("The settings have no template {}", names.join(" or "))
+            let lack = if names.len() == 1 {
+                "have no template"
+            } else {
+                "lack templates such as"
+            };
+            format!("The settings {lack} {}", names.join(", "))
         }
+        // The first sentence has said that already.
+        Some(ReasonCode::VendorRejected) => "It will not be retried".to_owned(),
         Some(code) => code.meaning().trim_end_matches('.').to_owned(),
     };
 

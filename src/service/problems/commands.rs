@@ -38,9 +38,11 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
         ClockUntrusted => "timedatectl",
 
         InboxUnwritable | OutboxMoved | DiskFull | DiskLow | WalBlocked | SourceWarning
-        | RowsMissed | JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged
-        | OptOutsInvalid | EventWebhookFailing | SettingsInvalid | PeriodMissing
+        | RowsMissed | OptOutsInvalid | EventWebhookFailing | SettingsInvalid | PeriodMissing
         | FallbackIncomplete => CHECK,
+
+        // The agent does not know the command of a job that has no file.
+        JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged => "",
 
         Stopping | OutageEnded => "",
     };

@@ -166,7 +166,9 @@ impl Survey<'_> {
 
             let problem = self.add(kind, Warning, "", headline);
             if action == REPLACE {
-                problem.because("a key was reused. A correction needs `release --replace`");
+                problem.because(
+                    "a key was reused. If the original has not gone, see `release --replace`",
+                );
             }
             problem.since(Some(since_ms)).advise(action).count = Some(count);
             if let Some(id) = only_id {

@@ -65,7 +65,7 @@ impl Survey<'_> {
             self.add(JobFailed, Warning, name, headline)
                 .because(why)
                 .advise(format!(
-                    "The details are in the output of its last run, and a --dry-run shows them again. {retire}"
+                    "To see the error, run the job's command again with --dry-run. {retire}"
                 ));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);

@@ -192,7 +192,7 @@ fn a_bulk_resend_skips_what_was_superseded_or_withdrawn() {
     world.exits(1, &["cancel", "withdrawn"]);
     has(
         &world.exits(0, &["resend", "--undelivered"]),
-        "3 messages were skipped",
+        "1 message was skipped, because of a cancellation. 2 messages were skipped, because a correction",
     );
     let copies = "SELECT dedup_key, status FROM inbox WHERE dedup_key GLOB '*#resend' ORDER BY id";
     assert_eq!(

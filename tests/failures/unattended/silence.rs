@@ -221,12 +221,12 @@ fn a_lasting_problem_is_repeated_daily() {
     world.ends(&world.insert("unknown"), "ERROR", 1);
     world.insert("refused");
     let count = |text| agent.log().matches(text).count();
-    world.hurry("the alert", || count("alert: gateway is unreachable") == 1);
+    world.hurry("the alert", || count("alert: gateway denies access") == 1);
     for day in 1..=2 {
         world.skip(24 * HOUR);
         wait("the repeat", || {
-            count("alert: Not resolved: gateway is unreachable") == day
-                && count("over a day (UNKNOWN_OUTCOME)") == day
+            count("alert: Not resolved: gateway denies access") == day
+                && count("the oldest for over a day") == day
         });
     }
 }

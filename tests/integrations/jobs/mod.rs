@@ -326,7 +326,7 @@ fn no_order_goes_twice_after_a_dead_disk() {
     shop.world.exits(0, &["adopt"]);
     assert!(
         shop.job(0, &["shipped"])
-            .contains("2 messages are HELD in doubt")
+            .contains("2 messages are HELD as possible duplicates")
     );
 
     shop.world.exits(0, &["adopt", "--accounted", "--yes"]);

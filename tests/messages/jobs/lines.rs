@@ -179,7 +179,12 @@ fn a_query_without_a_period_fails_before_its_keys_expire() {
 
     world.skip(2 * HOUR);
     assert!(run(&world, 1, &[line("b"), line("a")]).contains("narrow the query"));
-    assert!(world.exits(0, &["status"]).contains("narrow the query"));
+    assert!(
+        world
+            .command(&["status"])
+            .unwrapped()
+            .contains("narrow the query")
+    );
     has(&world, "a=SENT");
     run(&world, 0, &[line("b")]);
     has(&world, "a=SENT b=HELD");

@@ -636,13 +636,18 @@ fn is_in_every_view(kind: ProblemKind) {
         assert!(text.contains(part), "{command} lacks {part:?}:\n{text}");
     };
     let command = problem["command"].as_str().expect("text");
-    assert_eq!(
-        command.is_empty(),
-        kind == Stopping || action == "No action is needed"
-    );
-    says("status", command);
+    let has_none = kind == Stopping || name.starts_with("JOB_") || action == "No action is needed";
+    assert_eq!(command.is_empty(), has_none);
+    let advice = if has_none {
+        action.split(". ").next().unwrap()
+    } else {
+        command
+    };
     let status = world.command(&["status"]).unwrapped();
-    assert!(status.contains(headline), "{status}");
+    assert!(
+        status.contains(headline) && status.contains(advice),
+        "{status}"
+    );
     says(
         "metrics",
         &format!(
