@@ -101,7 +101,7 @@ fn the_loyalty_programme_does_not_wait_for_the_morning() {
 #[test]
 #[ignore = "needs sqlite3"]
 fn the_consumer_recipe_sets_a_known_name_with_other_content_aside() {
-    let page = std::fs::read_to_string(manual::path("docs/developers/events.md")).unwrap();
+    let page = std::fs::read_to_string(manual::path("docs/developers/api.md")).unwrap();
     let block_with = |text: &str| {
         let block = page.split("```").find(|block| block.contains(text));
         block.expect(text).split_once('\n').unwrap().1
