@@ -1,4 +1,4 @@
-//! The rules for reminders, one at a time. `docs/reference/reminders.md` has them, with these
+//! The rules for reminders, one at a time. `docs/operators/reminders.md` has them, with these
 //! examples.
 
 use std::time::Duration;

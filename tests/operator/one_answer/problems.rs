@@ -48,7 +48,7 @@ fn a_full_disk_and_a_warning_of_postgresql_are_in_every_view() {
 #[test]
 fn the_manual_lists_every_problem() {
     let kinds: Vec<&str> = ProblemKind::ALL.iter().map(|kind| kind.as_str()).collect();
-    assert_eq!(documented("docs/reference/problems.md", "Kinds"), kinds);
+    assert_eq!(documented("docs/operators/runbook.md", "Kinds"), kinds);
 }
 
 #[test]
