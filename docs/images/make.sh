@@ -57,8 +57,8 @@ for language in en ko; do
   browser --user-data-dir="$(profile $language)" --accept-lang=$language --dump-dom "$("$program" page 2>/dev/null)" >/dev/null
 done
 sleep 4 # reports
-shot ordinary-day / en 390 1010
-shot ordinary-day-ko / ko 390 1010
+shot ordinary-day / en 1280 900
+shot ordinary-day-ko / ko 1280 900
 
 {
   put ORDER_REFUSED 1 01000000400

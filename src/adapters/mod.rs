@@ -7,6 +7,22 @@
 //!
 //! This file has the trait [`Vendor`], through which a worker sends, and the helpers with which
 //! every adapter turns an HTTP exchange into an outcome.
+//!
+//! # Adding an adapter
+//!
+//! A vendor needs an adapter only if its reports must be polled, or if the rules of an HTTP
+//! destination (`docs/administrators/http.md`) cannot read its responses.
+//!
+//! 1. Create a folder here, after the example of `solapi/`. `contract.rs` documents the traits, and
+//!    `rest/` has shared parts.
+//! 2. Declare the module, add its line to `registry.rs`, and list its keys in
+//!    `docs/reference/settings.md`.
+//! 3. Add the protocol to `crates/sandbox/src/protocol/`, and the vendor to `mod.rs` and
+//!    `conformance/adapters.rs` in `tests/vendors/adapters/`.
+//!
+//! A listed refusal or failure allows another send, so list a code only if the vendor documents it.
+//! Never make a report from the record of a refused request: any report means that the vendor has
+//! the message.
 
 pub mod bizppurio;
 mod capabilities;

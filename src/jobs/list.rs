@@ -1,4 +1,8 @@
 //! `send --job`: uploads a program's output as a list.
+//!
+//! Without `--before`, a new row whose time has passed is unused input, even after it disappears.
+//! If two runs overlap, the older list never replaces the newer one, even across a restart of the
+//! agent.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,13 @@
 //! Sorts the lines of a job into new, known and invalid ones, and writes nothing. Most lines are
 //! known, so a key is looked up first.
+//!
+//! | The line has | Result |
+//! |---|---|
+//! | A new key | It is queued. If it is invalid, it is unused input until it is corrected or disappears. |
+//! | A known key and the same content | A duplicate, even if its send time differs. |
+//! | A known key, and is invalid or past its deadline | A duplicate. |
+//! | A key whose text was wiped or erased | A duplicate. |
+//! | A known key and other content | It is HELD, unless its route keeps the first text. |
 
 use std::collections::HashMap;
 

@@ -3,6 +3,9 @@
 //!
 //! A placeholder stays, and makes the next update ask for its conditions. Without it, that update
 //! would send to everybody.
+//!
+//! A value counts as personal if only this customer's texts quote it, as a word or before a Korean
+//! suffix.
 
 use std::sync::PoisonError;
 

@@ -4,6 +4,8 @@
 //! A message with an existing key but different content is normally HELD. If its route keeps the
 //! first, a repeat is ignored like any duplicate. A repeat has the same kind and recipient, and the
 //! first message is neither PARKED nor FAILED. Once the first is wiped, only the kind is compared.
+//!
+//! Once retention or `erase` has wiped the first message, only the kind is compared.
 
 use super::lifecycle::Status;
 use super::message::Message;

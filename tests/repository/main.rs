@@ -4,6 +4,7 @@
 mod support;
 
 mod api;
+mod commands;
 mod documents;
 mod examples;
 mod layers;

@@ -4,6 +4,9 @@
 //! `SIM_SEED=N cargo test --test sim -- --nocapture` tells its story.
 //!
 //! Each run explores new worlds. `SIM_WORLDS` says how many.
+//!
+//! Worlds run with and without another process that keeps read transactions open, and beside a
+//! followed application that dies in its commits.
 #![cfg(debug_assertions)] // the clocks of the simulation exist in debug builds only
 
 #[path = "../support/load.rs"]

@@ -3,6 +3,8 @@
 //!
 //! `ONCEWARD_0_1_0=$(tests/support/build-release 0.1.0) cargo test --test upgrade --
 //! --include-ignored`
+//!
+//! A migrated schema must equal a fresh one.
 
 #[cfg(feature = "postgres")]
 #[path = "../support/postgres.rs"]

@@ -1,4 +1,4 @@
-//! Size limits of all input, as listed in `docs/reference/input.md`.
+//! Size limits of all input, as listed in `docs/reference/limits.md`.
 
 use std::fmt;
 use std::io::{self, ErrorKind, Read};

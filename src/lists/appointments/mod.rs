@@ -18,7 +18,7 @@
 //!
 //! # The six rules
 //!
-//! `docs/reference/reminders.md` states them in full, with examples. Phone numbers are independent,
+//! `docs/operators/reminders.md` states them in full, with examples. Phone numbers are independent,
 //! and `Pairing::add` applies the rules to one at a time.
 //!
 //! 1. A reminder that may have gone, or that is stopped, leaves a mark (`history.rs`).

@@ -1,5 +1,8 @@
 //! Publishes changes to the agents that share a PostgreSQL outbox, in a form that release 0.1.0
 //! understands too.
+//!
+//! For older agents, commands also publish each number's E.164 form and the single types of
+//! `kakao`.
 
 use std::collections::{BTreeSet, HashSet};
 

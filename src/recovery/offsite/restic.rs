@@ -1,4 +1,7 @@
 //! Runs restic, which does all encryption and transport. It is tested with releases 0.14 and 0.18.
+//!
+//! Locks of dead processes are removed. Another server's lock counts as dead after 30 minutes.
+//! Pruning removes all unused data, and fails while an expired snapshot is still listed.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;

@@ -1,5 +1,8 @@
 //! `backup --offsite`: stores a snapshot if anything has changed, and proves and expires snapshots
 //! when that is due.
+//!
+//! Snapshots are page copies, which include the unused parts of pages. So one from before a scrub
+//! can have deleted text.
 
 use std::fs::File;
 use std::path::Path;

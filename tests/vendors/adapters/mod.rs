@@ -1,5 +1,9 @@
 //! The vendor adapters: a conformance suite, the real program against the sandbox, and a comparison
 //! with the official SDKs.
+//!
+//! Run with `cargo test --test vendors adapters -- --include-ignored`. For each vendor, the sandbox
+//! cuts off the responses to 200 accepted requests: all must settle without an operator, and none
+//! may be sent twice. Twilio uses its callback for this, and the others only poll.
 
 mod account;
 mod codes;

@@ -1,5 +1,8 @@
 //! `type = "http"` from outside: authentication, secrets, the shipped settings and delivery
 //! reports.
+//!
+//! The authentication methods are checked against the Python packages `oauthlib`,
+//! `standardwebhooks` and Naver's `ncloud-server`.
 
 mod auth;
 mod presets;

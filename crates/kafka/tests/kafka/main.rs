@@ -1,5 +1,15 @@
 //! The real programs against librdkafka's mock cluster, or against `KAFKA_BROKERS`: addresses, or
 //! `apache` for a broker of each test's own. They need `kcat`, PostgreSQL and a built agent.
+//!
+//! Install `librdkafka-dev pkg-config kcat postgresql`, and run
+//! `cargo build && cargo test --workspace --exclude onceward-fuzz --test kafka`.
+//!
+//! `KAFKA_BROKERS=HOST:PORT` runs the tests, except broker faults, against a real cluster without
+//! authentication, and leaves topics and groups named `onceward-test-*` there. `.ci/run real-kafka`
+//! gives each test Apache Kafka brokers of its own. Only those cover aborted transactions, a
+//! re-created topic, TLS with SASL PLAIN and each missing ACL, three brokers whose leaders are
+//! killed under load, a power cut (simulated by cutting the log), and `examples/payments` with the
+//! bridge, the agent and the broker killed once each.
 
 mod apache;
 mod broker;

@@ -1,6 +1,8 @@
 //! Two servers, each with a consumer and an agent, share a PostgreSQL outbox. Records arrive with
 //! repeats and invalid values, while the programs are killed, frozen and restarted.
 //! `ONCEWARD_KAFKA_RECORDS` sets the size.
+//!
+//! With 10000, it kills, freezes or restarts two consumers and two agents in 13 rounds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

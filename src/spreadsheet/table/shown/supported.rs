@@ -1,4 +1,4 @@
-//! The number formats that are known to come out as in a spreadsheet. `docs/reference/lists.md`
+//! The number formats that are known to come out as in a spreadsheet. `docs/operators/reminders.md`
 //! states the set, and `tests/operator/lists/formats.rs` compares it with LibreOffice.
 //!
 //! Each section of a format code is reduced to its *shape*: its symbols, with `§` for literal text.

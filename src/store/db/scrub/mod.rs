@@ -7,6 +7,8 @@
 //! pages and every page that the WAL shows as written since. After its last commit, no page has
 //! anything that was deleted before the snapshot.
 //!
+//! A scrub reads each file twice, and pauses for other writers after at most 1,024 pages.
+//!
 //! # Invariants
 //!
 //! - **Only unused bytes are overwritten.** That is why this may write `inbox.db`, which otherwise

@@ -3,6 +3,15 @@
 //! An application that corrects a message inserts its key again, and the inbox holds that as a key
 //! conflict. A plain release sends it in addition to the original. A replacement sends it instead.
 //!
+//! `release --replace` is refused if another version:
+//!
+//! - was sent, is in flight, is in ERROR or in doubt, or was settled as failed;
+//! - failed before a restore that lost data, because it may have been resent in the lost period;
+//! - is the original, and is not in this agent's inbox;
+//! - is in a PostgreSQL outbox, and this agent has not claimed it. `onceward hold ID` claims it.
+//!
+//! After a restore, a replaced version is cancelled, or held like any waiting message.
+//!
 //! # Invariants
 //!
 //! - **A correction replaces only versions that provably have not arrived.**

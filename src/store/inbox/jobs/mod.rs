@@ -1,4 +1,6 @@
 //! The table `job`: one record for each watched job.
+//!
+//! `cancel --job` fails if a restore has lost the record of which job queued the messages.
 
 pub(crate) mod lines;
 

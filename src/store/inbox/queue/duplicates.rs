@@ -1,5 +1,8 @@
 //! Tells a producer's duplicate from the other rows that an ingest ignores, for the metric of
 //! suppressed duplicates. Nothing here decides whether a message is sent.
+//!
+//! An outbox row with the first message's own `message_id` is taken for a row that the agent has
+//! read again, and is not counted.
 
 use rusqlite::{Result, params};
 

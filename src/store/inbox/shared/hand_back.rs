@@ -4,6 +4,8 @@
 //! Each becomes a *tombstone*: a CANCELLED row under another key and id, so that the message counts
 //! as new if it is ingested again. `tests/model/hand_back.rs` checks the protocol.
 //!
+//! An agent that stops while it reconciles after a failover hands nothing back.
+//!
 //! # Invariants
 //!
 //! - **A hand-back gives up the right to send first.** The tombstone commits before the shared

@@ -3,6 +3,9 @@
 //! Its path is stored with its links, so that a deployment can move them. A deployment can also
 //! delete them: a path that was given inside `app/current` leads through that release's folder. The
 //! file is then found where the path led last.
+//!
+//! If a deployment deletes the links in the path, the agent keeps reading the same file, and
+//! `check` says so.
 
 use std::io::ErrorKind;
 use std::path::Path;

@@ -8,6 +8,18 @@
 //!
 //! A row that is not recorded becomes a request, a message or a key conflict, or is dropped as a
 //! repeat. During a review, a message with a new key can also be held or skipped (`cursor.rs`).
+//!
+//! Some cases that the manual leaves out:
+//!
+//! - If a row's `dedup_key` is changed after it was read, and the table is read again, the row is
+//!   HELD under its new key.
+//! - If a cancellation has its key with extra spaces, or as bytes, the waiting message is HELD with
+//!   `ROW_CHANGED`.
+//! - A reschedule that `adopt` or `source add --existing hold` finds is APPLIED if it was created
+//!   before the message was due. Otherwise it is TOO_LATE, because the message may have been sent.
+//! - The table does not store the results of requests, so they can differ after a restore. A
+//!   cancellation stops a message in doubt but reports TOO_LATE, and a reschedule that was TOO_LATE
+//!   only because of an earlier restore takes effect.
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};

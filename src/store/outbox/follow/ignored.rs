@@ -1,6 +1,9 @@
 //! Rows that are ignored in part: invalid requests, and repeats or reschedules with other values.
 //! The mirror notes each in the commit that copies it, and the relay passes the notes on to the
 //! inbox.
+//!
+//! An exact copy of any earlier row is not reported as unused input, nor is a duplicate under a
+//! route with `keep_first`.
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};

@@ -5,6 +5,8 @@
 //! (`src/store/inbox/shared/hand_back.rs`). A reconciliation applies the tombstones, and `leave`
 //! then passes on the rows that the agent has claimed but not ingested.
 //!
+//! A clean stop backdates the agent's `seen_at` (SEEN in `source list`) by 25 seconds.
+//!
 //! # Invariants
 //!
 //! - **A tombstone is applied once,** because it commits together with the agent's cursor.

@@ -1,4 +1,8 @@
 //! The table `onceward.report`: a log of delivery reports that every agent reads.
+//!
+//! An opt-out in a report for another agent applies at once if the outbox row still has the
+//! recipient, and otherwise when the sending agent next runs. For this purpose, an HTTP destination
+//! with `reports.opted_out` and `reports.vendor_ref` also stores the vendor's ids in the database.
 
 use std::collections::HashSet;
 

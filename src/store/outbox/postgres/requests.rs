@@ -1,6 +1,12 @@
 //! The table `onceward.outbox_request`. The agent that owns a message applies its requests. Any
 //! agent handles the requests for messages without an owner, through
 //! `onceward.handle_unowned_requests`.
+//!
+//! A scheduled key conflict has the reason `OTHER_CONTENT` at once, and becomes HELD when it is
+//! due. Cancelling its key adds a request for it.
+//!
+//! If a finished message's row was deleted, the result is TOO_LATE. If a failover lost the row, it
+//! can be UNKNOWN_KEY until the row is restored.
 
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};

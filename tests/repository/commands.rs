@@ -1,0 +1,109 @@
+//! The reference of commands is what the program's help says.
+
+use std::fs;
+use std::process::Command;
+
+use crate::support::manual;
+
+const PAGE: &str = "docs/reference/commands.md";
+const INTRODUCTION: &str = "# Commands
+
+<!-- Generated from the program. To update: UPDATE_DOCS=1 cargo test --test repository commands -->
+
+Every command takes `--config FILE`. The default is `$ONCEWARD_CONFIG`, or else `/etc/onceward/onceward.toml`.
+`onceward COMMAND --help` and `man onceward-COMMAND` have the same text.
+";
+
+fn help(command: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_onceward"))
+        .args(command)
+        .arg("-h")
+        .env("COLUMNS", "100")
+        .env_remove("ONCEWARD_CONFIG")
+        .output()
+        .expect("it runs");
+    assert!(output.status.success(), "{command:?}");
+    String::from_utf8(output.stdout).expect("text")
+}
+
+/// The names in an indented list of commands.
+fn names(list: &str) -> Vec<&str> {
+    let rows = list.lines().filter_map(|line| line.strip_prefix("  "));
+    let names = rows.filter_map(|row| row.split(' ').next());
+    names.filter(|name| !["", "help"].contains(name)).collect()
+}
+
+/// Leaves out the options that every command has, and their heading if there is no other.
+fn without_common_options(text: &str) -> String {
+    let mut kept = String::new();
+    let mut is_common = false;
+    for line in text.lines() {
+        let option = line.trim_start();
+        let is_continued = line.starts_with("        ") && !option.starts_with("--");
+        if !is_continued {
+            is_common = option.starts_with("--config <FILE>") || option.starts_with("-h, --help");
+        }
+
+        if !is_common {
+            kept += line.trim_end();
+            kept += "\n";
+        }
+    }
+
+    let kept = kept.replace("Options:\n\n", "");
+    kept.trim_end()
+        .trim_end_matches("Options:")
+        .trim_end()
+        .to_owned()
+}
+
+fn section(command: &[&str]) -> String {
+    let text = help(command);
+    let (summary, rest) = text.split_once("\n\n").expect("a summary");
+    let summary = summary.replace('\n', " ");
+    let rest = without_common_options(rest);
+    let mut page = format!(
+        "\n### {}\n\n{summary}.\n\n```text\n{rest}\n```\n",
+        command.join(" ")
+    );
+
+    let subcommands = text
+        .split("\n\n")
+        .find(|part| part.starts_with("Commands:"));
+    for name in names(subcommands.unwrap_or_default()) {
+        page += &section(&[command, &[name]].concat());
+    }
+    page
+}
+
+fn generate() -> String {
+    let overview = help(&[]);
+    let mut page = INTRODUCTION.to_owned();
+
+    for part in overview.split("\n\n") {
+        if part.starts_with("Exit codes: ") {
+            page += &format!("\n## Exit codes\n\n{}.\n", &part["Exit codes: ".len()..]);
+        } else if let Some((group, list)) = part.split_once(":\n") {
+            page += &format!("\n## {group}\n");
+            for name in names(list) {
+                page += &section(&[name]);
+            }
+        }
+    }
+    page
+}
+
+#[test]
+fn the_reference_of_commands_is_current() {
+    let page = generate();
+    assert!(page.contains("### source add") && page.contains("## Exit codes"));
+
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        fs::write(manual::path(PAGE), &page).expect("written");
+    }
+    let stored = fs::read_to_string(manual::path(PAGE)).expect("text");
+    assert!(
+        stored == page,
+        "run: UPDATE_DOCS=1 cargo test --test repository commands"
+    );
+}
