@@ -116,12 +116,16 @@ impl Counts {
         (reported > 0).then_some(reported + self.failed)
     }
 
-    /// The delivery rate, such as `97.7%`. It is rounded down, so that 100% means no failure.
+    /// The delivery rate, such as `97.7%`. It is never rounded up to 100%, which means no
+    /// failure.
     pub(crate) fn rate_text(self) -> String {
         let Some(known) = self.known_results() else {
             return String::new();
         };
-        let per_mille = 1_000 * u64::from(self.delivered) / u64::from(known);
+        let delivered = u64::from(self.delivered);
+        let known = u64::from(known);
+        let highest = if delivered == known { 1_000 } else { 999 };
+        let per_mille = ((1_000 * delivered + known / 2) / known).min(highest);
         format!("{}.{}%", per_mille / 10, per_mille % 10)
     }
 
@@ -235,4 +239,26 @@ fn invalid_month() -> Refusal {
         "month",
         "must be a year and a month, such as 2026-12",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rate_is_rounded_but_never_up_to_all() {
+        for (delivered, undelivered, text) in [
+            (6, 3, "66.7%"),
+            (3, 6, "33.3%"),
+            (9_999, 1, "99.9%"),
+            (9, 0, "100.0%"),
+        ] {
+            let counts = Counts {
+                delivered,
+                undelivered,
+                ..Counts::default()
+            };
+            assert_eq!(counts.rate_text(), text);
+        }
+    }
 }

@@ -20,6 +20,10 @@ pub(crate) fn parse(field: &str, text: &str, zone: &TimeZone) -> Result<Date, Re
         "today" | "오늘" => Some(today),
         "yesterday" | "어제" => Some(today.saturating_sub(1.day())),
         text if captures!(r"^2\d{3}-\d\d-\d\d$", text).is_some() => text.parse().ok(),
+        text if captures!(r"^[^2]\d{3}-\d\d-\d\d$", text).is_some() => {
+            let problem = "must be a date from 2000-01-01 to 2999-12-31";
+            return Err(Refusal::in_field(Kind::Usage, field, problem));
+        }
         _ => None,
     };
 

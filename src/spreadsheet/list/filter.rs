@@ -186,5 +186,11 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
 
 /// Normalizes a value for comparison with a condition.
 pub(crate) fn fold(text: &str) -> String {
-    normalize::for_parsing(text).trim().to_lowercase()
+    on_one_line(&normalize::for_parsing(text)).to_lowercase()
+}
+
+/// Replaces each run of white space with one space. A cell can have line breaks, but a form keeps
+/// one condition in each line.
+pub(crate) fn on_one_line(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
 }

@@ -6,6 +6,7 @@ use minijinja::value::Serde;
 use onceward_wire::Answer;
 
 use super::all_servers::Switch;
+use super::reasons::is_fixed;
 use super::words::full_stop;
 use super::{Privacy, Visit, redirect};
 use crate::model::condition::Scope;
@@ -54,10 +55,17 @@ impl Visit<'_> {
             &Obstacles::now(self.operator)?,
         )?;
 
-        let reason = one
+        let mut reason = one
             .reason
             .as_ref()
             .map(|reason| full_stop(&words.reason(Some(reason))));
+        let can_go = story
+            .you_can
+            .iter()
+            .any(|choice| choice.action == "release");
+        if is_fixed(one, can_go) {
+            reason = reason.map(|reason| words.fixed(&reason));
+        }
         let what = format!(
             "{} · {}",
             words.label(one),

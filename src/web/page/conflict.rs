@@ -8,6 +8,8 @@ use super::{Privacy, Visit};
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
+use crate::model::recipient;
+use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
 use crate::operations::messages::show::Story;
 use crate::operations::messages::story::Choice;
@@ -39,10 +41,59 @@ impl Visit<'_> {
         let original = self.original(message, privacy)?;
         let warning = self.conflict_warning(original.as_ref().map(|story| &story.message));
         let can_replace = story.you_can.iter().any(Choice::replaces);
+        let other_number = match &original {
+            Some(original) => self.number_warning(message, &original.message)?,
+            None => None,
+        };
         let original = original
             .map(|story| self.describe_original(&story))
             .transpose()?;
-        Ok(Some(context! { warning, can_replace, original }))
+        Ok(Some(
+            context! { warning, can_replace, other_number, original },
+        ))
+    }
+
+    /// Says so if the two go to different numbers, which can look the same when they are masked.
+    fn number_warning(
+        &self,
+        message: &Summary,
+        original: &Summary,
+    ) -> Result<Option<&'static str>, Refusal> {
+        let (Some(new), Some(old)) = (self.full_number(message)?, self.full_number(original)?)
+        else {
+            return Ok(None);
+        };
+
+        let warning = if new == old {
+            None
+        } else if message.recipient == original.recipient {
+            Some(self.words.say(
+                "This message goes to a different number than the original. The hidden digits differ.",
+                "이 메시지는 원본과 받는 번호가 다릅니다. 가려진 자리의 숫자가 다릅니다.",
+            ))
+        } else {
+            Some(self.words.say(
+                "This message goes to a different number than the original.",
+                "이 메시지는 원본과 받는 번호가 다릅니다.",
+            ))
+        };
+        Ok(warning)
+    }
+
+    /// The number in a form that can be compared. `None` if it was deleted.
+    fn full_number(&self, message: &Summary) -> Result<Option<String>, Refusal> {
+        let reader = self.operator.read()?;
+        let source = Some(message.source.as_str());
+        let written = match self.operator.find(&reader, &message.message_id, source)? {
+            Found::Taken(record) | Found::Elsewhere(record, _) if record.wiped => return Ok(None),
+            Found::Taken(record) | Found::Elsewhere(record, _) => record.message.recipient,
+            Found::InOutbox(message, ..) => message.recipient,
+        };
+
+        let region = self.operator.settings.agent.region;
+        Ok(Some(
+            recipient::for_sending(&written, region).unwrap_or(written),
+        ))
     }
 
     fn original(&self, message: &Summary, privacy: Privacy) -> Result<Option<Story>, Refusal> {

@@ -12,7 +12,7 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::recipient;
 use crate::operations::text::days;
-use crate::operations::{Filter, Refinement, Refusal, Selection};
+use crate::operations::{Filter, Kind, Refinement, Refusal, Selection};
 use crate::store::inbox::queries::usage::deleted_until_ms;
 
 /// The values of `show` in the form, after those of the tabs.
@@ -37,6 +37,7 @@ impl Visit<'_> {
 
     /// The messages that the request's fields select for an action.
     pub(super) fn selection(&self) -> Result<Selection, Refusal> {
+        self.check_days()?;
         let refinement = Refinement {
             delivered: self.shown() == "delivered",
             no_lists: self.field("no_lists").is_some(),
@@ -91,10 +92,27 @@ impl Visit<'_> {
         digits >= 4 && has_only_digits || recipient::for_sending(q, region).is_some()
     }
 
-    /// The kind and the days that narrow the list, in words. Empty if nothing does.
+    /// Each value of `show` in the form, and its name.
+    fn state_names(&self) -> Vec<(&'static str, &'static str)> {
+        let mut states = self.tab_names().to_vec();
+        for (show, status, delivery) in STATES {
+            states.push((show, self.words.state(status, delivery).1));
+        }
+        states
+    }
+
+    /// What narrows the list and is not in its heading, in words. Empty if nothing does.
     pub(super) fn narrowed_to(&self) -> Result<String, Refusal> {
         let words = self.words;
         let mut parts = Vec::new();
+        // A destination takes the place of the status in the heading.
+        if self.field("to").is_some() && self.field("q").is_none() {
+            for (show, name) in self.state_names() {
+                if !show.is_empty() && show.eq_ignore_ascii_case(self.shown()) {
+                    parts.push(name.to_owned());
+                }
+            }
+        }
         if let Some(kind) = self.field("kind") {
             parts.push(words.kind_name(kind).to_owned());
         }
@@ -117,9 +135,40 @@ impl Visit<'_> {
     }
 
     fn day(&self, field: &str) -> Result<Option<jiff::civil::Date>, Refusal> {
-        let text = self.field(field);
-        text.map(|text| days::parse(field, text, &self.words.zone))
-            .transpose()
+        let Some(text) = self.field(field) else {
+            return Ok(None);
+        };
+        let words = self.words;
+        if let Ok(day) = days::parse(field, text, &words.zone) {
+            return Ok(Some(day));
+        }
+
+        let label = if field == "from" {
+            words.say("From", "시작일")
+        } else {
+            words.say("Until", "종료일")
+        };
+        let problem = say!(
+            words,
+            "“{label}” must be a date from 2000-01-01 to 2999-12-31, written as in 2026-12-01.",
+            "{label}은 2000-01-01부터 2999-12-31 사이의 날짜를 2026-12-01과 같이 입력해 주세요."
+        );
+        Err(Refusal::new(Kind::Usage, problem))
+    }
+
+    /// Refuses wrong dates in the words of the form.
+    fn check_days(&self) -> Result<(), Refusal> {
+        if let (Some(first), Some(last)) = (self.day("from")?, self.day("until")?)
+            && last < first
+        {
+            let problem = say!(
+                self.words,
+                "“Until” ({last}) must not be before “From” ({first}).",
+                "종료일({last})은 시작일({first})보다 빠를 수 없습니다."
+            );
+            return Err(Refusal::new(Kind::Usage, problem));
+        }
+        Ok(())
     }
 
     /// A warning, if retention has deleted messages of the selected days.
@@ -147,11 +196,6 @@ impl Visit<'_> {
 
     /// The values of `filters.html`. `kinds` are suggested in the field for the kind.
     pub(super) fn filter_form(&self, kinds: Vec<&str>) -> Result<Value, Refusal> {
-        let mut states = self.tab_names().to_vec();
-        for (show, status, delivery) in STATES {
-            states.push((show, self.words.state(status, delivery).1));
-        }
-
         let mut destinations = Vec::from_iter(
             self.overview
                 .destinations
@@ -171,7 +215,7 @@ impl Visit<'_> {
         }
 
         Ok(context! {
-            states => Serde(states),
+            states => Serde(self.state_names()),
             destinations => Serde(destinations),
             kinds => Serde(kinds),
             kept => Serde(kept),

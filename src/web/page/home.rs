@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::Visit;
 use super::conflict::is_conflict;
 use super::filters::states_of;
+use super::reasons::is_fixed;
 use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
@@ -34,6 +35,8 @@ struct Cause {
     /// The count for display, such as `200+`.
     shown: String,
     can_go: bool,
+    /// Whether the settings have since been corrected for all of `rows`.
+    is_fixed: bool,
     rows: Vec<Row>,
 }
 
@@ -84,7 +87,11 @@ impl Visit<'_> {
             }
             let card = Value::from(Serde(card));
             let rows = self.card_rows(problem)?;
-            cards.push(context! { messages => rows, ..card });
+            // As in `status`, the messages that need a decision precede the later kinds of
+            // warnings.
+            let follows_causes =
+                problem.severity != Severity::Critical && problem.kind > ProblemKind::Parked;
+            cards.push(context! { messages => rows, follows_causes, ..card });
         }
 
         let destinations = all.destinations.iter().map(|one| self.destination_row(one));
@@ -197,6 +204,7 @@ impl Visit<'_> {
                     count: 0,
                     shown: String::new(),
                     can_go: false,
+                    is_fixed: true,
                     rows: Vec::new(),
                 });
             }
@@ -208,6 +216,7 @@ impl Visit<'_> {
                 let way = self.way_to_send(&message.message_id)?;
                 let can_go = way.is_some();
                 cause.can_go |= can_go;
+                cause.is_fixed &= is_fixed(&message, can_go);
                 cause.rows.push(Row {
                     time: words.at(self.send_time(&message)?),
                     is_conflict: is_conflict(&message),
@@ -223,6 +232,11 @@ impl Visit<'_> {
 
         // A stable order keeps buttons from moving on refresh.
         causes.sort_by(|one, other| one.reason.cmp(&other.reason));
+        for cause in &mut causes {
+            if cause.is_fixed {
+                cause.reason = words.fixed(&cause.reason);
+            }
+        }
         Ok(causes)
     }
 }

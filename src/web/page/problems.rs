@@ -31,7 +31,7 @@ impl Words {
             ProblemKind::Rejected => self.say("Rejected", "거절"),
             ProblemKind::Undelivered => self.say("Not delivered", "미도착"),
             ProblemKind::Expired => self.say("Expired", "기한 지남"),
-            ProblemKind::InputUnused => self.say("Could not be queued", "반영되지 않은 요청"),
+            ProblemKind::InputUnused => self.say("Could not be queued", "접수하지 못한 요청"),
             _ => self.say("No delivery result", "도착 결과 없음"),
         }
     }
@@ -140,8 +140,8 @@ impl Words {
                 ),
                 say!(
                     self,
-                    "Check the internet connection. Waiting messages are kept, and are sent when it is back.",
-                    "인터넷 연결을 확인해 주세요. 대기 중인 메시지는 보관되며, 연결되면 자동으로 발송됩니다."
+                    "Waiting messages are kept, and are sent as soon as it can be reached. If this continues, contact your administrator.",
+                    "대기 중인 메시지는 보관되며, 연결되면 자동으로 발송됩니다. 계속되면 서버 담당자에게 알려 주세요."
                 ),
                 Some("/list?show=waiting"),
             ),
@@ -286,11 +286,11 @@ impl Words {
                 say!(
                     self,
                     "{count} message{plural} rejected in the last 7 days",
-                    "최근 7일 거절 {count}건(재발송한 것 제외)"
+                    "최근 7일 거절 {count}건"
                 ),
                 say!(
                     self,
-                    "Open the message to see why. Send it again, or tell the customer and mark it as handled.",
+                    "Open the message to see why, and what you can do. If you tell the customer another way, mark it as handled.",
                     "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
                 None,
@@ -299,11 +299,11 @@ impl Words {
                 say!(
                     self,
                     "{count} message{plural} not delivered in the last 7 days",
-                    "최근 7일 미도착 {count}건(재발송한 것 제외)"
+                    "최근 7일 미도착 {count}건"
                 ),
                 say!(
                     self,
-                    "Open the message to see why. Send it again, or tell the customer and mark it as handled.",
+                    "Open the message to see why, and what you can do. If you tell the customer another way, mark it as handled.",
                     "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
                 None,

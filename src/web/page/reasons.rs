@@ -7,12 +7,36 @@
 use super::lists::removals;
 use super::words::{Words, say};
 use crate::base::text::pattern::captures;
+use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode, Settlement};
+use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
 use crate::store::inbox::lists::removal::Removal;
 use crate::store::inbox::recovery::adopt;
 
+/// Whether a message was parked for something that the settings have since supplied. Whether it
+/// `can_go` is decided by testing those causes again.
+pub(super) fn is_fixed(message: &Summary, can_go: bool) -> bool {
+    use ReasonCode::{
+        AdvertisingMarks, MissingVariable, NoDestination, NoRoute, NoTemplate, TooLong,
+    };
+    let is_tested_again = matches!(
+        message.reason_code,
+        Some(NoTemplate | NoRoute | NoDestination | MissingVariable | AdvertisingMarks | TooLong)
+    );
+    can_go && is_tested_again && message.status == Status::Parked && message.attempts == 0
+}
+
 impl Words {
+    /// Replaces the sentence `reason` if [`is_fixed`] holds.
+    pub(super) fn fixed(&self, reason: &str) -> String {
+        say!(
+            self,
+            "The cause has been fixed, so it can be sent now. The reason was: {reason}",
+            "원인이 해결되어 이제 보낼 수 있습니다. 당시 사유: {reason}"
+        )
+    }
+
     /// A stored reason as a sentence without its full stop.
     pub fn reason(&self, stored: Option<&str>) -> String {
         match stored {

@@ -13,17 +13,19 @@ impl Words {
     /// Explains an error without a code. The page's own errors are already in the reader's
     /// language.
     pub fn refusal(&self, refusal: &Refusal) -> String {
+        if !self.ko && refusal.field.as_deref() == Some("month") {
+            return "The month must be from 2000-01 to 2999-12, written as in 2026-12.".into();
+        }
         if !self.ko {
             return sentence(refusal.text.trim_end_matches('.'));
         }
 
         let text = match (refusal.kind, refusal.field.as_deref()) {
-            (_, Some("month")) => "조회할 달을 2026-12와 같이 입력해 주세요.",
+            (_, Some("month")) => {
+                "조회할 달은 2000-01부터 2999-12 사이에서 2026-12와 같이 입력해 주세요."
+            }
             (_, Some("batch")) => {
                 "발송 이름이 올바르지 않습니다. ‘명단 발송’에서 명단을 다시 골라 주세요."
-            }
-            (_, Some("from" | "until")) => {
-                "날짜를 2026-12-01과 같이 입력해 주세요. 종료일은 시작일보다 빠를 수 없습니다."
             }
             (_, Some("class")) => "수신 거부 범위를 다시 선택해 주세요.",
             (Kind::Usage | Kind::NotPermitted, _) if !refusal.text.is_ascii() => &refusal.text,

@@ -1,14 +1,20 @@
 //! The page of one message: its status and available actions. `timeline.rs` has its history.
 
 use minijinja::context;
-use minijinja::value::Serde;
+use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use super::words::{full_stop, has_generated_key};
+use super::reasons::is_fixed;
+use super::words::{full_stop, has_generated_key, key_of};
 use super::{Privacy, Visit, resend};
+use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::ReasonCode;
+use crate::operations::messages::named::Found;
+use crate::operations::messages::queue::Summary;
 use crate::operations::{Action, Refusal, Show};
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::resend::has_invalid_number;
 use crate::store::outbox::OWN;
 
 impl Visit<'_> {
@@ -39,13 +45,23 @@ impl Visit<'_> {
             .expires_at_ms
             .is_some_and(|deadline_ms| deadline_ms <= words.now_ms);
 
+        let mut why = full_stop(&words.reason(one.reason.as_deref()));
+        if is_fixed(one, can("release")) {
+            why = words.fixed(&why);
+        }
+        let invalid_number = if problems.is_empty() {
+            None
+        } else {
+            self.number_correction(one)?
+        };
+
         let values = context! {
             id => one.message_id.as_str(),
             meant => self.query(&one.message_id, self.shown()),
             batch => one.batch(),
             message => Serde(one),
             details => Serde(details),
-            why => full_stop(&words.reason(one.reason.as_deref())),
+            why, invalid_number,
             rejection => words.rejection(one.reason.as_deref()).map(|why| full_stop(&why)),
             is_bare_rejection => one.reason_code == Some(ReasonCode::VendorRejected),
             waits => full_stop(&words.waits(one, &self.overview)),
@@ -71,11 +87,48 @@ impl Visit<'_> {
             is_overdue,
             is_too_late,
             kind => words.kind_name(&one.kind),
-            has_generated_key => has_generated_key(one),
+            key => key_of(one),
             send_time => words.day_at(self.send_time(one)?),
             steps => self.timeline(&story),
         };
         Ok(self.render("story.html", values))
+    }
+
+    /// How to correct a number that the vendor has called invalid, and the correction if one waits.
+    fn number_correction(&self, one: &Summary) -> Result<Option<Value>, Refusal> {
+        let is_undelivered = one.delivery.as_deref() == Some("UNDELIVERED");
+        if one.status != Status::Failed && !is_undelivered {
+            return Ok(None);
+        }
+        let reader = self.operator.read()?;
+        let Found::Taken(record) = self.operator.find(&reader, &one.message_id, None)? else {
+            return Ok(None);
+        };
+        if !has_invalid_number(&reader, &record)? {
+            return Ok(None);
+        }
+
+        let advice = if one.batch().is_some() {
+            self.words.say(
+                "Correct the number in the list, and upload the list again.",
+                "명단에서 번호를 고친 뒤 다시 올려 주세요.",
+            )
+        } else if has_generated_key(one) {
+            self.words.say(
+                "Write a new message to the right number.",
+                "올바른 번호로 메시지를 새로 보내 주세요.",
+            )
+        } else {
+            self.words.say(
+                "Correct the number in your application, and have it queue the message again with the same key. Then open the correction and choose “Send this one instead”.",
+                "요청한 프로그램에서 번호를 고쳐 같은 키로 다시 요청해 주세요. 그런 다음 새 메시지를 열어 ‘이 메시지로 대신 보내기’를 눌러 주세요.",
+            )
+        };
+
+        let members = event_group::members(&reader, &record.source, &record.message.dedup_key)?;
+        let correction = members.iter().rfind(|other| other.is_held_conflict());
+        let correction = correction.map(|other| other.message.message_id.as_str());
+        Ok(Some(context! { advice, correction }))
     }
 }
 

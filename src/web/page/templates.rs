@@ -126,9 +126,28 @@ fn add_functions(all: &mut Environment<'static>) {
 
     // Lets a long name wrap after an underscore.
     all.add_function("name", |text: &str| {
-        Value::from_safe_string(HtmlEscape(text).to_string().replace('_', "_<wbr>"))
+        let text = with_visible_controls(text);
+        Value::from_safe_string(HtmlEscape(&text).to_string().replace('_', "_<wbr>"))
     });
     all.add_function("url", |value: &str| url_encode(value));
+}
+
+/// Spells out control and bidirectional characters as the commands do, because they could hide or
+/// reverse the text around them.
+fn with_visible_controls(text: &str) -> String {
+    let mut visible = String::new();
+    for character in text.chars() {
+        let sets_direction = matches!(
+            character,
+            '\u{061c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
+        );
+        if character.is_control() || sets_direction {
+            visible += &format!("\\u{:04x}", u32::from(character));
+        } else {
+            visible.push(character);
+        }
+    }
+    visible
 }
 
 fn words_of(state: &State<'_, '_>) -> Arc<Words> {

@@ -1,6 +1,7 @@
 //! A message that reuses a key is never offered without its original.
 
 use super::Page;
+use super::desk::{clinic, korean, text};
 use crate::support::wait;
 
 impl Page {
@@ -64,10 +65,10 @@ fn a_conflict_shows_its_original_and_says_that_both_go_out() {
     assert_eq!(
         browser
             .get("/list")
-            .matches(r#"<td class="kind">K</td>"#)
+            .matches(r#"<td class="kind">K<small>ORDER#7</small></td>"#)
             .count(),
         2,
-        "kinds, not keys"
+        "the key that the application gave, without the suffix of a conflict"
     );
 }
 
@@ -113,4 +114,63 @@ fn a_correction_can_be_sent_instead() {
             .body
             .contains("대신 보낼 수 없습니다")
     );
+}
+
+#[test]
+fn an_invalid_number_is_corrected_and_the_page_says_that_the_number_differs() {
+    let page = clinic(&["recipient=0410,vendor_code=1058"]);
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let insert = |number: &str, words: &str| {
+        let payload = format!(r#"'{{"text":"{words}"}}'"#);
+        world.insert_with(
+            "ORDER:7",
+            &[("recipient", &format!("'{number}'")), ("payload", &payload)],
+        )
+    };
+    let newest_held = |count| {
+        wait("the correction is held", || world.count("HELD") == count);
+        world.rows(
+            "inbox",
+            "SELECT message_id FROM inbox ORDER BY id DESC LIMIT 1",
+        )
+    };
+
+    let original = insert("010-1111-0410", "Ready");
+    wait("it is rejected", || world.status(&original) == "FAILED");
+    let story = format!("/message?id={original}");
+    wait("the home page has it", || {
+        browser.get("/").contains("REJECTED")
+    });
+    assert!(!browser.get("/").contains("Send it again"));
+    let html = browser.get(&story);
+    assert!(
+        html.contains("with the same key") && !html.contains("/resend"),
+        "{html}"
+    );
+    assert!(korean(&browser, &story).contains("같은 키로 다시 요청"));
+
+    insert("01011110410", "Ready now");
+    let same = newest_held(1);
+    assert!(
+        !browser
+            .get(&format!("/message?id={same}"))
+            .contains("different number")
+    );
+
+    insert("010-2222-3310", "Ready");
+    let correction = newest_held(2);
+    assert!(browser.get(&story).contains("Open the correction"));
+    for path in ["/message", "/release", "/replace"] {
+        let path = format!("{path}?id={correction}");
+        let read = text(&browser.get(&format!("{path}&lang=en")));
+        assert!(
+            read.contains("different number than the original. The hidden digits differ"),
+            "{read}"
+        );
+        assert!(
+            !read.contains("2222-3310") && !read.contains("22223310") && !read.contains("ORDER:7#"),
+            "{read}"
+        );
+        assert!(korean(&browser, &path).contains("원본과 받는 번호가 다릅니다"));
+    }
 }

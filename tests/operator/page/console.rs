@@ -95,6 +95,8 @@ fn each_figure_links_to_exactly_the_messages_that_it_counts() {
         );
     }
     assert!(home.contains("51 failed or unknown"), "{home}");
+    // Of 262 sent messages, 17 were not delivered.
+    assert!(home.contains("245 sent with no known failure"), "{home}");
 
     let day = "/list?from=2040-02-11&until=2040-02-11";
     assert!(!browser.get(day).contains("Incomplete"));
@@ -323,6 +325,87 @@ fn a_bad_morning_names_its_causes_in_the_readers_language() {
             .get("/list?kind=ORDER_READY")
             .contains("READY:330</small>")
     );
+}
+
+#[test]
+fn a_parked_message_says_when_its_cause_has_been_fixed() {
+    let page = bad_morning();
+    let world = &page.world;
+    let story = "/message?id=GRADE:900";
+    assert!(!page.log_in(&[]).get(story).contains("has been fixed"));
+
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+    let template = "[[template]]\nname = 'grade_renewal'\ntext = 'You are Gold.'\n";
+    world.write("onceward.toml", &(settings + template));
+    run(world, &["reload"]);
+
+    let browser = page.log_in(&[]);
+    for path in ["/", story] {
+        let html = browser.get(path);
+        assert!(
+            html.contains("The cause has been fixed") && html.contains(">Send</a>"),
+            "{html}"
+        );
+        assert!(!html.contains("Send again"), "{html}");
+    }
+    assert!(browser.get("/?lang=ko").contains("원인이 해결되어"));
+}
+
+#[test]
+fn filters_and_their_errors_are_named_and_controls_are_spelled_out() {
+    let page = Page::with(|world| {
+        fill(world);
+        let rename = "UPDATE inbox SET kind = 'A' || char(27, 8238) || 'B' WHERE id = 330";
+        world.open("inbox").execute_batch(rename).expect("renamed");
+    });
+    let browser = page.log_in(&[]);
+
+    let status = browser.get("/report");
+    assert!(status.contains(r"A\u001b\u202eB") && !status.contains(['\u{1b}', '\u{202e}']));
+
+    let list = browser.get("/list?to=gateway&show=undelivered");
+    assert!(
+        list.contains("<p class=\"lead\">Not delivered</p>"),
+        "{list}"
+    );
+
+    let cancel = browser.get("/cancel?show=held");
+    assert!(
+        cancel.contains("nothing to cancel") && !cancel.contains("cannot be undone"),
+        "{cancel}"
+    );
+
+    let home = browser.get("/");
+    assert_eq!(
+        between(&home, "data-problem=\"", "\"")[..2],
+        ["UNKNOWN_OUTCOME", "REJECTED"]
+    );
+
+    for (query, english, korean) in [
+        (
+            "from=2027-01-02&until=2026-12-01",
+            "“Until” (2026-12-01) must not be before “From”",
+            "종료일(2026-12-01)은 시작일",
+        ),
+        (
+            "from=1999-01-01",
+            "“From” must be a date from 2000-01-01 to 2999-12-31",
+            "시작일은 2000-01-01부터",
+        ),
+    ] {
+        for (language, sentence) in [("en", english), ("ko", korean)] {
+            let answer = page.ask(
+                &format!("GET /list?{query}&lang={language}"),
+                &browser.headers,
+                "",
+            );
+            assert!(
+                answer.status == 400 && answer.body.contains(sentence),
+                "{}",
+                answer.body
+            );
+        }
+    }
 }
 
 #[test]

@@ -231,3 +231,29 @@ fn a_new_status_needs_an_answer_and_each_change_is_explained() {
         assert_eq!(questions(), 0);
     }
 }
+
+#[test]
+#[ignore = "needs chromium and chromedriver"]
+fn a_status_with_a_line_break_is_asked_about_and_one_with_an_equals_sign_is_named() {
+    let clerk = Clerk::new("en");
+    let (world, browser) = (&clerk.page.world, &clerk.browser);
+    let mut rows = WEEK.to_vec();
+    rows.push("Fay,010-2000-0016,2035-12-30 10:00,\"Confirmed\nby phone\"");
+    rows.push("Gus,010-2000-0017,2035-12-30 11:00,Paid=yes");
+
+    clerk.open("/send?batch=week");
+    browser.write("[name=file]", &clerk.save(&rows));
+    go(browser, NEXT, &[]);
+    browser.click("[value='Status=Confirmed by phone']");
+    go(
+        browser,
+        NEXT,
+        &["1 row gets no message, because Status is “Paid=yes”"],
+    );
+    go(browser, "[name=confirm]", &[]);
+
+    let sql = "SELECT status FROM inbox WHERE recipient GLOB '*001[67]'";
+    wait("only the first is queued", || {
+        world.rows("inbox", sql) == "PENDING"
+    });
+}

@@ -20,6 +20,15 @@ const LIKE: &str = "like:";
 const AGAIN: &str = "again:";
 const BATCHES_OFFERED: usize = 10;
 
+/// Whether the form has decided on the statuses in a file.
+pub(super) enum Statuses {
+    Unanswered,
+    /// The warnings are about values that allow no question.
+    Answered {
+        warnings: Vec<String>,
+    },
+}
+
 impl Visit<'_> {
     pub(in crate::web::page) fn ask_for_list(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
@@ -188,21 +197,28 @@ impl Visit<'_> {
         Ok(self.render("lists/send.html", values))
     }
 
-    /// Whether the file has a status without a yes or a no. A confirmation needs no check, because
-    /// its code comes from a preview that has passed one.
-    pub(super) fn has_new_status(
+    /// Checks that each status in the file has a yes or a no. A confirmation needs no check,
+    /// because its code comes from a preview that has passed one.
+    pub(super) fn check_statuses(
         &self,
         form: &ListOptions,
         file: &Upload<'_>,
-    ) -> Result<bool, ListError> {
+    ) -> Result<Statuses, ListError> {
         if self.field("picked").is_none() || self.field("confirm").is_some() {
-            return Ok(false);
+            return Ok(Statuses::Answered {
+                warnings: Vec::new(),
+            });
         }
 
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
-        Ok(statuses::questions(form, &survey)
-            .iter()
-            .any(|question| question.new_values().next().is_some()))
+        let mut warnings = Vec::new();
+        for question in statuses::questions(form, &survey) {
+            if question.new_values().next().is_some() {
+                return Ok(Statuses::Unanswered);
+            }
+            warnings.extend(question.warnings(self.words));
+        }
+        Ok(Statuses::Answered { warnings })
     }
 
     /// The invalid rows, as far as they can be told before the form is complete.

@@ -23,6 +23,7 @@ impl Visit<'_> {
         file: &Upload<'_>,
         form: &ListOptions,
         report: &ListReport,
+        status_warnings: &[String],
     ) -> Answer {
         let day = |(day, count): (&String, &u32)| {
             let hour = |ms| self.words.time(ms, "%H:%M");
@@ -69,6 +70,7 @@ impl Visit<'_> {
             unsent => self.row_remarks(report.problems.iter().chain(unsent)),
             rows => self.row_remarks(others.into_iter().skip(report.titles as usize)),
             warnings => Vec::from_iter(warnings.map(|warning| self.remark(warning))),
+            status_warnings => Serde(status_warnings),
             form => Serde(form),
             picked => form.has_picked_values,
             file_name => file.name.as_str(),

@@ -4,6 +4,7 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use super::form::Statuses;
 use crate::lists::{ListError, ListOptions, SENDING_DAY};
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
@@ -45,9 +46,9 @@ impl Visit<'_> {
         };
 
         let mut form = self.list_options();
-        if self.has_new_status(&form, file)? {
+        let Statuses::Answered { warnings } = self.check_statuses(&form, file)? else {
             return self.columns_form(&form, file, None, context! {});
-        }
+        };
 
         let mut report = upload(&form)?;
         // For a text with a relative day, propose that each message expires with its day. The
@@ -71,7 +72,7 @@ impl Visit<'_> {
             let progress = format!("/batches?batch={}", url_encode(&report.batch));
             return Ok(redirect(&progress));
         }
-        Ok(self.preview(file, &form, &report))
+        Ok(self.preview(file, &form, &report, &warnings))
     }
 
     pub(super) fn text_destinations(&self) -> impl Iterator<Item = &String> {

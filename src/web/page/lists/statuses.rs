@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::lists::{Column, ListOptions, SeenValues, Survey};
-use crate::spreadsheet::list::filter::{Condition, fold};
+use crate::spreadsheet::list::filter::{Condition, fold, on_one_line};
 use crate::spreadsheet::list::mailing::{Topic, is_booked, is_void};
 use crate::web::page::Visit;
+use crate::web::page::words::{Words, say};
 
 /// The prefix of the fields for new values. Each posts its answer as a condition.
 const ANSWER: &str = "answer-";
@@ -23,12 +24,15 @@ pub(super) struct Question<'a> {
     pub(super) is_consent: bool,
     /// Whether the column is a status. Any other is folded away, and its new values are sent.
     is_status: bool,
-    choices: Vec<Choice<'a>>,
+    choices: Vec<Choice>,
+    /// The values that get no message, although no question about them is possible.
+    #[serde(skip)]
+    unaskable: Vec<(&'a str, u32)>,
 }
 
 #[derive(Serialize)]
-struct Choice<'a> {
-    value: &'a str,
+struct Choice {
+    value: String,
     rows: u32,
     /// Whether rows with this value are sent, or `None` until somebody has decided.
     is_sent: Option<bool>,
@@ -40,7 +44,23 @@ impl Question<'_> {
         self.choices
             .iter()
             .filter(|choice| choice.is_sent.is_none() && !self.is_consent)
-            .map(|choice| choice.value)
+            .map(|choice| choice.value.as_str())
+    }
+
+    /// Says which rows get no message because of a value that cannot be a condition.
+    pub(super) fn warnings(&self, words: &Words) -> Vec<String> {
+        let name = self.name;
+        let mut warnings = Vec::new();
+        for (value, count) in &self.unaskable {
+            let value = on_one_line(value);
+            let rows = if *count == 1 { "row gets" } else { "rows get" };
+            warnings.push(say!(
+                words,
+                "{count} {rows} no message, because {name} is “{value:.40}”, and a value with “=” cannot be chosen. To send it, remove the “=” in the file and upload the file again.",
+                "{name} 값이 ‘{value:.40}’인 {count}개 행에는 보내지 않습니다. ‘=’가 들어간 값은 선택할 수 없습니다. 보내려면 파일에서 ‘=’를 지우고 다시 올려 주세요."
+            ));
+        }
+        warnings
     }
 }
 
@@ -79,12 +99,13 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
             .values
             .iter()
             .map(|one| (one.value.as_str(), one.rows));
-        let mut choices: Vec<Choice<'_>> = Vec::new();
+        let mut choices: Vec<Choice> = Vec::new();
+        let mut unaskable = Vec::new();
         // An earlier answer still counts, although no row has the value now.
         for (value, rows) in in_file.chain(answers.values().map(|answer| (answer.value, 0))) {
             if let Some(same) = choices
                 .iter_mut()
-                .find(|choice| fold(choice.value) == fold(value))
+                .find(|choice| fold(&choice.value) == fold(value))
             {
                 same.rows += rows;
             } else if can_be_a_condition(value) {
@@ -94,10 +115,12 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
                     None => Some(true),
                 };
                 choices.push(Choice {
-                    value,
+                    value: on_one_line(value),
                     rows,
                     is_sent,
                 });
+            } else if has_wanted {
+                unaskable.push((value, rows));
             }
         }
 
@@ -107,13 +130,15 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
             is_consent: column.is_consent,
             is_status,
             choices,
+            unaskable,
         });
     }
     all
 }
 
+/// A condition is split at its last `=`.
 fn can_be_a_condition(value: &str) -> bool {
-    !value.contains(['=', '＝', '\n', '\r'])
+    !value.contains(['=', '＝'])
 }
 
 /// Proposes ticks for each status that has none: the values that an earlier list has sent, or else
@@ -156,7 +181,9 @@ pub(super) fn propose(
         };
         let open = values()
             .filter(|value| can_be_a_condition(value) && !answers.contains_key(&fold(value)));
-        conditions.extend(open.filter(is_sent).map(|value| format!("{name}={value}")));
+        for value in open.filter(is_sent) {
+            conditions.push(format!("{name}={}", on_one_line(value)));
+        }
     }
     conditions
 }

@@ -17,6 +17,7 @@ const HEIGHT_MIN: u64 = 4;
 
 struct Day {
     label: String,
+    /// Without the undelivered, which are among the failures.
     sent: u32,
     failures: u32,
 }
@@ -33,7 +34,7 @@ impl Visit<'_> {
             let totals = totals_on(&reader, &date.to_string(), days::period(date, &words.zone))?;
             all.push(Day {
                 label: words.date(date),
-                sent: totals.sent,
+                sent: totals.sent.saturating_sub(totals.undelivered),
                 failures: totals.undelivered + totals.unsuccessful,
             });
         }
