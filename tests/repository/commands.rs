@@ -17,7 +17,7 @@ Every command takes `--config FILE`. The default is `$ONCEWARD_CONFIG`, or else 
 fn help(command: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_onceward"))
         .args(command)
-        .arg("-h")
+        .arg("--help")
         .env("COLUMNS", "100")
         .env_remove("ONCEWARD_CONFIG")
         .output()
@@ -61,6 +61,7 @@ fn section(command: &[&str]) -> String {
     let text = help(command);
     let (summary, rest) = text.split_once("\n\n").expect("a summary");
     let summary = summary.replace('\n', " ");
+    let summary = summary.trim_end_matches('.');
     let rest = without_common_options(rest);
     let mut page = format!(
         "\n### {}\n\n{summary}.\n\n```text\n{rest}\n```\n",
