@@ -6,7 +6,7 @@ set -euo pipefail
 program=$(realpath "${1:-target/debug/onceward}"); out=$(realpath "${2:-$(dirname "$0")}")
 work=$(mktemp -d); cd "$work"
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
-echo 600000 >steady-ms # a debug build then trusts an unsynchronised clock
+echo 1 >steady-ms # a debug build then trusts an unsynchronised clock
 export ONCEWARD_CONFIG=$work/onceward.toml ONCEWARD_CLOCK_STEADY_FILE=$work/steady-ms
 destination() { printf '[[destination]]\nname = "%s"\ntype = "bizppurio"\nurl = "http://127.0.0.1:%s"\naccount = "%s"\npassword = "file:password"\nfrom = "0212345678"\ntimeout = "2s"\nreports = { poll = "1s" }\n' "$1" "$2" "$1"; }
 {
@@ -57,8 +57,8 @@ for language in en ko; do
   browser --user-data-dir="$(profile $language)" --accept-lang=$language --dump-dom "$("$program" page 2>/dev/null)" >/dev/null
 done
 sleep 4 # reports
-shot ordinary-day / en 1280 900
-shot ordinary-day-ko / ko 1280 900
+shot ordinary-day / en 1280 860
+shot ordinary-day-ko / ko 1280 860
 
 {
   put ORDER_REFUSED 1 01000000400
