@@ -183,7 +183,7 @@ fn an_alert_that_has_waited_counts_its_messages_again() {
 }
 
 #[test]
-fn a_waiting_alert_survives_the_removal_of_its_destination() {
+fn a_waiting_alert_survives_the_renaming_of_its_destination() {
     let world = World::new();
     with_hook(&world, "");
     let agent = world.start();
@@ -199,7 +199,7 @@ fn a_waiting_alert_survives_the_removal_of_its_destination() {
     let _agent = world.start();
 
     world.hurry("the alert", || {
-        alerts(&world).contains("1 message is parked")
+        alerts(&world).contains("1 message for other is parked")
     });
 }
 

@@ -152,6 +152,11 @@ impl Memory {
         due
     }
 
+    /// Whether an alert of this name is pending, or was delivered recently.
+    pub fn knows(&self, name: &str) -> bool {
+        self.known.contains_key(name)
+    }
+
     /// Drops the pending alert of a group whose messages have all been dealt with.
     pub fn withdraw(&mut self, name: &str) {
         self.known.remove(name);

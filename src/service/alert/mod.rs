@@ -41,7 +41,7 @@ use crate::service::last_start::Failure;
 use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
-use crate::store::inbox::{self, Explained, NewTrouble};
+use crate::store::inbox::{self, Explained};
 
 const POLL_EVERY: Duration = Duration::from_secs(5);
 const UNREADABLE: &str = "inbox.db cannot be read";
@@ -308,15 +308,7 @@ impl Notifier {
                 break;
             };
 
-            let named = |name: fn(&Settings, &NewTrouble) -> String| {
-                let is_due = |group: &&Explained| name(&self.settings, &group.trouble) == due.name;
-                Vec::from_iter(groups.iter().filter(is_due))
-            };
-            let mut matches = named(words::group_name);
-            if matches.is_empty() {
-                matches = named(words::earlier_group_name);
-            }
-
+            let matches = self.groups_named(&due.name, &groups);
             if matches.is_empty() {
                 self.memory.withdraw(&due.name);
             }
@@ -326,6 +318,23 @@ impl Notifier {
             }
         }
         news
+    }
+
+    /// The groups that a pending alert is about. A reload may have added, removed or renamed their
+    /// destination, so without an exact match, it takes those with its cause that no other alert
+    /// has.
+    fn groups_named<'a>(&self, name: &str, groups: &'a [Explained]) -> Vec<&'a Explained> {
+        let name_of = |group: &Explained| words::group_name(&self.settings, &group.trouble);
+        let exact = Vec::from_iter(groups.iter().filter(|group| name_of(group) == name));
+        if !exact.is_empty() {
+            return exact;
+        }
+
+        groups
+            .iter()
+            .filter(|group| words::has_same_cause(name, &group.trouble))
+            .filter(|group| !self.memory.knows(&name_of(group)))
+            .collect()
     }
 
     fn deliver(&mut self) {

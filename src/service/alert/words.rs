@@ -118,33 +118,32 @@ pub(super) fn message(alerts: &[&Alert], page: Option<&str>) -> String {
 
 /// The name under which a hook's history knows a group, such as `ERROR at gateway, status 500`.
 pub(super) fn group_name(settings: &Settings, trouble: &NewTrouble) -> String {
-    name_at(known_destination(settings, trouble), trouble)
-}
-
-/// The name that the group had before a reload added or removed its destination.
-pub(super) fn earlier_group_name(settings: &Settings, trouble: &NewTrouble) -> String {
+    let (status, cause) = name_parts(trouble);
     match known_destination(settings, trouble) {
-        Some(_) => name_at(None, trouble),
-        None => name_at(Some(&trouble.destination), trouble),
+        Some(name) => format!("{status} at {name}{cause}"),
+        None => format!("{status}{cause}"),
     }
 }
 
-fn name_at(destination: Option<&str>, trouble: &NewTrouble) -> String {
-    let NewTrouble { status, cause, .. } = trouble;
-    let place = match destination {
-        Some(name) => format!(" at {name}"),
-        None => String::new(),
-    };
+/// Whether `name` is that of a group with this status and cause, at any destination.
+pub(super) fn has_same_cause(name: &str, trouble: &NewTrouble) -> bool {
+    let (status, cause) = name_parts(trouble);
+    name.strip_prefix(&status)
+        .and_then(|rest| rest.strip_suffix(&cause))
+        .is_some_and(|place| !place.contains(','))
+}
 
-    if *status == Status::Sent && cause.is_empty() {
-        format!("Undelivered{place}")
-    } else if *status == Status::Sent {
-        format!("Undelivered{place}, {cause}")
-    } else if cause.is_empty() {
-        format!("{status}{place}")
-    } else {
-        format!("{status}{place}, {cause}")
-    }
+/// What a group's name has before and after the destination.
+fn name_parts(trouble: &NewTrouble) -> (String, String) {
+    let status = match trouble.status {
+        Status::Sent => "Undelivered".to_owned(),
+        other => other.to_string(),
+    };
+    let cause = match trouble.cause.as_str() {
+        "" => String::new(),
+        cause => format!(", {cause}"),
+    };
+    (status, cause)
 }
 
 /// `None` for an unknown destination, whose name comes from an application and could contain
