@@ -368,7 +368,14 @@ fn change(
     let is_bulk = request.all.is_some();
     let may_ask = confirm == Confirm::IfRisky && !request.dry_run;
     if is_bulk && may_ask {
-        let is_everything = request.all == Some(Filter::default()) && is_plain;
+        // `--no-lists` alone is no filter, because it selects everything where no list is used.
+        let narrowing = Refinement {
+            no_lists: false,
+            ..refinement
+        };
+        let is_everything = request.all == Some(Filter::default())
+            && meant_before_ms.is_none()
+            && narrowing.is_empty();
         let plan = ask(Change {
             dry_run: true,
             ..request.clone()
