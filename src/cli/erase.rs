@@ -37,9 +37,9 @@ pub fn run(context: &Context, args: Args) -> Result<(), Refusal> {
             ("Would erase", "cancel")
         };
         outln!(
-            "{erase} the number and text of {}, and {cancel} {} waiting.",
+            "{erase} the number and text of {}, and {cancel} {}.",
             words::count(done.messages, "message", "messages"),
-            done.cancelled
+            words::count(done.cancelled, "waiting message", "waiting messages")
         );
         for leftover in &done.leftovers {
             outln!("- {}", leftover.text);

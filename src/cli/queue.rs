@@ -114,7 +114,7 @@ pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         .any(|message| message.status == Status::Error)
     {
         errln!(
-            "Ask the vendor about each unknown outcome. Then run `onceward settle ID --sent`, or `--failed`."
+            "Ask the vendor about each unknown outcome. Then run `onceward settle ID` with `--sent`, `--failed` or `--not-sent`."
         );
     }
     if all.next.is_some() {

@@ -127,9 +127,8 @@ impl Review {
             return Ok(());
         }
 
-        let text = "the query selects keys that will soon expire, and their messages would then be \
-            sent again; narrow the query to a recent period. \
-                    Nothing was queued";
+        let text = "the query selects keys that will soon expire and be sent again, so narrow the \
+            query to a recent period. Nothing was queued";
         Err(Refusal::new(Kind::Conflict, text))
     }
 }

@@ -153,7 +153,7 @@ impl Review {
         }
         if self.unverifiable > 0 {
             steps.push(format!(
-                "A lookup cannot rule out a send for {}: compare with the vendor's history, using `onceward settle --from FILE`, and settle what that proposes.",
+                "A lookup cannot rule out a send for {} of the held messages. Compare with the vendor's history, using `onceward settle --from FILE`, and settle what that proposes.",
                 many(self.unverifiable)
             ));
         }
@@ -183,8 +183,8 @@ impl Review {
         }
         if self.unknown > 0 {
             steps.push(format!(
-                "Settle {} with an unknown outcome: `onceward queue --state ERROR`",
-                self.unknown
+                "Settle {}: `onceward queue --state ERROR`",
+                words::count(self.unknown, "unknown outcome", "unknown outcomes")
             ));
         }
         if self.period.is_some() {

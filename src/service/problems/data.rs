@@ -166,9 +166,10 @@ impl Survey<'_> {
 
             let problem = self.add(kind, Warning, "", headline);
             if action == REPLACE {
-                problem.because(
-                    "a key was reused. If the original has not gone, see `release --replace`",
-                );
+                let which = if count == 1 { "it" } else { "at least one" };
+                problem.because(format!(
+                    "{which} reuses a key. For a correction, see `release --replace`"
+                ));
             }
             problem.since(Some(since_ms)).advise(action).count = Some(count);
             if let Some(id) = only_id {
