@@ -82,8 +82,8 @@ fn generate() -> String {
     let mut page = INTRODUCTION.to_owned();
 
     for part in overview.split("\n\n") {
-        if part.starts_with("Exit codes: ") {
-            page += &format!("\n## Exit codes\n\n{}.\n", &part["Exit codes: ".len()..]);
+        if let Some(codes) = part.strip_prefix("Exit codes: ") {
+            page += &format!("\n## Exit codes\n\n{codes}.\n");
         } else if let Some((group, list)) = part.split_once(":\n") {
             page += &format!("\n## {group}\n");
             for name in names(list) {
