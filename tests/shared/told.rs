@@ -94,6 +94,12 @@ fn each_server_knows_what_the_others_have_sent_and_what_waits() {
             3
         );
         assert!(told(world, &["--to", "5678", "--dest", "none"]).is_empty());
+
+        // A date narrows a search for a customer, but does not hide the other server's messages.
+        let dated = |flag, day| told(world, &["--to", "5678", flag, day]).len();
+        assert_eq!(dated("--from", "2020-01-01"), 5);
+        assert_eq!(dated("--until", "2020-01-01"), 0);
+
         let status = world.command(&["status"]).text();
         assert!(status.contains("1 is scheduled"), "{status}");
     }
