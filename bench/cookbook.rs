@@ -5,6 +5,7 @@ use std::time::Duration;
 use rusqlite::{Connection, StatementStatus};
 
 use crate::folder::{Folder, median, ms};
+use crate::goal;
 
 const MANUAL: &str = include_str!("../docs/operators/sql.md");
 
@@ -51,7 +52,7 @@ pub fn compare(short: &Folder, long: &Folder) {
         inbox
     });
     println!(
-        "| cookbook, 5,000,000 relative to 50,000 messages (goal 3) | rows | steps | time | ms |\n|---|---|---|---|---|"
+        "| cookbook, 5,000,000 relative to 50,000 messages | rows | steps for each row | time | ms |\n|---|---|---|---|---|"
     );
     for query in MANUAL
         .split("```")
@@ -63,9 +64,11 @@ pub fn compare(short: &Folder, long: &Folder) {
             .and_then(|rest| rest.split([' ', ';', '\n']).next())
             .expect("a view");
         let [short, long] = inboxes.each_ref().map(|inbox| cost(inbox, query));
-        let (steps, time) = (long.steps / short.steps, long.ms / short.ms);
+        let for_each_row = |cost: &Cost| cost.steps / cost.rows.max(1) as f64;
+        let steps = goal::at_most(for_each_row(&long) / for_each_row(&short), 3.0);
+        let time = long.ms / short.ms;
         println!(
-            "| `{view}` | {} and {} | {steps:.2} | {time:.2} | {:.1} |",
+            "| `{view}` | {} and {} | {steps} | {time:.2} | {:.1} |",
             short.rows, long.rows, long.ms
         );
     }

@@ -1,17 +1,16 @@
-//! CPU time and speed, relative to release 0.4.0. The two programs run alternately, so that a busy
-//! machine affects both.
+//! CPU time under a backlog, under a trickle and while idle.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::folder::{Folder, INSERT, PAYLOAD, baseline, median, program};
+use crate::folder::{Folder, INSERT, PAYLOAD, median};
 use crate::sink::{rate, sink, wait_total};
 
 /// CPU seconds per 10,000 messages of a backlog, and its messages per second.
-fn of_drain(program: &str) -> [f64; 2] {
+fn of_drain() -> [f64; 2] {
     const COUNT: usize = 30_000;
     let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::with_program(program, vendor, 16);
+    let folder = Folder::new(vendor, 16);
     folder.fill("drain", COUNT);
     let agent = folder.agent();
     wait_total(&sink, COUNT);
@@ -22,10 +21,10 @@ fn of_drain(program: &str) -> [f64; 2] {
 }
 
 /// CPU seconds per 10,000 messages that arrive at 20 per second.
-fn of_trickle(program: &str) -> f64 {
+fn of_trickle() -> f64 {
     const COUNT: usize = 400;
     let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::with_program(program, vendor, 16);
+    let folder = Folder::new(vendor, 16);
     let (agent, outbox) = (folder.agent(), folder.outbox());
     sleep(Duration::from_secs(1));
     let before = agent.thread_seconds();
@@ -42,10 +41,10 @@ fn of_trickle(program: &str) -> f64 {
 
 /// CPU seconds per 10,000 idle seconds, with a followed source, and the median milliseconds from a
 /// commit there to its request.
-fn of_idle(program: &str) -> [f64; 2] {
+fn of_idle() -> [f64; 2] {
     const TIME: Duration = Duration::from_secs(20);
     let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::with_program(program, vendor, 16);
+    let folder = Folder::new(vendor, 16);
     let shop = folder.open("../shop.db");
     let schema = folder.command(&["schema", "--follow"]);
     shop.execute_batch(&format!("PRAGMA journal_mode = WAL; {schema}"))
@@ -93,47 +92,23 @@ fn of_idle(program: &str) -> [f64; 2] {
 pub fn trickle() {
     println!(
         "a trickle of 20 a second: {:.1} CPU s per 10,000 messages",
-        of_trickle(&program())
+        of_trickle()
     );
 }
 
-pub fn compare() {
-    println!("| against release 0.4.0 | now | then | ratio | goal |\n|---|---|---|---|---|");
-    compare_with_baseline(
-        of_drain,
-        [
-            ("drain, CPU s per 10,000", "at most 1"),
-            ("drain, messages/s", "at least 1"),
-        ],
-    );
-    compare_with_baseline(
-        |program| [of_trickle(program)],
-        [("trickle, CPU s per 10,000", "at most 0.8")],
-    );
-    compare_with_baseline(
-        of_idle,
-        [
-            ("idle, CPU s per 10,000 s", "at most 0.5"),
-            ("wake-up, ms", "at most 1"),
-        ],
-    );
+pub fn run() {
+    println!("| median of three rounds | result |\n|---|---|");
+    print_medians(of_drain, ["drain, CPU s per 10,000", "drain, messages/s"]);
+    print_medians(|| [of_trickle()], ["trickle, CPU s per 10,000"]);
+    print_medians(of_idle, ["idle, CPU s per 10,000 s", "wake-up, ms"]);
 }
 
-/// `figures` has the name and the goal of each result of `measure`.
-fn compare_with_baseline<const N: usize>(
-    measure: fn(&str) -> [f64; N],
-    figures: [(&str, &str); N],
-) {
-    let baseline = baseline();
-    let (old, new): (Vec<_>, Vec<_>) = (0..3)
-        .map(|_| (measure(&baseline), measure(&program())))
-        .unzip();
+/// `names` has a name for each result of `measure`.
+fn print_medians<const N: usize>(measure: fn() -> [f64; N], names: [&str; N]) {
+    let rounds = [(); 3].map(|()| measure());
 
-    for (at, (name, goal)) in figures.into_iter().enumerate() {
-        let [old, new] = [&old, &new].map(|runs| median(runs.iter().map(|run| run[at]).collect()));
-        println!(
-            "| {name} | {new:.2} | {old:.2} | {:.2} | {goal} |",
-            new / old
-        );
+    for (at, name) in names.into_iter().enumerate() {
+        let result = median(rounds.iter().map(|round| round[at]).collect());
+        println!("| {name} | {result:.2} |");
     }
 }

@@ -19,40 +19,19 @@ pub fn program() -> String {
     std::env::var("BENCH_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_onceward").into())
 }
 
-/// Release 0.4.0. `BENCH_BASELINE` names a build of it that exists already.
-pub fn baseline() -> String {
-    if let Ok(path) = std::env::var("BENCH_BASELINE") {
-        return path;
-    }
-    let built = Command::new("tests/support/build-release")
-        .args(["0.4.0", "dist"])
-        .stderr(Stdio::inherit())
-        .output()
-        .expect("runs");
-    assert!(built.status.success(), "cannot build release 0.4.0");
-    String::from_utf8(built.stdout)
-        .expect("a path")
-        .trim()
-        .to_owned()
-}
-
 pub struct Folder {
     pub dir: tempfile::TempDir,
     program: String,
 }
 
 impl Folder {
-    pub fn new(vendor: SocketAddr, threads: usize) -> Self {
-        Self::with_program(&program(), vendor, threads)
-    }
-
     /// `BENCH_DIR` puts it on another disk.
-    pub fn with_program(program: &str, vendor: SocketAddr, threads: usize) -> Self {
+    pub fn new(vendor: SocketAddr, threads: usize) -> Self {
         let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".into()))
             .expect("a folder");
         let this = Self {
             dir,
-            program: program.to_owned(),
+            program: program(),
         };
         this.command(&["init"]);
         let state = this

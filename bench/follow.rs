@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use rusqlite::Connection;
 
 use crate::folder::{Folder, PAYLOAD, median, ms, percentile};
+use crate::goal;
 use crate::latency::arrival;
 use crate::sink::{Sink, rate, sink, wait_total};
 
@@ -137,11 +138,11 @@ fn in_turns<T>(measure: impl Fn(usize, usize) -> T) -> [Vec<T>; 2] {
 }
 
 pub fn run() {
-    println!("| followed source | followed | yardstick | ratio | goal |\n|---|---|---|---|---|");
-    let tell = |what: &str, [ours, theirs]: [f64; 2], goal: &str| {
+    println!("| followed source | followed | yardstick | ratio |\n|---|---|---|---|");
+    let tell = |what: &str, [ours, theirs]: [f64; 2], judge: fn(f64) -> String| {
         println!(
-            "| {what} | {ours:.2} | {theirs:.2} | {:.2} | {goal} |",
-            ours / theirs
+            "| {what} | {ours:.2} | {theirs:.2} | {} |",
+            judge(ours / theirs)
         )
     };
     let latency = |shops: [&Shop; 2]| {
@@ -156,14 +157,14 @@ pub fn run() {
         tell(
             &format!("{mode}: p99 commit beside a drain, against a drain of outbox.db, ms"),
             p99,
-            "at most 1.3",
+            |ratio| goal::at_most(ratio, 1.3),
         );
 
         let new = |which: usize| Shop::new(Some([FOLLOWED, WRITTEN][which]), mode, 0);
         tell(
             &format!("{mode}: commit to request, against a written outbox, ms"),
             latency([&new(0), &new(1)]),
-            "at most 2",
+            |ratio| goal::at_most(ratio, 2.0),
         );
 
         let rates = in_turns(|which, _| new(which).drain());
@@ -174,7 +175,7 @@ pub fn run() {
             tell(
                 &format!("{mode}: drain from the {from}, against a written outbox, messages/s"),
                 rates,
-                "at least 0.8",
+                |ratio| goal::at_least(ratio, 0.8),
             );
         }
     }
@@ -182,6 +183,6 @@ pub fn run() {
     tell(
         "commit to request with 1,000,000 old rows, against none, ms",
         latency([&old, &empty]),
-        "1",
+        |ratio| format!("{ratio:.2}"),
     );
 }

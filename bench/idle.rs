@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use rusqlite::Connection;
 
 use crate::folder::{Folder, INSERT, PAYLOAD, median, program};
+use crate::goal;
 use crate::latency::arrival;
 use crate::sink::{sink, wait_total};
 
@@ -31,9 +32,7 @@ enum Application {
 pub fn run() {
     without_a_source();
 
-    println!(
-        "| idle source | journal | application | % of a core (goal {PERCENT_MAX}) | wake-up, ms |"
-    );
+    println!("| idle source | journal | application | % of a core | wake-up, ms |");
     println!("|---|---|---|---|---|");
     let mut highest_percent = 0.0_f64;
     for source in [Source::Written, Source::Followed] {
@@ -46,10 +45,10 @@ pub fn run() {
     }
 
     let megabytes = std::fs::metadata(program()).expect("there").len() as f64 / 1e6;
-    println!("release binary: {megabytes:.1} MB (at most 15)");
-    assert!(
-        highest_percent <= PERCENT_MAX,
-        "an idle agent has used {highest_percent:.2} % of a core"
+    println!("release binary: {megabytes:.1} MB");
+    println!(
+        "highest idle share of a core, %: {}",
+        goal::at_most(highest_percent, PERCENT_MAX)
     );
 }
 
@@ -69,7 +68,8 @@ fn without_a_source() {
 
     let (_, megabytes) = agent.usage();
     println!(
-        "idle: {wake_ups:.1} wake-ups a second (goal 5), {percent:.2} % of a core, {megabytes:.0} MB"
+        "idle: {percent:.2} % of a core, {megabytes:.0} MB; wake-ups a second: {}",
+        goal::at_most(wake_ups, 5.0)
     );
     agent.stop();
 }

@@ -6,6 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::folder::{Folder, PAYLOAD};
+use crate::goal;
 use crate::sink::{sink, wait_total};
 
 const LINES: usize = 10_000;
@@ -57,7 +58,8 @@ pub fn run() {
             .map(|(name, _)| name),
     );
     println!(
-        "a job of {LINES} known lines: {seconds:.2} CPU s (goal 1), peak {:.0} MB; changed: {}",
+        "a job of {LINES} known lines: CPU s {}, peak {:.0} MB; changed: {}",
+        goal::at_most(seconds, 1.0),
         agent.usage().1,
         changed.join(", ")
     );

@@ -5,6 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::folder::{Folder, percentile};
+use crate::goal;
 use crate::sink::{Sink, sink};
 
 fn insert_sql(id: &str, priority: u8) -> String {
@@ -39,8 +40,8 @@ pub fn priority() {
     folder.wait_for_ingestion();
     let all = begun.elapsed().as_secs_f64();
     println!(
-        "priority 0 behind 300,000 new rows: {urgent:.3} s of {all:.1} s, {:.2} % (goal 2)",
-        100.0 * urgent / all
+        "priority 0 behind 300,000 new rows: {urgent:.3} s of {all:.1} s; in %: {}",
+        goal::at_most(100.0 * urgent / all, 2.0)
     );
     agent.stop();
 }
@@ -79,7 +80,8 @@ pub fn slow_sync() {
     }
     let (median, longest) = (percentile(&mut waits, 0.5), percentile(&mut waits, 1.0));
     println!(
-        "commit to request with syncs of 80 ms: median {median:.0} ms, longest {longest:.0} ms (goal 160)"
+        "commit to request with syncs of 80 ms, in ms: median {median:.0}, longest {}",
+        goal::at_most(longest, 160.0)
     );
     agent.stop();
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use rusqlite::Connection;
 
 use crate::folder::{Folder, INSERT, PAYLOAD, median, ms, percentile};
+use crate::goal;
 use crate::sink::sink;
 
 const PROBE_EVERY: Duration = Duration::from_millis(50);
@@ -22,8 +23,8 @@ pub fn run() {
     println!("|---|---|---|---|---|---|");
     let (short_ms, long_ms) = (send(rows / 10), send(rows));
     println!(
-        "{rows} rows take {:.1} times as long as a tenth (goal 12)",
-        long_ms / short_ms
+        "{rows} rows, relative to a tenth: {}",
+        goal::at_most(long_ms / short_ms, 12.0)
     );
 }
 

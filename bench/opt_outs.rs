@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::folder::{Folder, median, ms};
+use crate::goal;
 use crate::sink::{Sink, rate, sink, wait_total};
 
 /// The pause between changes of the list during a drain.
@@ -16,9 +17,9 @@ pub fn run() {
     let [empty, short, long] = [(); 3].map(|()| Folder::new(vendor, 16));
     let (short_ms, long_ms) = (import(&short, count / 10), import(&long, count));
     println!(
-        "import of {count} opt-outs, agent stopped: {:.1} s, {:.1} times that of a tenth (goal 12)",
+        "import of {count} opt-outs, agent stopped: {:.1} s; relative to a tenth: {}",
         long_ms / 1e3,
-        long_ms / short_ms
+        goal::at_most(long_ms / short_ms, 12.0)
     );
 
     let agents = [empty.agent(), long.agent()];
@@ -28,14 +29,14 @@ pub fn run() {
         drain(&long, &sink, round, messages, true) / drain(&empty, &sink, round, messages, false)
     });
     println!(
-        "drain while opt-outs are added and removed, relative to no opt-outs: {:.2} (goal 0.85)",
-        median(ratios.collect())
+        "drain while opt-outs are added and removed, relative to no opt-outs: {}",
+        goal::at_least(median(ratios.collect()), 0.85)
     );
     // A foreign number makes the agent load the numbering plans.
     long.command(&["suppress", "add", "+1 212 555 0100"]);
     println!(
-        "peak memory with {count} opt-outs: {:.0} MB (goal 48)",
-        agents[1].usage().1
+        "peak memory with {count} opt-outs, MB: {}",
+        goal::at_most(agents[1].usage().1, 48.0)
     );
     agents.into_iter().for_each(|agent| agent.stop());
 }

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::folder::{Folder, median, ms};
+use crate::goal;
 use crate::sink::sink;
 
 /// The period's messages span three days.
@@ -19,7 +20,7 @@ pub fn run() {
     let cookies = folders.each_ref().map(Folder::log_in);
 
     println!(
-        "| view of a period | ms alone | ms beside {older} older messages | ratio (goal 2) |\n|---|---|---|---|"
+        "| view of a period | ms alone | ms beside {older} older messages | ratio |\n|---|---|---|---|"
     );
     for path in [
         "/report",
@@ -39,8 +40,8 @@ pub fn run() {
         }
         let [alone, beside] = took.map(median);
         println!(
-            "| {path} | {alone:.1} | {beside:.1} | {:.2} |",
-            beside / alone
+            "| {path} | {alone:.1} | {beside:.1} | {} |",
+            goal::at_most(beside / alone, 2.0)
         );
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::folder::{Folder, PAYLOAD, baseline, median, ms, program};
+use crate::folder::{Folder, PAYLOAD, median, ms};
 use crate::sink::sink;
 
 const FINISHED: &str = "
@@ -11,24 +11,19 @@ const FINISHED: &str = "
     SELECT printf('HISTORY:%09d', i), 'HISTORY', '01012345678', ?2 FROM n";
 
 pub fn run() {
-    compare("now", &program());
-    compare("release 0.4.0", &baseline());
-}
-
-fn compare(build: &str, program: &str) {
-    let [few, many] = [30_000, 300_000].map(|rows| measure(program, rows));
+    let [few, many] = [30_000, 300_000].map(measure);
     for (at, name) in ["queue", "the list page"].into_iter().enumerate() {
         println!(
-            "{name}, {build}: {:.1} ms, and {:.2} times that with ten times the finished rows",
+            "{name}: {:.1} ms, and {:.2} times that with ten times the finished rows",
             few[at],
             many[at] / few[at]
         );
     }
 }
 
-fn measure(program: &str, rows: u32) -> [f64; 2] {
+fn measure(rows: u32) -> [f64; 2] {
     let (vendor, _sink) = sink(Duration::ZERO);
-    let folder = Folder::with_program(program, vendor, 5);
+    let folder = Folder::new(vendor, 5);
     folder.fill_history_failing(rows, rows);
     folder
         .outbox()

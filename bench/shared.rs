@@ -4,6 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::folder::{Folder, PAYLOAD, median};
+use crate::goal;
 use crate::postgres::{PgBouncer, Server};
 use crate::sink::{rate, sink, wait_total};
 
@@ -17,14 +18,20 @@ pub fn run() {
     let runs = [(); RUNS].map(|()| AGENTS.map(measure));
     let median_rate = |column: usize| median(runs.iter().map(|run| run[column]).collect());
     println!(
-        "| agents on one PostgreSQL, {THREADS} workers each, vendor 10 ms | messages/s | for each agent | relative to one (goal 3.5 with four) | each run |"
+        "| agents on one PostgreSQL, {THREADS} workers each, vendor 10 ms | messages/s | for each agent | relative to one | each run |"
     );
     println!("|---|---|---|---|---|");
     for (column, agents) in AGENTS.into_iter().enumerate() {
         let per_second = median_rate(column);
-        let (each, ratio) = (per_second / agents as f64, per_second / median_rate(0));
+        let each = per_second / agents as f64;
+        let ratio = per_second / median_rate(0);
+        let ratio = if agents == 4 {
+            goal::at_least(ratio, 3.5)
+        } else {
+            format!("{ratio:.2}")
+        };
         let all = runs.map(|run| format!("{:.0}", run[column])).join(", ");
-        println!("| {agents} | {per_second:.0} | {each:.0} | {ratio:.2} | {all} |");
+        println!("| {agents} | {per_second:.0} | {each:.0} | {ratio} | {all} |");
     }
 }
 

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use crate::folder::{Folder, median};
+use crate::goal;
 use crate::sink::{Certificate, rate, tls_sink, wait_total};
 
 const DELAY: Duration = Duration::from_millis(100);
@@ -13,9 +14,10 @@ const ROUNDS: usize = 5;
 pub fn run() {
     let certificate = Certificate::generate();
     println!(
-        "| vendor of 100 ms over TLS | messages/s | without a database | ratio (goal 0.97) | lowest | highest |"
+        "| vendor of 100 ms over TLS | messages/s | without a database | ratio | lowest | highest |"
     );
     println!("|---|---|---|---|---|---|");
+    let mut lowest_median = f64::MAX;
     for threads in [5, 16] {
         // In turns, so that a busy machine slows both.
         let (ours, raw): (Vec<f64>, Vec<f64>) = (0..ROUNDS)
@@ -36,7 +38,10 @@ pub fn run() {
             ratios[0],
             ratios[ROUNDS - 1]
         );
+        lowest_median = lowest_median.min(ratios[ROUNDS / 2]);
     }
+
+    println!("the lower ratio: {}", goal::at_least(lowest_median, 0.97));
 }
 
 fn of_agent(certificate: &Certificate, threads: usize) -> f64 {

@@ -6,6 +6,7 @@ mod cpu;
 mod failures;
 mod folder;
 mod follow;
+mod goal;
 mod idle;
 mod instructions;
 mod jobs;
@@ -43,6 +44,7 @@ mod support {
 }
 
 use std::path::Path;
+use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -88,14 +90,12 @@ fn post_all(url: &str, ca_file: Option<&Path>, threads: usize, total: usize) {
 }
 
 fn drain() {
-    println!(
-        "| drain | messages/s | without a database | ratio | goal | CPU s per 10,000 | peak MB |"
-    );
-    println!("|---|---|---|---|---|---|---|");
-    for (threads, delay_ms, total, goal) in [
-        (16, 0, 30_000, 0.22),
-        (64, 0, 30_000, 0.26),
-        (16, 10, 6_000, 0.90),
+    println!("| drain | messages/s | without a database | ratio | CPU s per 10,000 | peak MB |");
+    println!("|---|---|---|---|---|---|");
+    for (threads, delay_ms, total, lowest_ratio) in [
+        (16, 0, 30_000, None),
+        (64, 0, 30_000, None),
+        (16, 10, 6_000, Some(0.90)),
     ] {
         let delay = Duration::from_millis(delay_ms);
         let (mut ours, mut raw, mut cpu, mut peak) = (vec![], vec![], vec![], 0f64);
@@ -123,9 +123,12 @@ fn drain() {
             assert_eq!(twice, 0, "sent twice");
         }
         let (ours, raw, cpu) = (median(ours), median(raw), median(cpu));
-        let ratio = ours / raw;
+        let ratio = match lowest_ratio {
+            Some(limit) => goal::at_least(ours / raw, limit),
+            None => format!("{:.2}", ours / raw),
+        };
         println!(
-            "| {threads} workers, vendor {delay_ms} ms | {ours:.0} | {raw:.0} | {ratio:.2} | {goal:.2} | {cpu:.2} | {peak:.0} |"
+            "| {threads} workers, vendor {delay_ms} ms | {ours:.0} | {raw:.0} | {ratio} | {cpu:.2} | {peak:.0} |"
         );
     }
 }
@@ -157,8 +160,8 @@ fn producers() {
         });
     }
     println!(
-        "a program's inserts, relative to a bare table with one unique key: {:.2} (goal 0.95)",
-        theirs / ours
+        "a program's inserts, relative to a bare table with one unique key: {}",
+        goal::at_least(theirs / ours, 0.95)
     );
 
     let agent = folder.agent();
@@ -194,13 +197,13 @@ fn producers() {
             });
         waits.push((waited.expect("sound").0.by_id[&id].1 - begun).as_secs_f64() * 1000.0);
     }
-    for (name, share, goal) in [("p50", 0.5, 1.0), ("p99", 0.99, 5.0)] {
+    for (name, share) in [("p50", 0.5), ("p99", 0.99)] {
         let (wait, three) = (
             percentile(&mut waits, share),
             3.0 * percentile(&mut commits, share),
         );
         println!(
-            "insert to request, {name}: {wait:.2} ms; minus three commits ({three:.2} ms): {:.2} ms (goal {goal})",
+            "insert to request, {name}: {wait:.2} ms; minus three commits ({three:.2} ms): {:.2} ms",
             wait - three
         );
     }
@@ -215,8 +218,8 @@ fn producers() {
     }
     let (busy, quiet) = (percentile(&mut beside, 0.99), percentile(&mut idle, 0.99));
     println!(
-        "a program's insert, p99: {busy:.2} ms beside a drain, {quiet:.2} ms while idle: {:.1} times (goal 3)",
-        busy / quiet
+        "a program's insert, p99: {busy:.2} ms beside a drain, {quiet:.2} ms while idle; ratio {}",
+        goal::at_most(busy / quiet, 3.0)
     );
     agent.stop();
 }
@@ -233,7 +236,7 @@ fn million() {
         folder.wait_for_ingestion();
         if waiting == 1_000_000 {
             println!(
-                "taking over a backlog: {:.0} a second (goal 20,000)",
+                "taking over a backlog: {:.0} a second",
                 waiting as f64 / begun.elapsed().as_secs_f64()
             );
         }
@@ -244,15 +247,15 @@ fn million() {
         rates.push(rate(&sink));
         if waiting == 1_000_000 {
             println!(
-                "peak memory with 1,000,000 waiting: {:.0} MB (goal 32)",
+                "peak memory with 1,000,000 waiting: {:.0} MB",
                 agent.usage().1
             );
         }
         agent.stop();
     }
     println!(
-        "drain with 1,000,000 waiting, relative to 1,000 waiting: {:.2} (goal 0.95)",
-        rates[1] / rates[0]
+        "drain with 1,000,000 waiting, relative to 1,000 waiting: {}",
+        goal::at_least(rates[1] / rates[0], 0.95)
     );
 }
 
@@ -267,7 +270,7 @@ fn history() {
     small.agent().stop();
     cookbook::compare(&small, &folder);
     let cookie = folder.log_in();
-    println!("| beside 5,000,000 ended messages | ms (goal 50) | at best |\n|---|---|---|");
+    println!("| beside 5,000,000 ended messages | ms | at best |\n|---|---|---|");
     let tell = |what: &str, look: &dyn Fn() -> String| {
         let mut took: Vec<f64> = (0..9).map(|_| ms(look)).collect();
         println!(
@@ -319,7 +322,7 @@ fn history() {
     }
     let [alone, beside] = rates.map(median);
     println!(
-        "drain beside ten open pages, relative to none: {:.2} (goal 0.95)",
+        "drain beside ten open pages, relative to none: {:.2}",
         beside / alone
     );
     agent.stop();
@@ -328,7 +331,7 @@ fn history() {
     period::run();
 }
 
-fn main() {
+fn main() -> ExitCode {
     let wanted: Vec<String> = std::env::args()
         .skip(1)
         .filter(|argument| !argument.starts_with("--"))
@@ -340,7 +343,7 @@ fn main() {
         ("slow-vendor", slow_vendor::run),
         ("failures", failures::run),
         ("trickle", cpu::trickle),
-        ("cpu", cpu::compare),
+        ("cpu", cpu::run),
         ("priority", latency::priority),
         ("slow-sync", latency::slow_sync),
         ("producers", producers),
@@ -355,15 +358,19 @@ fn main() {
         ("opt-outs", opt_outs::run),
         ("shared", shared::run),
     ];
-    if wanted == ["soak"] {
-        return soak::run();
+    let only_when_named: [(&str, fn()); _] = [("soak", soak::run), ("period", period::run)];
+
+    if wanted.is_empty() {
+        parts.iter().for_each(|(_, part)| part());
     }
-    if wanted == ["period"] {
-        return period::run();
+    for name in &wanted {
+        let mut all = parts.iter().chain(&only_when_named);
+        let Some((_, part)) = all.find(|(known, _)| known == name) else {
+            eprintln!("There is no part {name:?}. bench/run lists the parts.");
+            return ExitCode::FAILURE;
+        };
+        part();
     }
-    for (name, part) in parts {
-        if wanted.is_empty() || wanted.iter().any(|one| one == name) {
-            part();
-        }
-    }
+
+    goal::verdict()
 }

@@ -6,6 +6,7 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use crate::folder::{Agent, Folder};
+use crate::goal;
 use crate::lists::NEUTRAL;
 use crate::sink::sink;
 
@@ -13,20 +14,20 @@ pub fn run() {
     let rows: usize =
         std::env::var("BENCH_ROWS").map_or(50_000, |text| text.parse().expect("a number"));
     println!(
-        "three previews and an update that move {rows} reminders: peak {:.0} MB (limit 256)",
-        peak(rows)
+        "three previews and an update that move {rows} reminders, peak MB: {}",
+        goal::at_most(peak(rows), 256.0)
     );
 
     for (what, slots) in [("at one time", 1), ("at their own times", usize::MAX)] {
         let [few, many] = [500, 5_000].map(|rows| one_number(rows, slots));
         println!(
-            "ten times the rows on one number, {what}: {:.1} times the CPU (goal 15)",
-            many / few
+            "ten times the rows on one number, {what}; relative CPU time: {}",
+            goal::at_most(many / few, 15.0)
         );
     }
     println!(
-        "ten times the columns: {:.1} times the CPU (goal 15)",
-        columns(2_000) / columns(200)
+        "ten times the columns; relative CPU time: {}",
+        goal::at_most(columns(2_000) / columns(200), 15.0)
     );
 }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use onceward_sandbox::{Options, Sandbox};
 use rusqlite::Connection;
 
-use crate::folder::{Folder, baseline, program};
+use crate::folder::Folder;
 use crate::support::wait;
 use crate::trace::Work;
 
@@ -49,33 +49,19 @@ pub fn run() {
                 continue;
             }
 
-            if is_lone && setup == Setup::Plain {
-                let old = count(
-                    &baseline(),
-                    &format!("{name}, release 0.4.0"),
-                    setup,
-                    is_lone,
-                );
-                let new = count(&program(), &name, setup, is_lone);
-                println!(
-                    "  calls relative to release 0.4.0: {:.2} (goal 0.8)",
-                    new as f64 / old as f64
-                );
-            } else {
-                count(&program(), &name, setup, is_lone);
-            }
+            count(&name, setup, is_lone);
         }
     }
 }
 
-/// Prints the work, and returns the number of system calls.
-fn count(program: &str, name: &str, setup: Setup, is_lone: bool) -> u64 {
+/// Counts and prints the work of one case.
+fn count(name: &str, setup: Setup, is_lone: bool) {
     let vendor = Sandbox::start(Options {
         report_delay: Duration::ZERO,
         ..Options::default()
     })
     .expect("started");
-    let folder = Folder::with_program(program, vendor.address(), 5);
+    let folder = Folder::new(vendor.address(), 5);
     configure(&folder, &vendor, setup);
     let outbox = if setup == Setup::OwnFile {
         own_file(&folder)
@@ -129,7 +115,6 @@ fn count(program: &str, name: &str, setup: Setup, is_lone: bool) -> u64 {
         &span,
     );
     print(name, &work, messages);
-    work.calls.values().sum()
 }
 
 fn now() -> f64 {
