@@ -16,6 +16,7 @@ use super::secret::{Secret, Secrets};
 use super::values::{
     duration, list, path, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
 };
+use crate::base::clock::zone_named;
 use crate::model::recipient::Region;
 
 /// `[agent]`
@@ -44,7 +45,7 @@ impl AgentSettings {
             None => Err("is not a quoted string".into()),
         };
         let default_zone = || {
-            TimeZone::get("Asia/Seoul").unwrap_or_else(|_| {
+            zone_named("Asia/Seoul").unwrap_or_else(|| {
                 section.problem(
                     "timezone",
                     "defaults to Asia/Seoul, which is not installed; install the tzdata package",

@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use toml::de::DeValue;
 
 use super::reader::{nearest, wrong};
+use crate::base::clock::zone_named;
 
 /// Parses a duration such as `500ms`, `10s`, `15m`, `2h` or `30d`.
 pub fn parse_duration(text: &str) -> Option<Duration> {
@@ -178,7 +179,7 @@ pub(crate) fn time_of_day(value: &DeValue<'_>) -> Result<Time, String> {
 pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     let name = value.as_str().unwrap_or_default();
     // "Etc/Unknown" is a name that stands for no zone.
-    if let Ok(zone) = TimeZone::get(name)
+    if let Some(zone) = zone_named(name)
         && !name.is_empty()
         && !zone.is_unknown()
     {

@@ -16,6 +16,7 @@
 #[doc(hidden)]
 pub mod simulated;
 mod test_files;
+mod zone;
 
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -26,6 +27,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use self::test_files::TestFile;
 pub(crate) use self::test_files::next_skip;
+pub(crate) use self::zone::zone_named;
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 pub(crate) const DAY_MS: i64 = 24 * HOUR_MS;

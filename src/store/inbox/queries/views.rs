@@ -105,12 +105,13 @@ pub(crate) fn troubled(
     kind: ProblemKind,
     now_ms: i64,
 ) -> rusqlite::Result<Option<(u32, i64)>> {
+    // The kind is a parameter, so that all kinds share one statement, which is slow to prepare.
+    // SQLite still skips the view's other branches without reading a row.
     let sql = format!(
-        "SELECT count(*), min(updated_at_ms) FROM (SELECT updated_at_ms FROM ({}) WHERE problem = '{}' LIMIT {COUNT_MAX})",
-        troubled_messages(inbox, now_ms)?,
-        kind.as_str()
+        "SELECT count(*), min(updated_at_ms) FROM (SELECT updated_at_ms FROM ({}) WHERE problem = ?1 LIMIT {COUNT_MAX})",
+        troubled_messages(inbox, now_ms)?
     );
-    formats::prepare(inbox, &sql)?.query_row([], |row| {
+    formats::prepare(inbox, &sql)?.query_row([kind.as_str()], |row| {
         let count: u32 = row.get(0)?;
         let since_ms: Option<i64> = row.lossy(1)?;
         Ok(since_ms.map(|since_ms| (count, since_ms)))

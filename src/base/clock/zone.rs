@@ -1,0 +1,59 @@
+//! Time zones by their IANA names.
+
+use std::path::Path;
+
+use jiff::tz::TimeZone;
+
+const ZONEINFO: &str = "/usr/share/zoneinfo";
+
+/// Like [`TimeZone::get`], whose first call lists every zone of the system. That would be most of
+/// the work of a short command, so a name such as `Asia/Seoul` is read from its own file.
+pub(crate) fn zone_named(name: &str) -> Option<TimeZone> {
+    read_own_file(name).or_else(|| TimeZone::get(name).ok())
+}
+
+fn read_own_file(name: &str) -> Option<TimeZone> {
+    // Capitals exclude `..`, absolute paths, and the copies in `posix/` and `right/`.
+    let is_capitalised = |part: &str| part.starts_with(|first: char| first.is_ascii_uppercase());
+    let is_place = name.contains('/') && name.split('/').all(is_capitalised);
+    if !is_place || std::env::var_os("TZDIR").is_some() {
+        return None;
+    }
+
+    let data = std::fs::read(Path::new(ZONEINFO).join(name)).ok()?;
+    TimeZone::tzif(name, &data).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_name_gives_the_zone_that_the_library_finds() {
+        let mut names: Vec<String> = jiff::tz::db()
+            .available()
+            .map(|name| name.to_string())
+            .collect();
+        assert!(names.iter().any(|name| name == "Asia/Seoul"));
+
+        let unusual = [
+            "",
+            "asia/seoul",
+            "Asia/SEOUL",
+            "Asia",
+            "Asia/",
+            "Asia//Seoul",
+            "Asia/Nowhere",
+            "Asia/../Asia/Seoul",
+            "America/Argentina",
+            "Etc/Unknown",
+            "right/Asia/Seoul",
+            "/usr/share/zoneinfo/Asia/Seoul",
+        ];
+        names.extend(unusual.map(String::from));
+
+        for name in names {
+            assert_eq!(zone_named(&name), TimeZone::get(&name).ok(), "{name}");
+        }
+    }
+}
