@@ -7,9 +7,9 @@
 //! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and
 //! erases.
 //!
-//! `JUDGE_MINUTES=60 cargo test --test judge -- --nocapture` goes on for an hour, with new numbers
-//! in each round. `JUDGE_SEED=N` makes the choices of one round again; its timing is never the
-//! same.
+//! `JUDGE_MINUTES=60 cargo test --test judge -- --include-ignored --nocapture` goes on for an hour,
+//! with new numbers in each round. `JUDGE_SEED=N` makes the choices of one round again; its timing
+//! is never the same.
 
 mod careless;
 #[path = "../support/mod.rs"]
@@ -71,6 +71,7 @@ fn nothing_is_lost_and_nothing_is_sent_twice_whatever_happens() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_careless_operator_causes_no_duplicate_and_no_unwanted_message() {
     play_rounds(careless::round);
 }

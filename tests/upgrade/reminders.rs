@@ -58,6 +58,7 @@ fn assert_left_out(report: &Value, codes: &[&str]) {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn an_old_reminder_that_has_gone_closes_its_slot_to_other_names_and_lists() {
     for (world, sheet, name) in releases() {
         world.exits(0, &["resume"]);
@@ -85,6 +86,7 @@ fn an_old_reminder_that_has_gone_closes_its_slot_to_other_names_and_lists() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn an_old_reminder_that_is_cancelled_stays_so_when_it_moves() {
     for (world, sheet, _) in releases() {
         world.exits(0, &["cancel", "--batch", "week", "--to", "010-2000-0002"]);

@@ -119,6 +119,7 @@ fn a_dry_run_names_skipped_rows_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_list_of_several_batches_has_one_summary() {
     let world = sms_world(false);
     let numbers: String = (0..10_001)

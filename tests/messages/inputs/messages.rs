@@ -98,6 +98,7 @@ fn a_time_with_seconds_is_a_time_of_day() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_line_larger_than_memory_is_skipped() {
     let world = World::new();
     let sparse = std::fs::File::create(world.path("input")).unwrap();

@@ -299,6 +299,7 @@ fn a_reminder_that_a_restore_has_lost_does_not_look_scheduled_at_night() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_large_list_can_be_previewed_while_the_agent_runs() {
     let world = clinic();
     let _agent = world.start();

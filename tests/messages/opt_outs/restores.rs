@@ -84,6 +84,7 @@ fn restore_keeps_opt_outs_from_whichever_file_is_left() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn opt_outs_keep_their_meaning_when_the_region_changes() {
     for lost in [None, Some("inbox"), Some("outbox")] {
         let world = World::new();

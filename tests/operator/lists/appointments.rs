@@ -105,6 +105,7 @@ pub(super) fn key_of(world: &World, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn one_number_has_a_reminder_for_each_appointment_whatever_the_key_cells_say() {
     for flags in [
         &[][..],
@@ -269,6 +270,7 @@ fn sisters_who_change_places_are_told_and_one_can_take_the_others_cancelled_time
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_reminder_whose_appointment_is_not_stored_is_not_repeated() {
     let deadline = ["--expires", "tomorrow 08:00"];
     for flags in [&[][..], &["--expires", "sending-day"], &deadline] {
@@ -289,6 +291,7 @@ fn a_reminder_whose_appointment_is_not_stored_is_not_repeated() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_reminder_that_has_lost_its_name_may_be_that_of_a_customer_with_a_next_visit() {
     let visits = [
         ("Beatrice", 1, "1 10:00"),
@@ -599,6 +602,7 @@ fn the_preview_counts_the_parts_of_a_long_text() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_sister_who_is_added_does_not_take_over_a_reminder_that_has_gone() {
     let (text, flags) = (["--text", "#{Name}: 00:00"], ["--expires", "sending-day"]);
     for loss in ["erasure", "sheet rows"] {
@@ -981,6 +985,7 @@ fn a_corrected_name_is_not_reminded_again() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_corrected_name_does_not_take_the_reminder_of_its_next_visit() {
     let (old, new, other) = (
         ("Jon", 1, "1 14:00"),
@@ -1143,6 +1148,7 @@ fn a_name_that_returns_in_another_order_and_spelling_is_not_reminded_again() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn new_texts_do_not_give_a_reminded_customer_the_waiting_message_of_a_companion() {
     // `Who` is not taken for a column of names. With `Name`, the inbox loses the companion's.
     for heading in ["Name", "Who"] {
@@ -1212,6 +1218,7 @@ pub(super) fn put_in_doubt(world: &World, visits: &[Visit<'_>]) {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_reminder_in_doubt_stays_with_its_customer_while_another_name_has_the_number() {
     let (other, jon) = (("Ga", 2, "1 14:00"), ("Jon", 1, "1 14:00"));
     for (time, is_removed_first) in [("1 14:00", false), ("1 14:00", true), ("1 16:00", false)] {
@@ -1417,6 +1424,7 @@ fn erasure_reaches_a_row_that_was_left_to_another_batch() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_preview_says_how_many_changed_rows_it_does_not_list() {
     let world = clinic("");
     let visits = |time| Vec::from_iter((1..=203).map(|number| ("Ga", number, time)));

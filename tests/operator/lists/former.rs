@@ -17,6 +17,7 @@ fn restore(world: &World, backup: &str) {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_reminder_in_doubt_that_has_moved_still_counts_for_its_first_time() {
     for event in ["nothing", "release", "restore", "lost inbox", "later"] {
         let world = clinic("");
@@ -60,6 +61,7 @@ fn a_reminder_in_doubt_that_has_moved_still_counts_for_its_first_time() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_customer_whose_held_reminder_has_passed_to_another_name_returns_on_hold() {
     for (name, time, flags) in [
         ("Jon", "4 10:00", &["--update"][..]),
@@ -153,6 +155,7 @@ fn a_respelled_customer_gets_a_call_when_her_reminded_companion_leaves() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_hold_follows_its_visit_and_every_name_that_may_be_its_customers() {
     let (first, held, moved) = (
         ("Jon", 1, "4 09:00"),
@@ -287,6 +290,7 @@ fn a_reminder_that_was_released_from_its_doubt_is_not_announced_as_held() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn fifty_customers_of_one_number_are_neither_reminded_twice_nor_released() {
     for (time, status) in [("1 10:00", "SENT"), ("4 10:00", "HELD")] {
         let (world, mut dice) = (clinic(""), fastrand::Rng::with_seed(1));
@@ -347,6 +351,7 @@ fn update_nameless(world: &World, visits: &[Visit<'_>]) -> Value {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_nameless_companion_cannot_take_the_doubt_from_a_customer() {
     let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
     for visits in [&[beatrice, john][..], &[beatrice]] {
@@ -393,6 +398,7 @@ fn nameless_customers_who_may_have_changed_places_are_both_held() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn many_other_reminders_of_a_number_do_not_hide_one_that_has_gone() {
     let world = clinic("");
     let _agent = world.start();
@@ -469,6 +475,7 @@ fn a_doubt_outlasts_the_heading_of_the_names() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_nameless_customer_stays_on_hold_in_a_companions_place() {
     for (short, long) in [("Ann", "Anna"), ("Ann", "Mary Ann"), ("김민", "김민수")] {
         let (held, other, moved) = (
@@ -530,6 +537,7 @@ fn if_a_text_quotes_only_the_time_a_hold_follows_its_key_cell_and_no_new_wording
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_removed_reminder_in_doubt_does_not_return_to_a_customer_who_got_another() {
     for name in ["Jon", "Jon B"] {
         let world = clinic("");

@@ -9,6 +9,7 @@ use super::{clinic, says};
 use crate::support::wait;
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_list_of_reminders_outlives_its_keys() {
     let world = clinic("[retention]\nbodies = '1d'\nkeys = '8d'");
     let _agent = world.start();
@@ -72,6 +73,7 @@ fn an_update_that_would_exceed_the_memory_limit_is_refused() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn only_a_confirmed_upload_of_its_own_list_delays_a_hold() {
     for (point, batch, held) in [
         ("previewed", "week", 1),

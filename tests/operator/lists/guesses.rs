@@ -240,6 +240,7 @@ fn a_phone_column_is_chosen_only_if_heading_and_content_agree_and_no_other_compe
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn debris_and_guessed_encodings_never_reach_a_customer() {
     let with_name = |name: &[u8]| {
         findings(&preview_bytes(

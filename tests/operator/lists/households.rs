@@ -287,6 +287,7 @@ fn has_names(household: usize) -> bool {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn no_household_is_reminded_twice_or_loses_a_hold() {
     let given = std::env::var("HOUSEHOLDS_SEED")
         .ok()

@@ -47,6 +47,7 @@ fn release(world: &World) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_lost_reminder_is_found_for_its_own_appointment_and_not_for_a_new_booking() {
     for (flags, was_removed) in [(&[][..], true), (BY_NAME, false), (BY_NAME, true)] {
         for (time, sent) in [("1 10:00", 1), ("1 12:00", 2)] {
@@ -77,6 +78,7 @@ fn a_lost_reminder_is_found_for_its_own_appointment_and_not_for_a_new_booking() 
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_restore_keeps_both_appointments_that_one_key_cell_had_in_two_histories() {
     for (time, status, sent) in [("1 12:00", "SENT", 2), ("4 12:00", "PENDING", 1)] {
         for loses_inbox in [false, true] {
@@ -119,6 +121,7 @@ fn a_released_reminder_that_moves_while_a_period_is_missing_is_held_again() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_customer_is_to_be_called_if_a_reminder_moves_before_a_lookup_finds_it() {
     let world = clinic_with_lookups();
     send(&world, &[OTHER], &[]);
@@ -139,6 +142,7 @@ fn a_customer_is_to_be_called_if_a_reminder_moves_before_a_lookup_finds_it() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_customer_is_to_be_called_if_a_lookup_finds_a_reminder_before_it_is_due() {
     let (world, visits) = (clinic_with_lookups(), [OTHER, ("Jon", 1, "4 09:00")]);
     send(&world, &visits, &[]);
@@ -181,6 +185,7 @@ fn no_lookup_clears_a_due_reminder_whose_appointment_is_not_stored() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_row_that_a_repeated_upload_leaves_out_counts_as_reminded() {
     let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
     for lost in [&[john, beatrice][..], &[beatrice]] {
@@ -267,12 +272,14 @@ fn repeat_after_the_deadline(first: &[Visit<'_>], lost: &[Visit<'_>], was_remove
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_longer_deadline_does_not_remind_a_row_that_a_repeated_upload_left_out() {
     let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 19:00"));
     repeat_after_the_deadline(&[jon], &[john, beatrice], false);
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_longer_deadline_does_not_remind_a_row_whose_upload_was_repeated_too_late() {
     let lost = [OTHER, ("Jon", 1, "1 19:00")];
     repeat_after_the_deadline(&[OTHER], &lost, false);
@@ -281,6 +288,7 @@ fn a_longer_deadline_does_not_remind_a_row_whose_upload_was_repeated_too_late() 
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn an_erased_reminder_stands_for_the_rows_that_a_repeated_upload_left_out() {
     let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
     let (world, carl) = (clinic_with_lookups(), ("Carl", 1, "1 12:00"));

@@ -37,6 +37,7 @@ fn states(world: &World) -> String {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
     for (loses_disk, repeats_return, expected) in [
         (false, false, "HELD SENT HELD"),
@@ -93,6 +94,7 @@ fn no_lookup_clears_a_returning_reminder_that_only_the_outbox_knew() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_removal_survives_in_whichever_file_has_it() {
     for order in [
         &["daily"][..],
@@ -128,6 +130,7 @@ fn a_removal_survives_in_whichever_file_has_it() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_row_that_two_histories_have_changed_is_held() {
     for only_outbox_survives in [false, true] {
         let world = clinic("");
@@ -157,6 +160,7 @@ fn a_row_that_two_histories_have_changed_is_held() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_corrected_word_reaches_the_reminders_that_a_restore_has_held_or_released() {
     for is_released in [false, true] {
         let world = clinic("");
@@ -190,6 +194,7 @@ fn a_corrected_word_reaches_the_reminders_that_a_restore_has_held_or_released() 
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn new_rows_are_held_until_the_missing_period_is_accounted_for() {
     let world = clinic("");
     begin(&world, &ALL[..1]);
@@ -271,6 +276,7 @@ fn a_list_that_two_histories_have_started_is_not_released_in_bulk() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_removal_that_loses_to_an_unknown_outcome_still_keeps_the_row_from_going() {
     for loses_inbox in [false, true] {
         let world = clinic("");

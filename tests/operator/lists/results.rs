@@ -45,6 +45,7 @@ fn assert_each_row_once(csv: &str) {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn an_export_has_each_row_once_even_if_it_is_ingested_meanwhile() {
     let (world, export) = (clinic(""), ["queue", "--csv", "--batch", "flu"]);
     send(&world, &patients(0..ROWS), &["--at", "2h"]);

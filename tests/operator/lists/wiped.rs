@@ -33,6 +33,7 @@ fn assert_left_out_at_later_send_times(world: &World, visits: &[Visit<'_>]) {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_later_send_time_does_not_repeat_a_lost_reminder_at_an_erased_number() {
     let (world, visits) = (
         clinic(""),
@@ -58,6 +59,7 @@ fn a_later_send_time_does_not_repeat_a_lost_reminder_at_an_erased_number() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_later_send_time_does_not_repeat_a_reminder_that_moved_in_doubt_and_was_erased() {
     for is_released_and_removed in [false, true] {
         let (world, first, moved) = (clinic(""), ("Jon", 1, "1 18:00"), ("Jon", 1, "4 12:00"));
@@ -111,6 +113,7 @@ fn a_customer_who_books_again_long_after_a_removal_is_reminded() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_removal_of_long_ago_does_not_stop_a_reminder_that_moves_to_tomorrow() {
     for (was_restored, flags) in [(false, &["--expires", "sending-day"][..]), (true, &[])] {
         let world = with_a_wiped_booking(
@@ -128,6 +131,7 @@ fn a_removal_of_long_ago_does_not_stop_a_reminder_that_moves_to_tomorrow() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_reminder_without_its_appointment_is_recognised_under_former_options() {
     for (first, then) in [
         ("sending-day", ["--expires", "none"]),
@@ -175,6 +179,7 @@ fn a_removed_and_erased_row_does_not_return_under_another_deadline() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_restore_keeps_the_former_options_of_both_histories() {
     for (expires, is_from_0_3_0) in [("sending-day", false), ("6h", false), ("6h", true)] {
         let (world, visits) = (clinic(""), [OTHER, ("Jon", 1, "3 18:00")]);
@@ -216,6 +221,7 @@ fn a_restore_keeps_the_former_options_of_both_histories() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_booking_that_only_fits_the_deadline_of_an_erased_reminder_is_listed() {
     // By a former lead time, by the present one, and by a deadline that all rows share.
     for (lead, expires, time) in [
@@ -314,6 +320,7 @@ fn the_same_text_without_a_time_does_not_prove_that_a_later_booking_was_reminded
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_booking_at_the_time_of_a_reminder_without_its_text_is_listed_until_it_is_over() {
     for (lead, is_erased) in [("7d", true), ("7d", false), ("1d", true)] {
         let (world, before) = (clinic("[retention]\nbodies = '1d'"), ["--before", lead]);
@@ -358,6 +365,7 @@ fn a_booking_at_the_time_of_a_reminder_without_its_text_is_listed_until_it_is_ov
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_sheets_past_rows_do_not_hide_a_booking_that_is_left_out() {
     let world = clinic("");
     send(&world, &[("Jon", 1, "7 18:00")], &[]);

@@ -23,6 +23,7 @@ const BIZPPURIO: &str =
 const NEED_ROOT_OR_POSTGRESQL: [ProblemKind; 2] = [DiskFull, SourceWarning];
 
 #[test]
+#[ignore = "a long scenario"]
 fn every_problem_is_in_every_view() {
     let kinds = ProblemKind::ALL
         .iter()

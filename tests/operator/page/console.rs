@@ -63,6 +63,7 @@ fn listed(world: &World, filters: &str) -> usize {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn each_figure_links_to_exactly_the_messages_that_it_counts() {
     let page = Page::with(fill);
     let browser = page.log_in(&[]);

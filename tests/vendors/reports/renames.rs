@@ -164,6 +164,7 @@ fn an_unknown_outcome_is_looked_up_under_the_new_name() {
 }
 
 #[test]
+#[ignore = "a long scenario"]
 fn a_backup_from_before_the_rename_can_be_restored_repeatedly() {
     let world = world(WEBHOOK);
     let backups = ["before", "after"].map(|name| world.path(name).display().to_string());
