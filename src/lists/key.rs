@@ -2,6 +2,9 @@
 //! appointment.
 //!
 //! Stored keys depend on every detail here. A change would send existing batches again.
+//!
+//! `RECIPIENT` is an HMAC of the number, and `ROW` one of the key cells, the first appointment or
+//! both. Each batch has its own random secret for them.
 
 use std::fmt;
 

@@ -101,16 +101,17 @@ fn the_loyalty_programme_does_not_wait_for_the_morning() {
 #[test]
 #[ignore = "needs sqlite3"]
 fn the_consumer_recipe_sets_a_known_name_with_other_content_aside() {
-    let page = std::fs::read_to_string(manual::path("docs/developers/api.md")).unwrap();
-    let block_with = |text: &str| {
+    let block_with = |page: &str, text: &str| {
+        let page = std::fs::read_to_string(manual::path(page)).unwrap();
         let block = page.split("```").find(|block| block.contains(text));
-        block.expect(text).split_once('\n').unwrap().1
+        block.expect(text).split_once('\n').unwrap().1.to_owned()
     };
-    let recipe = block_with("points.db");
+    let recipe: &str = &block_with("docs/developers/api.md", "points.db");
     let changed = recipe.replace("50", "500");
 
     let without_fingerprints = "CREATE TABLE applied (name TEXT PRIMARY KEY); INSERT INTO applied VALUES ('points for PAYMENT:76')";
-    let upgraded = format!("{without_fingerprints}; {}", block_with("ALTER TABLE"));
+    let upgrade = block_with("docs/administrators/upgrades.md", "ALTER TABLE applied");
+    let upgraded = format!("{without_fingerprints}; {upgrade}");
     for earlier in ["", &upgraded] {
         let folder = tempfile::tempdir().unwrap();
         let points = rusqlite::Connection::open(folder.path().join("points.db")).unwrap();

@@ -4,6 +4,9 @@
 //! A turn moves only as many messages as the fallback can start at once. The backlog therefore
 //! stays at its own destination, which sends it after recovering.
 //!
+//! If only a text was queued, the fallback takes the Alimtalk from the current template, unless the
+//! template's text has changed.
+//!
 //! # Invariants
 //!
 //! - **Only a message that no vendor can have changes its destination.** A message that a vendor

@@ -1,5 +1,10 @@
 //! Rule 1: collects the reminders and marks of one phone number.
 //!
+//! A request that provably never reached the vendor leaves no mark. A mark without a name always
+//! counts as missing. If the file has no row at an erased slot, the booking may have moved: changed
+//! rows with its key cell are listed or, without a key column, all changed rows of its number. A
+//! reminder that was erased without a mark also blocks the slots whose reminders were due by then.
+//!
 //! # Invariants
 //!
 //! - **A mark outlasts the row that had it.** A mark records that an appointment was reminded, held

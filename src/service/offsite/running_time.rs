@@ -1,5 +1,8 @@
 //! The clock by which off-site snapshots age. No wrong date makes it jump, and it never runs ahead
 //! of the real time.
+//!
+//! It follows the server's uptime. Downtime counts only if a time daemon runs, and the time between
+//! a lost server's last snapshot and its restore does not count.
 
 use serde::{Deserialize, Serialize};
 

@@ -4,6 +4,9 @@
 //! Each store describes both schemas as a [`Shape`]. The expected one is the schema that the
 //! migration files define. Objects that only the actual schema has belong to the application.
 //!
+//! SQLite is checked whenever its schema changes. In PostgreSQL, the triggers are checked before
+//! every claim, and the rest every 10 seconds.
+//!
 //! # Invariants
 //!
 //! - **A drifted outbox sends nothing**, except for drift with which release 0.1.0 worked

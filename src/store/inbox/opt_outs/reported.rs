@@ -1,6 +1,9 @@
 //! Opt-outs that a vendor reports. They enter the index in the commit that stores the report or
 //! refusal, so they apply at once and survive a crash. `src/service/maintenance/opt_outs.rs` then
 //! copies them to `suppress`.
+//!
+//! An import does not restore an opt-out that a person has removed, because a hash of each imported
+//! entry is kept until the vendor has not listed it for about `[retention] keys`.
 
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};

@@ -6,6 +6,8 @@
 //! *epoch*, which ends whenever the database may have lost commits. In a new epoch, the agent reads
 //! the log from its beginning.
 //!
+//! Agents read the log four times per second, and before they send a newly claimed message.
+//!
 //! # Invariants
 //!
 //! - **A removal lifts no opt-out that is newer than itself.** Such an opt-out is *renewed*: this

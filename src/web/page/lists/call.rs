@@ -1,5 +1,8 @@
 //! What to tell a customer whose reminder is out of date, and the way to send a listed row's text
 //! by hand.
+//!
+//! A call says that an appointment has moved only if the update found that move. The customer's
+//! other appointments are only shown beside it.
 
 use jiff::civil::DateTime;
 use minijinja::context;

@@ -2,6 +2,9 @@
 //! status, and `COLUMN!=VALUE` for any value without a tick. So a status that appears later has
 //! neither. It gets a yes and a no instead of a tick box, and there is no preview until one of them
 //! is chosen: a box that nobody noticed would cancel the reminder of a confirmed appointment.
+//!
+//! The proposed values are those that the list has sent before, or else a word such as `Booked`, or
+//! the most frequent value.
 
 use std::collections::BTreeMap;
 

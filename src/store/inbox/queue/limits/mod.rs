@@ -5,6 +5,9 @@
 //! numbered, and a quota of N is used up if the Nth latest is within its window. `same_text` and
 //! `per_recipient` count them by when they were meant to go, so that a backlog is not taken for a
 //! runaway job.
+//!
+//! Admissions store only keyed hashes. They are deleted after the longest period, or once an
+//! outage's backlog is gone. Downtime counts as elapsed time once the clock is trusted.
 
 mod recent;
 mod repeats;
