@@ -3,6 +3,8 @@
 //! Without `--before`, a new row whose time has passed is unused input, even after it disappears.
 //! If two runs overlap, the older list never replaces the newer one, even across a restart of the
 //! agent.
+//!
+//! An invalid row is unused input until it changes or disappears. A run reports up to 200 rows.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Notices a clock or a time zone under which a query selects old events as if they were new.
+//!
+//! A clock that is far behind the last success is accepted only if the kernel or another host
+//! confirms it. Running steadily for ten minutes is not enough.
 
 use super::Session;
 use crate::base::clock;

@@ -7,6 +7,11 @@
 //! Each commit therefore names the last record that was consumed. The partition was rewritten if
 //! another record has that offset later, or if a committed record lies between it and the committed
 //! offset, where there were only aborted records and transaction markers.
+//!
+//! Reused offsets go unnoticed if retention or compaction has deleted the last consumed record, or
+//! if a transaction marker now has its offset. They also go unnoticed in a partition without an
+//! anchor: one that has had no record since `init`, since the group's offsets were reset, or since
+//! an upgrade from a release that stored no anchors.
 
 use std::collections::BTreeMap;
 

@@ -5,6 +5,8 @@
 //! pause, and consuming resumes at the committed offsets. The outbox deduplicates what it has
 //! already stored.
 //!
+//! A new partition is found within about a minute, and is read from its beginning.
+//!
 //! # Invariants
 //!
 //! - An offset is committed only after each record before it is stored or parked.

@@ -2,6 +2,8 @@
 //!
 //! Owning a partition and fetching it are separate. A rebalance leaves every partition paused until
 //! [`Group::fetch_from`] names its offset, so librdkafka never chooses one.
+//!
+//! Before librdkafka 2.3.0, a request for offsets can ignore its timeout.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -3,6 +3,9 @@
 //! This file chooses the correction for each key, and asks the vendors and the shared outbox
 //! whether another version may still reach the customer. The turn that releases the correction
 //! tests the inbox again, and cancels the other versions (`batch.rs`).
+//!
+//! Versions that have expired, or have provably failed on every channel, are marked as handled and
+//! can no longer be resent.
 
 use std::collections::{HashMap, HashSet};
 

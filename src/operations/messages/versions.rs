@@ -1,4 +1,7 @@
 //! What a release does about the other versions of a message's key.
+//!
+//! Under `keep_first`, a bulk release sends no version if another is queued or may have arrived, or
+//! if the original is not in this agent's inbox.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};

@@ -1,4 +1,6 @@
 //! `source reassign`: reassigns the messages that a lost agent had claimed in a shared outbox.
+//!
+//! A reassigned message keeps its holds, which apply again after `settle --not-sent`.
 
 use std::time::Duration;
 

@@ -3,6 +3,9 @@
 //! A renamed column looks like a lost one beside a new one, and so does an unrelated migration.
 //! Only a row can tell the two apart: it is held if a new column has a value that fits a lost one.
 //! `source add` accepts the table as it is, which ends the comparison.
+//!
+//! If such a row may be a request whose column `action` was renamed, the waiting message with its
+//! key is held too.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -11,6 +11,9 @@
 //!
 //! Some cases that the manual leaves out:
 //!
+//! - After a restore, the source sends again only once `adopt` has read the table. Every unknown
+//!   row that it finds is HELD, whatever its creation time. A rescheduled message gets its new time
+//!   but stays HELD, and so it does after `source add --existing hold`.
 //! - If a row's `dedup_key` is changed after it was read, and the table is read again, the row is
 //!   HELD under its new key.
 //! - If a cancellation has its key with extra spaces, or as bytes, the waiting message is HELD with

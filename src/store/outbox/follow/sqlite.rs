@@ -1,4 +1,8 @@
 //! Reads `onceward_log` in an application's SQLite file.
+//!
+//! The file cannot be read while a crashed application has left a hot journal, or a `-wal` without
+//! its `-shm`, because recovery would write. If another agent follows the file too, the source is
+//! unusable, and the rows that wait meanwhile are HELD once that agent has gone.
 
 use std::path::{Path, PathBuf};
 

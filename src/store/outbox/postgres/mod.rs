@@ -1,5 +1,8 @@
 //! An outbox in PostgreSQL, which several agents share. `schema.postgres.sql` has its tables.
 //!
+//! The application may insert into all columns of the outbox, because an ORM names them all. A
+//! trigger keeps it from claiming a row.
+//!
 //! # Ownership
 //!
 //! A claim makes a PENDING row PUBLISHING, and writes the agent to `claimed_by`. The agent ingests

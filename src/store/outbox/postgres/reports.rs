@@ -3,6 +3,9 @@
 //! An opt-out in a report for another agent applies at once if the outbox row still has the
 //! recipient, and otherwise when the sending agent next runs. For this purpose, an HTTP destination
 //! with `reports.opted_out` and `reports.vendor_ref` also stores the vendor's ids in the database.
+//!
+//! While the database is unreachable, reports for other agents stay unconfirmed at the vendor, and
+//! `settle --not-sent` and `resend` refuse messages that may have one.
 
 use std::collections::HashSet;
 
