@@ -1,5 +1,7 @@
 //! The OAuth2 client credentials grant (RFC 6749, section 4.4). A login carries no message, so
 //! every failure is *not sent*.
+//!
+//! A token is renewed before it expires, and after a 401.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;

@@ -3,6 +3,10 @@
 //!
 //! Alimtalk's idempotency key is not used: it lasts only 10 minutes, and a repeat does not tell the
 //! first outcome.
+//!
+//! The length of an Alimtalk with an item list is left to NHN to check, because its documents give
+//! 700, 1,000 and 1,300 characters as the limit. Even with a webhook, the result of a fallback
+//! arrives only by polling.
 
 mod codes;
 mod cursor;

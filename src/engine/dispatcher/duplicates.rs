@@ -9,6 +9,12 @@
 //! | is dropped by `enqueue` or the API | in `operations/messages/enqueue.rs` |
 //! | is dropped while a followed table is copied | in `relay/follow.rs` |
 //! | becomes an outbox row, which the inbox ignores | in `relay/exchange.rs`, once the row is marked |
+//!
+//! A SQLite outbox shows the agent only a repeat whose first row was deleted, whose key was
+//! imported, or whose JSON differs only in its formatting. A shared outbox shows it only a row
+//! whose key PostgreSQL has forgotten. Nothing is counted while the agent is stopped. Dry runs,
+//! repeated requests to cancel or reschedule, the rows that a followed table has when it is added,
+//! and rows that the agent reads again after a crash or a restore are not counted either.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -7,6 +7,12 @@
 //! If only a text was queued, the fallback takes the Alimtalk from the current template, unless the
 //! template's text has changed.
 //!
+//! Moved messages return if the fallback is down too. Messages that an earlier route assigned to
+//! the fallback move to the route's destination by the same rules. A message that names the
+//! fallback stays there, but choosing the route's own destination for a list or on the page does
+//! not count as naming it. The delay `fallback_after` starts again when the agent restarts. From a
+//! shared outbox, an agent that is failing over also claims the messages that cannot move.
+//!
 //! # Invariants
 //!
 //! - **Only a message that no vendor can have changes its destination.** A message that a vendor

@@ -4,6 +4,9 @@
 //! Everything that a vendor says about a message is stored as a report. If such a write reveals
 //! account trouble or an opt-out, it leaves a `Signal`, which is handled here in the same turn,
 //! before the next claim.
+//!
+//! A rising balance or a changed secret file starts a trial of a closed account at once. Late
+//! reports about earlier messages do not close a destination again after it has reopened.
 
 use std::borrow::Cow;
 

@@ -1,5 +1,7 @@
 //! `adopt --moved`: continues from a final backup as the same agent, so that nothing needs a
 //! review.
+//!
+//! The messages of a source that cannot be read are held, because it may have their cancellations.
 
 use serde::{Deserialize, Serialize};
 

@@ -9,6 +9,10 @@
 //! (`src/service/offsite/`) records only what this server has done. Only these two commands write
 //! that file, and the agent reads it for its problems.
 //!
+//! A missing repository is not created if this server has used one at that place before, or if its
+//! folder is on the file system of the state directory, `/` or `/run`. Both cases look like an
+//! unmounted disk. An administrator can still create it with `restic init`.
+//!
 //! # Invariants
 //!
 //! - **An off-site copy counts only once it was read back.** The proven snapshot never expires.

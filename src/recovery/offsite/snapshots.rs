@@ -3,6 +3,11 @@
 //!
 //! A branch is restic's host name. Its snapshots are ordered by a counter and age by its running
 //! time, so their dates decide nothing.
+//!
+//! A server continues a branch after a planned move, after `restore --offsite`, and after any
+//! restore that keeps `offsite.json`. A new server that finds its host name taken stores its
+//! snapshots as `NAME-2`. Restoring `NAME` merges the two branches, and the next expiry deletes
+//! `NAME-2`. Restoring only `NAME-2` does not end the problem.
 
 use std::collections::{BTreeMap, HashSet};
 

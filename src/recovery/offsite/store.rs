@@ -3,6 +3,11 @@
 //!
 //! Snapshots are page copies, which include the unused parts of pages. So one from before a scrub
 //! can have deleted text.
+//!
+//! Nothing is stored or expired if the agent has never had a message or an opt-out, waits for
+//! `adopt` or is retired, or if a database fails SQLite's integrity check. A scrub causes a new
+//! snapshot. A proof is due in the first run, weekly, and in each run after one has failed. While
+//! another server has locked the repository, a run exits with 75.
 
 use std::fs::File;
 use std::path::Path;

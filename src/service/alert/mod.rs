@@ -9,6 +9,9 @@
 //! surveys the problems. `ongoing.rs` decides which of those become alerts, and `memory.rs` which
 //! alerts are due. The thread delivers them together, and then stores its history in `inbox.db`. An
 //! alert can therefore be repeated after a crash.
+//!
+//! Retries back off from 5 seconds to 2 minutes, and `Retry-After` is honoured up to an hour. If an
+//! alert had to wait, its messages are counted again, and it is dropped if none is left.
 
 mod failed_start;
 mod heartbeat;

@@ -1,5 +1,9 @@
 //! Records the HTML documents that a destination has returned in response to messages. They may
 //! come from a captive portal.
+//!
+//! Without an `accepted` rule, such a message becomes ERROR if the destination has ever accepted a
+//! message with a response that was not HTML. Otherwise it is SENT, because some gateways always
+//! return a page.
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 use serde::{Deserialize, Serialize};

@@ -12,6 +12,12 @@
 //! *candidates*: the destinations that may be its successor. They inherit its opt-outs, but not its
 //! messages.
 //!
+//! If two names are swapped, or another destination takes the old name, messages follow their
+//! account, except unsent ones whose route still has the old name. Opt-outs with that name then
+//! cover both destinations. The opt-outs of a removed destination cover the other destinations of
+//! its account. An opt-out keeps the name under which it was added, and after a plain rename it can
+//! be removed under either name.
+//!
 //! # Invariants
 //!
 //! - **A destination is its account, not its name.** `relabel.rs` gives its rows in `inbox.db` the
