@@ -1,6 +1,8 @@
 //! The code that confirms a preview: `TIME.DIGEST`, then `.xDEADLINE` and, for an update,
 //! `.rREVISION`. It carries the times that the preview showed, because a relative time would be
 //! later by now.
+//!
+//! The revision makes `--confirm` refuse an update if somebody else has uploaded since its preview.
 
 use ring::digest::Context;
 

@@ -3,6 +3,10 @@
 //! A row's deduplication key is a digest under the batch's secret, which is part of its
 //! `Definition`. With another secret, every row would look new and be sent again.
 //!
+//! An upload is refused while PostgreSQL is down, and after a database failover until every agent
+//! has reconciled. After a change of `[agent] region`, an upload needs a country code for each
+//! number that would now be read differently.
+//!
 //! # Invariants
 //!
 //! - **A list's keys never change.** `save` stores the secret in every database that gets the

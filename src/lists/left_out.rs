@@ -1,5 +1,12 @@
 //! The rows that get no message although their customers may expect one. The preview names them,
 //! and the batch keeps them.
+//!
+//! A listed row needs no call if it is cancelled, or if a reminder with its name or text was sent
+//! for its slot. If the reminded name is no longer known, the row is only listed.
+//!
+//! A stored row stays until an upload corrects or drops it, or `[retention] bodies` has passed. A
+//! row without a valid number could be anybody's, so every `erase` removes the names of all such
+//! rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 

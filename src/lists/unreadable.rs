@@ -1,5 +1,9 @@
 //! What can still be read of the invalid rows of a file. An update must not take their messages for
 //! those of deleted rows.
+//!
+//! A waiting message without a valid row is held if an invalid row has its number. If that row's
+//! number is itself invalid, every such message is held, unless its time and its name or key cell
+//! rule the row out.
 
 use std::collections::BTreeSet;
 

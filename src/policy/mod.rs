@@ -13,6 +13,10 @@
 //! 5. Advertising waits for its sending hours (`window.rs`, `kakao_hours.rs`).
 //!
 //! Opt-outs need the database, so callers look them up and pass them to `consent.rs`.
+//!
+//! Rule 2 has an exception: a transactional message goes on time if it was inserted while the agent
+//! was monitoring the clock, and the clock has not jumped since. For ten minutes after a jump, this
+//! applies only to messages that would otherwise expire.
 
 pub(crate) mod channel;
 pub mod consent;

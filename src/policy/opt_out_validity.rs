@@ -1,5 +1,9 @@
 //! Whether an opt-out can match any message under the current settings. Commands, `check` and
 //! alerts share these rules.
+//!
+//! If the settings have both BizPpurio and an HTTP destination that uses an uncommon `type`, an
+//! opt-out of that type must name the HTTP destination. So must an opt-out whose id looks like a
+//! damaged phone number.
 
 use serde::{Deserialize, Serialize};
 

@@ -5,6 +5,10 @@
 //! rows with its key cell are listed or, without a key column, all changed rows of its number. A
 //! reminder that was erased without a mark also blocks the slots whose reminders were due by then.
 //!
+//! A text that is sent from a call's page leaves a mark. So does a rejected reminder, because it
+//! can be resent. After erasure or retention, a mark still says that its slot was reminded, but not
+//! for whom.
+//!
 //! # Invariants
 //!
 //! - **A mark outlasts the row that had it.** A mark records that an appointment was reminded, held

@@ -6,6 +6,11 @@
 //! its customer, unless a reminder of the new time goes soon enough to *supersede* it.
 //!
 //! `changes.rs` reports the plan, `causes.rs` explains its removals, and `apply.rs` writes it.
+//!
+//! No call is needed if the appointment is over, or if a delivered reminder was only reworded. If a
+//! due reminder moves while it is in doubt, its customer needs a call even after it is SENT,
+//! because the vendor may have the old text. A removed reminder returns only for a row with the
+//! same time and name.
 
 mod apply;
 mod causes;

@@ -1,5 +1,10 @@
 //! A list to send to: one sheet, one phone column, and columns that fill variables. Unlike a list
 //! of opt-outs, it is read narrowly, because a wrong guess would send a message to a stranger.
+//!
+//! A row is invalid if it starts a table with other columns, or if stray quotes have joined it with
+//! the next rows. A CSV row with more fields than the headings is invalid if more than the phone
+//! column is used. One with fewer fields is invalid if a column after the phone column is used, and
+//! is otherwise sent with a warning.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;

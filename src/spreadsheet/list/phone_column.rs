@@ -1,5 +1,9 @@
 //! Chooses the sheet and the phone column of a mailing. Whenever the choice would be a guess, the
 //! user has to make it.
+//!
+//! An empty or hidden column, or one with a heading such as `Staff phone`, needs `--column`. In a
+//! file without headings, the numbers need a leading 0, a `+` or hyphens, so that they cannot be
+//! ids.
 
 use super::heading::{Heading, comparable};
 use super::layout::{Column, Layout};

@@ -1,6 +1,10 @@
 //! Finds the columns that may say whether a row still applies. No list of words can know every way
 //! to write "cancelled", so the rule is that such a column has few different values, and a person
 //! looks at them.
+//!
+//! The preview counts the values of such a column. The page asks which of them to send, and also
+//! asks about a column that used to have one value and now has several. A status that contains `=`
+//! cannot be chosen.
 
 use std::collections::{BTreeMap, BTreeSet};
 

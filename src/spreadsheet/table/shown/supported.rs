@@ -3,6 +3,10 @@
 //!
 //! Each section of a format code is reduced to its *shape*: its symbols, with `§` for literal text.
 //! The format is supported if every shape matches a known pattern for a number, a date or a time.
+//!
+//! That excludes scaling, numbers in words, fractions, exponents, elapsed time, minutes without an
+//! hour, a month's name after the hour, and languages other than English and Korean, or other
+//! calendars.
 
 use crate::base::text::pattern::is_match;
 
