@@ -3,9 +3,6 @@
 //! After an unknown outcome that the link may have caused, an adapter is not ready until a login or
 //! a read has succeeded. A captive portal or a silent link then costs only the messages that were
 //! in flight.
-//!
-//! A destination that cannot be probed relies on `close_after_unknown`. After that many unknown
-//! outcomes, it tries one message every 1 to 60 minutes.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -4,7 +4,7 @@
 //! If two runs overlap, the older list never replaces the newer one, even across a restart of the
 //! agent.
 //!
-//! An invalid row is unused input until it changes or disappears. A run reports up to 200 rows.
+//! An invalid row is unused input until it changes or disappears.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,4 @@
 //! Records the outcome of a run.
-//!
-//! A job is overdue once it has had no success for its `overdue` time. After the agent starts, it
-//! has that time, but at most an hour, to catch up (`src/service/problems/jobs.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -4,8 +4,7 @@
 //! `Definition`. With another secret, every row would look new and be sent again.
 //!
 //! An upload is refused while PostgreSQL is down, and after a database failover until every agent
-//! has reconciled. After a change of `[agent] region`, an upload needs a country code for each
-//! number that would now be read differently.
+//! has reconciled.
 //!
 //! # Invariants
 //!

@@ -5,9 +5,6 @@
 //!
 //! `RECIPIENT` is an HMAC of the number, and `ROW` one of the key cells, the first appointment or
 //! both. Each batch has its own random secret for them.
-//!
-//! An upload whose `--key-column` differs from the batch's is refused, because every row would get
-//! a new key.
 
 use std::fmt;
 

@@ -2,7 +2,7 @@
 //!
 //! An update that changes no message can still change the list's times, deadline and class. They
 //! are saved only if the update is confirmed, and the deadline is in the future and after the send
-//! time. The exit code is 0 either way.
+//! time.
 
 use std::collections::BTreeSet;
 

@@ -2,8 +2,7 @@
 //!
 //! A date such as `1/5` needs its weekday, or another date in the column that has only one reading
 //! (`12/28`) and none in the opposite order (`28/12`). With Korean words and no year it has the
-//! month first, but also needs its weekday if the column has the day first. The preview warns if a
-//! workbook's date is more than half a year ago, because the sheet may not show its year.
+//! month first, but also needs its weekday if the column has the day first.
 
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;

@@ -1,9 +1,5 @@
 //! Notices that the status of an appointment has changed, without knowing what any status means.
 //! Each waiting row keeps a short digest of the cells that may be its status.
-//!
-//! A column may be a status if it has at most 12 different values that are not mostly dates or ids,
-//! or at most 40 under a heading such as `Status`. A change under a heading such as `Doctor` gets
-//! no warning.
 
 use std::collections::{BTreeMap, BTreeSet};
 

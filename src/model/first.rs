@@ -5,9 +5,6 @@
 //! first, a repeat is ignored like any duplicate. A repeat has the same kind and recipient, and the
 //! first message is neither PARKED nor FAILED. Once retention or `erase` has wiped the first
 //! message, only the kind is compared.
-//!
-//! A later text is also HELD if a restore has left the first message in doubt, because it may have
-//! failed. So is the first later text for a key that `source add --existing skip` has skipped.
 
 use super::lifecycle::Status;
 use super::message::Message;

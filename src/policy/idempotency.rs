@@ -5,6 +5,12 @@
 //! and the end of its idempotency window. Before a retry, `Receiver::time_left` compares that
 //! record with the current settings and clocks.
 //!
+//! Retries under an idempotency key continue after a 429 or a failed connection. They end in ERROR
+//! if the destination's `name`, `url`, `headers`, `auth`, `secrets`, `body` or idempotency settings
+//! change, or if the server reboots, because the elapsed time is then unknown. They also end in
+//! ERROR if the message is held, is cancelled or expires, if its recipient opts out, or if it comes
+//! from a PostgreSQL outbox and the agent stops or has to reconcile.
+//!
 //! # Invariants
 //!
 //! - A retry goes only to the receiver that may have the request, with the same key.

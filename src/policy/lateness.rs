@@ -1,7 +1,4 @@
 //! The rules for messages that are late, as after an outage: quiet hours, and a route's `max_age`.
-//!
-//! The quiet hours can also delay a message that is not late: it may wait behind a late one with
-//! the same `ordering_key` or, in a shared outbox, until the backlog has been claimed.
 
 use jiff::ToSpan;
 

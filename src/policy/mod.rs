@@ -14,9 +14,7 @@
 //!
 //! Opt-outs need the database, so callers look them up and pass them to `consent.rs`.
 //!
-//! Rule 2 has an exception: a transactional message goes on time if it was inserted while the agent
-//! was monitoring the clock, and the clock has not jumped since. For ten minutes after a jump, this
-//! applies only to messages that would otherwise expire.
+//! The dispatcher can waive rule 2 for a transactional message (`src/engine/dispatcher/epoch.rs`).
 
 pub(crate) mod channel;
 pub mod consent;

@@ -1,4 +1,7 @@
 //! `[listen] public_url`: the address of the page behind a TLS proxy.
+//!
+//! It cannot have a path, because other applications on the same origin could act with the page's
+//! logins.
 
 use std::fmt;
 

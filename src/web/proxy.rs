@@ -3,9 +3,6 @@
 //! The proxy connects from this machine, but its clients are strangers. They reach only the page
 //! and the vendors' webhooks, which check their own credentials. Forwarding headers can only take
 //! trust away, so forging one gains nothing.
-//!
-//! `public_url` cannot have a path, because other applications on the same origin could act with
-//! the page's logins.
 
 use onceward_wire::{Answer, Head};
 

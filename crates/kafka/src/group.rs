@@ -2,8 +2,6 @@
 //!
 //! Owning a partition and fetching it are separate. A rebalance leaves every partition paused until
 //! [`Group::fetch_from`] names its offset, so librdkafka never chooses one.
-//!
-//! Before librdkafka 2.3.0, a request for offsets can ignore its timeout.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -170,7 +168,7 @@ impl Group {
         while self.watermarks.poll(Duration::ZERO).is_some() {}
 
         // Refresh the metadata: before 2.3.0, librdkafka would keep asking a former leader for
-        // minutes.
+        // minutes, whatever the timeout.
         self.watermarks
             .fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT)
             .map_err(cannot("reach Kafka"))?;

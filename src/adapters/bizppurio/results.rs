@@ -1,10 +1,6 @@
 //! Polls reports with `/v1/result/request`. `/v1/result/confirm` deletes them at the vendor, so it
 //! is called after our commit. `/v2/report` asks the vendor to post a missed report to the webhook
 //! again.
-//!
-//! The vendor accepts messages without credit, and says so only in their reports. To notice that
-//! early, the agent polls up to six times as often under load. With a webhook, it asks again for a
-//! report that is five minutes late, for up to four days.
 
 use serde_json::{Value, json};
 

@@ -1,8 +1,4 @@
 //! A response's body as the rules see it, and the patterns that test its text.
-//!
-//! A body is decoded as UTF-8, by its byte order mark, or by the `charset` of its `Content-Type`. A
-//! code is stored only if it has at most 64 characters, all of them letters, digits or `_-.:/`, and
-//! no more than eight of them digits.
 
 use regex_lite::Regex;
 use serde_json::Value;

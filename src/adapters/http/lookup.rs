@@ -1,7 +1,4 @@
 //! `lookup`: what a status endpoint says about a message whose outcome is unknown.
-//!
-//! `never_received` does not resend a message whose retries an operator has stopped, or one that
-//! became ERROR before the destination's `url`, `headers`, `auth`, `secrets` or `body` changed.
 
 use std::time::Duration;
 

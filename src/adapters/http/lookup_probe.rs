@@ -5,8 +5,7 @@
 //! passed once, a message is risked now and then. If one is accepted, failed lookups are ignored
 //! from then on, until one passes.
 //!
-//! A probe fails on a timeout, on status 301 to 303 or 511, and on a web page with status 2xx. A
-//! message is risked after the 8th failed probe, the 16th, the 32nd and so on.
+//! A message is risked after the 8th failed probe, the 16th, the 32nd and so on.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

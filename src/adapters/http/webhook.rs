@@ -1,6 +1,4 @@
 //! `reports`: delivery reports that the vendor posts, in a format that the settings describe.
-//!
-//! If no entry of a request is readable, the response is 422.
 
 use std::slice;
 

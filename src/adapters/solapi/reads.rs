@@ -1,7 +1,5 @@
 //! The rate limit for reads, which Solapi counts separately from sends. The figure is from the
 //! manual of its sister brand CoolSMS.
-//!
-//! The limit does not apply if the destination's `rate` is empty.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};

@@ -6,10 +6,6 @@
 //! synchronised, when the clock of a database server or a vendor agrees, or after ten minutes
 //! without a jump. Each call of [`now`] detects jumps by comparing the wall clock with [`mono`].
 //!
-//! The ten minutes survive a restart of the agent, but not a reboot. A vendor agrees if the `Date`
-//! header of a successful response is within 30 seconds. A server on the same host shares the
-//! clock, and does not count.
-//!
 //! # Invariants
 //!
 //! - Only this module reads the wall clock. `clippy.toml` bans `SystemTime::now` elsewhere.

@@ -12,12 +12,6 @@
 //! `Turn::finish` can overrule this: a report wins, and a message in doubt ends only as SENT or
 //! ERROR.
 //!
-//! Retries under an idempotency key continue after a 429 or a failed connection. They end in ERROR
-//! if the destination's `name`, `url`, `headers`, `auth`, `secrets`, `body` or idempotency settings
-//! change, or if the server reboots, because the elapsed time is then unknown. They also end in
-//! ERROR if the message is held, is cancelled or expires, if its recipient opts out, or if it comes
-//! from a PostgreSQL outbox and the agent stops or has to reconcile.
-//!
 //! # Invariant
 //!
 //! **An unknown outcome is not retried.** `Outcome::NotSent` cannot be built without a

@@ -3,8 +3,6 @@
 //!
 //! A worker has no state of its own, and never retries. It reports each outcome to the dispatcher,
 //! which decides what follows.
-//!
-//! A failed probe is repeated at least once a minute, and a vendor's balance is read every minute.
 
 mod lookup;
 mod own_vendor;

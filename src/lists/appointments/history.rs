@@ -1,13 +1,12 @@
 //! Rule 1: collects the reminders and marks of one phone number.
 //!
-//! A request that provably never reached the vendor leaves no mark. A mark without a name always
-//! counts as missing. If the file has no row at an erased slot, the booking may have moved: changed
-//! rows with its key cell are listed or, without a key column, all changed rows of its number. A
-//! reminder that was erased without a mark also blocks the slots whose reminders were due by then.
-//!
-//! A text that is sent from a call's page leaves a mark. So does a rejected reminder, because it
-//! can be resent. After erasure or retention, a mark still says that its slot was reminded, but not
-//! for whom.
+//! - A rejected reminder leaves a mark, because it can be resent, and so does a text that is sent
+//!   from a call's page. A request that provably never reached the vendor leaves none.
+//! - After erasure or retention, a mark says that its slot was reminded, but not for whom. No row
+//!   can match its name, so it always counts as a mark whose row is missing from the file.
+//! - If the file has no row at an erased slot, the booking may have moved. Changed rows with its
+//!   key cell are then listed or, without a key column, all changed rows of its number.
+//! - A reminder that was erased without a mark blocks the slots whose reminders were due by then.
 //!
 //! # Invariants
 //!

@@ -3,8 +3,7 @@
 //! One number can have a whole list, so `Rule::new` indexes the marks once, and every question
 //! about a row is a lookup.
 //!
-//! People with the same name at one slot are told apart by the other cells that the text quotes. In
-//! a shared outbox, a row that would be held is listed instead.
+//! People with the same name at one slot are told apart by the other cells that the text quotes.
 
 use std::collections::{BTreeMap, BTreeSet};
 

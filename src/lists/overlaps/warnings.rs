@@ -1,9 +1,5 @@
 //! Decides which overlaps with other batches are reported, and words their warnings. Nothing here
 //! changes what is sent.
-//!
-//! An overlap is any other message with the same number and appointment or, without appointments,
-//! the same number and text. A customer at a different time counts only if the batches overlap
-//! otherwise, share some days, or the file has nobody else.
 
 use std::collections::{BTreeMap, BTreeSet};
 

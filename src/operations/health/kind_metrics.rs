@@ -3,9 +3,6 @@
 //!
 //! Kinds come from applications and could be anything. So only the busiest kinds that look like
 //! names get their own series, and the others share `OTHER`.
-//!
-//! In the totals by destination, a removed destination keeps its series, and one that was never
-//! configured counts as `OTHER`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,7 +1,4 @@
 //! `purge`: deletes at once what retention would delete in small steps over the next days.
-//!
-//! For `[retention] undecided`, only days on which the agent ran with a trusted clock count, here
-//! too. So a clock that jumps a year ahead adds only one day.
 
 use std::path::PathBuf;
 use std::time::Duration;

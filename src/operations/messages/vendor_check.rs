@@ -5,6 +5,9 @@
 //! message, and stores what it learns in the inbox. It decides nothing from the answers itself:
 //! after each step, it asks `src/store/inbox/doubt/objection.rs` again.
 //!
+//! A failed lookup at the message's destination or its fallback refuses the message. Other
+//! destinations that could send it are asked too, but their failures are ignored.
+//!
 //! # Invariants
 //!
 //! - **No answer is not a "no".** If a vendor that may have the message cannot be asked, the

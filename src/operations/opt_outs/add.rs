@@ -1,7 +1,4 @@
 //! `suppress add` and `suppress import`.
-//!
-//! An unassigned number is accepted. A number that has lost digits is refused, and so is an
-//! abbreviation such as `010-0000-0001/0002`.
 
 use std::collections::HashSet;
 

@@ -6,8 +6,8 @@
 //!
 //! A server continues a branch after a planned move, after `restore --offsite`, and after any
 //! restore that keeps `offsite.json`. A new server that finds its host name taken stores its
-//! snapshots as `NAME-2`. Restoring `NAME` merges the two branches, and the next expiry deletes
-//! `NAME-2`. Restoring only `NAME-2` does not end the problem.
+//! snapshots as `NAME-2`, and raises `OFFSITE_FAILING` until `NAME` is restored. That merges the
+//! two branches, and the next expiry deletes `NAME-2`.
 
 use std::collections::{BTreeMap, HashSet};
 

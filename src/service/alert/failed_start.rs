@@ -1,8 +1,5 @@
 //! The alert about a start that has failed. It uses the last settings that worked, because the
 //! current ones may be the cause.
-//!
-//! A crash loop raises one alert, or one every 15 minutes if the agent dies before it can record
-//! that.
 
 use std::path::Path;
 use std::time::Duration;

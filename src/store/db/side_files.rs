@@ -1,9 +1,5 @@
 //! The `-wal` and `-shm` files of a database that other programs open too. All of them must use the
 //! same two files.
-//!
-//! A read-only user cannot create them, and SQLite does not open the database without them. So
-//! Onceward leaves those of `inbox.db` in place when it stops. They disappear if root opens the
-//! file in sqlite3 without `-readonly`, and `onceward status` creates them again.
 
 use std::fs::{File, Metadata, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};

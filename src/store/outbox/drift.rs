@@ -5,7 +5,7 @@
 //! migration files define. Objects that only the actual schema has belong to the application.
 //!
 //! SQLite is checked whenever its schema changes. In PostgreSQL, the triggers are checked before
-//! every claim, and the rest every 10 seconds.
+//! every claim, and the rest on a timer.
 //!
 //! # Invariants
 //!

@@ -1,8 +1,7 @@
 //! `resend`: sends a failed message again, as a copy with its own row, key and id.
 //!
-//! Before an undelivered message is resent, the waiting delivery reports are fetched, even for
-//! `--dry-run`, and the request is refused if that fails. A message is also refused if it was
-//! retried after an ERROR, or has a report from a vendor from which it had been moved away.
+//! A message is refused if it was retried after an ERROR, or has a report from a vendor from which
+//! it had been moved away.
 //!
 //! # Invariants
 //!

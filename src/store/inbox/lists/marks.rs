@@ -1,8 +1,7 @@
 //! The table `mark`. A *mark* records that an appointment was reminded, held or cancelled, and
 //! `src/lists/appointments/` judges every changed row of a list by the marks of its number.
 //!
-//! A mark has no readable number or name. It survives a restore, and is deleted about four days
-//! after the appointment.
+//! A mark has no readable number or name, and survives a restore.
 //!
 //! # Invariants
 //!

@@ -1,8 +1,5 @@
 //! Tracks how much of the opt-out index was published to each shared outbox. The cursor is an
 //! `opt_out.entry`, which is never reused.
-//!
-//! An agent publishes its existing list before it first claims a message, and its new opt-outs
-//! before it hands any message back.
 
 use rusqlite::Connection;
 

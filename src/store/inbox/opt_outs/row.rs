@@ -1,6 +1,4 @@
 //! An opt-out as both databases store it, and its normalised form in the index.
-//!
-//! `suppress` refuses an insert with an invalid class, even with `OR IGNORE`.
 
 use rusqlite::ToSql;
 

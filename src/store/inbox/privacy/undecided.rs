@@ -1,5 +1,8 @@
 //! `[retention] undecided`: ends the messages that have waited too long for a person. Their keys
 //! stay.
+//!
+//! Only days on which the agent ran with a trusted clock count, also for `purge`. So a clock that
+//! jumps a year ahead adds only one day.
 
 use std::time::Duration;
 

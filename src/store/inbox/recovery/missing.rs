@@ -1,9 +1,5 @@
 //! The period whose history a restore has lost. Until an operator has accounted for it, any row of
 //! a list may have been sent in it.
-//!
-//! If a reminder was moved and then sent in that period, a report or a lookup marks it SENT with
-//! the appointment that the backup has. If it was not yet due in the backup, an update of its list
-//! asks for a call to the customer.
 
 use jiff::tz::TimeZone;
 use rusqlite::{Connection, Result};

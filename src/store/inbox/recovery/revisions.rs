@@ -1,8 +1,7 @@
 //! The column `inbox.revision`, and what becomes of a message whose histories have forked.
 //!
 //! A change is a new time or text, a removal or return by an update of a list, or a hold other than
-//! the restore's. A copy that has all the changes of the other, and more, wins. Forked copies are
-//! not held if both were last removed from their list.
+//! the restore's. Forked copies are not held if both were last removed from their list.
 //!
 //! If two copies of a message that release 0.3.0 wrote were changed differently, the message is
 //! held with `ROW_CHANGED`.

@@ -6,7 +6,7 @@
 //! *epoch*, which ends whenever the database may have lost commits. In a new epoch, the agent reads
 //! the log from its beginning.
 //!
-//! Agents read the log four times per second, and before they send a newly claimed message.
+//! An agent reads the log at each poll of the outbox, and before it sends a newly claimed message.
 //!
 //! # Invariants
 //!

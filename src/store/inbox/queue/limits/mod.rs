@@ -8,9 +8,6 @@
 //!
 //! Admissions store only keyed hashes. They are deleted after the longest period, or once an
 //! outage's backlog is gone. Downtime counts as elapsed time once the clock is trusted.
-//!
-//! Each limit raises one alert for each destination. The messages that it holds later are
-//! summarised once per `[alert] interval`.
 
 mod recent;
 mod repeats;

@@ -4,14 +4,8 @@
 //! has the message, the answer settles it and is stored as a report. If the vendor never received
 //! it, it is requeued, unless `src/store/inbox/doubt/objection.rs` objects.
 //!
-//! A search starts a day before the message was created, in case the clock was ahead. Polls and
-//! lookups use at most half of the workers, and an unknown outcome that they settle no longer
-//! counts towards `close_after_unknown`.
-//!
-//! After a restore, the first three copies that may have been made of a message are looked up too.
-//! `release` and `settle --not-sent` are refused while the lookup at its destination or its
-//! fallback fails. They also ask the other destinations that could send it, but ignore failures
-//! there.
+//! A search starts a day before the message was created, in case the clock was ahead. An unknown
+//! outcome that a lookup settles no longer counts towards `close_after_unknown`.
 
 mod findings;
 

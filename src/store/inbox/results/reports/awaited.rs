@@ -1,5 +1,8 @@
 //! Tracks accepted messages whose vendor provides a report only when the agent asks for it by the
 //! vendor's message id.
+//!
+//! With BizPpurio's webhook, that is a report that is five minutes late. It is asked for again for
+//! up to four days.
 
 use std::time::Duration;
 
