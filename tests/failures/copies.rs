@@ -191,7 +191,16 @@ fn f26_an_old_copy_of_the_databases_sends_nothing_until_adopt() {
     assert!(agent.log().contains("onceward adopt"), "{}", agent.log());
     let new = world.insert("new");
     let status = world.command(&["status"]).out;
-    assert!(status.contains("onceward adopt"), "{status}");
+    // Whoever runs only the suggested command must not resume sending without the lost opt-outs.
+    assert!(
+        status.contains("Sending is suspended: ") && !status.contains("onceward adopt"),
+        "{status}"
+    );
+    let advice = world.command(&["check"]).text();
+    assert!(
+        advice.contains("opt-outs") && advice.contains("onceward adopt"),
+        "{advice}"
+    );
     agent.stop();
     let agent = world.start(); // it does not forget
     std::thread::sleep(Duration::from_secs(2));

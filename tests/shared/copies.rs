@@ -81,7 +81,7 @@ fn a_machine_that_went_back_to_a_snapshot_sends_nothing_again() {
     wait("it knows", || is_copy(&worlds[0]));
     let status = worlds[0].command(&["status"]);
     assert!(
-        status.out.contains("Sending is suspended: ") && status.out.contains("onceward adopt"),
+        status.out.contains("Sending is suspended: ") && status.out.contains("onceward check"),
         "{}",
         status.text()
     );

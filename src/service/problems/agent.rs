@@ -40,18 +40,14 @@ impl Survey<'_> {
         }
 
         if let Some(why) = inbox::needs_adopt(self.inbox)? {
-            let is_final = FinalMark::read(self.inbox)?.is_some();
-            let problem = self
-                .add(NeedsAdopt, Critical, "", "Sending is suspended")
+            let advice = if FinalMark::read(self.inbox)?.is_some() {
+                "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
+            } else {
+                "First complete the steps under \"Before adopt\" in docs/administrators/backup.md, such as adding the opt-outs since the backup. Then run `onceward adopt`"
+            };
+            self.add(NeedsAdopt, Critical, "", "Sending is suspended")
                 .because(why)
-                .advise("To send from this data, run `onceward adopt`");
-
-            if is_final {
-                // Only a person knows which of the two commands is safe.
-                problem
-                    .advise("To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`")
-                    .run("onceward check");
-            }
+                .advise(advice);
         }
 
         let folder = &self.settings.agent.state_dir;

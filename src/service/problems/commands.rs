@@ -26,7 +26,6 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
         Expired => "onceward queue --trouble --state EXPIRED",
         ToCall | NoResult | InputUnused => "onceward queue --trouble",
 
-        NeedsAdopt => "onceward adopt",
         Paused => "onceward resume",
         NotRunning => "sudo systemctl start onceward",
         SourceUnusable => "onceward source list",
@@ -40,6 +39,9 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
         InboxUnwritable | OutboxMoved | DiskFull | DiskLow | WalBlocked | SourceWarning
         | RowsMissed | OptOutsInvalid | EventWebhookFailing | SettingsInvalid | PeriodMissing
         | FallbackIncomplete => CHECK,
+
+        // `adopt` resumes sending, so the opt-outs that a restore has lost must be added first.
+        NeedsAdopt => CHECK,
 
         // The agent does not know the command of a job that has no file.
         JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged => "",
