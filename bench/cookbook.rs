@@ -54,6 +54,7 @@ pub fn compare(short: &Folder, long: &Folder) {
     println!(
         "| cookbook, 5,000,000 relative to 50,000 messages | rows | steps for each row | time | ms |\n|---|---|---|---|---|"
     );
+    assert!(MANUAL.contains("```sql\n"), "the cookbook has no query");
     for query in MANUAL
         .split("```")
         .filter_map(|block| block.strip_prefix("sql\n"))

@@ -16,7 +16,7 @@ pub fn at_least(figure: f64, limit: f64) -> String {
 }
 
 fn judge(figure: f64, is_met: bool, goal: &str) -> String {
-    if is_met {
+    if is_met && figure.is_finite() {
         return format!("{figure:.2} (goal: {goal})");
     }
 

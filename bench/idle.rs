@@ -116,6 +116,7 @@ fn with_source(source: Source, journal_mode: &str, application: Application) -> 
 
     sleep(SETTLING);
     let seconds_before = agent.thread_seconds();
+    assert!(seconds_before > 0.0, "the kernel has no schedstat");
     sleep(TIME);
     let percent = percent_of_a_core(agent.thread_seconds() - seconds_before);
     agent.stop();

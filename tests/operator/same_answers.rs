@@ -565,7 +565,6 @@ fn a_question_has_one_answer_whichever_way_it_is_asked() {
 }
 
 #[test]
-#[ignore = "a long scenario"]
 fn an_action_does_the_same_whichever_way_it_is_done() {
     let run = |way| -> Vec<(u16, String)> {
         let here = Here::new();

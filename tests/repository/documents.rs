@@ -5,6 +5,7 @@
 //! on lie in this folder too, and the vendor is the practice vendor. `documents.sh` begins each
 //! script.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -126,22 +127,23 @@ fn each_row_of_the_failure_table_has_its_test() {
         .map(|file| fs::read_to_string(file).expect("text"))
         .collect();
     let page = fs::read_to_string(manual::path("docs/reference/guarantees.md")).expect("text");
-    let rows: Vec<&str> = page
+    let in_table: BTreeSet<u32> = page
         .lines()
-        .filter_map(|line| line.strip_prefix("| F"))
+        .filter_map(|line| line.strip_prefix("| F")?.split(' ').next()?.parse().ok())
         .collect();
-    assert!(!rows.is_empty(), "the page has no failure table");
-    for row in rows {
-        let number: u32 = row
-            .split(' ')
-            .next()
-            .and_then(|number| number.parse().ok())
-            .expect("a number");
-        assert!(
-            tests.contains(&format!("f{number:02}_")),
-            "F{number} has no test"
-        );
-    }
+    assert!(!in_table.is_empty(), "the page has no failure table");
+
+    let name = regex_lite::Regex::new(r"\bfn f(\d\d)_").expect("a pattern");
+    let tested: BTreeSet<u32> = name
+        .captures_iter(&tests)
+        .map(|found| found[1].parse().expect("a number"))
+        .collect();
+    assert_eq!(in_table, tested);
+
+    assert!(
+        !tests.contains("a long scenario"),
+        "`cargo test` keeps the tests of failures"
+    );
 }
 
 #[test]

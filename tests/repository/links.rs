@@ -26,6 +26,26 @@ struct Link {
     heading: String,
 }
 
+impl Link {
+    fn assert_target_exists(&self, from: &Path) {
+        let Self { file, heading } = self;
+        let from = from.display();
+        assert!(file.exists(), "{from}: no file {}", file.display());
+
+        if !heading.is_empty() {
+            let text = fs::read_to_string(file).expect("text");
+            let headings = text.lines().filter(|line| line.starts_with('#'));
+            let matches = headings.filter(|line| anchor(line) == *heading).count();
+            assert_eq!(
+                matches,
+                1,
+                "{from}: headings for {}#{heading}",
+                file.display()
+            );
+        }
+    }
+}
+
 fn links(page: &Path) -> Vec<Link> {
     let text = fs::read_to_string(page).expect("text");
     let targets = text
@@ -68,25 +88,8 @@ fn every_link_leads_somewhere() {
         .into_iter()
         .chain(OTHER_PAGES.map(manual::path))
     {
-        for Link { file, heading } in links(&page) {
-            assert!(
-                file.exists(),
-                "{}: no file {}",
-                page.display(),
-                file.display()
-            );
-            if !heading.is_empty() {
-                let text = fs::read_to_string(&file).expect("text");
-                let headings = text.lines().filter(|line| line.starts_with('#'));
-                let matches = headings.filter(|line| anchor(line) == heading).count();
-                assert_eq!(
-                    matches,
-                    1,
-                    "{}: headings for {}#{heading}",
-                    page.display(),
-                    file.display()
-                );
-            }
+        for link in links(&page) {
+            link.assert_target_exists(&page);
         }
     }
 }
@@ -106,11 +109,15 @@ fn the_index_lists_every_page() {
 
 #[test]
 fn every_page_that_the_code_names_exists() {
-    let mention = regex_lite::Regex::new(r"\bdocs/[\w./-]+\.md").expect("a pattern");
+    let mention =
+        regex_lite::Regex::new(r"\b(docs/[\w./-]+\.md)(?:#([\w-]+))?").expect("a pattern");
     let folders = [
         ".ci",
+        "bench",
         "crates",
+        "examples",
         "litestream",
+        "monitoring",
         "packaging",
         "src",
         "systemd",
@@ -124,17 +131,32 @@ fn every_page_that_the_code_names_exists() {
         files.chain(["ARCHITECTURE.md", "schema.sql", "schema.postgres.sql"].map(manual::path))
     {
         let bytes = fs::read(&file).expect("readable");
-        for page in mention.find_iter(&String::from_utf8_lossy(&bytes)) {
-            assert!(
-                manual::path(page.as_str()).exists(),
-                "{}: {}",
-                file.display(),
-                page.as_str()
-            );
+        for found in mention.captures_iter(&String::from_utf8_lossy(&bytes)) {
+            let link = Link {
+                file: manual::path(&found[1]),
+                heading: found.get(2).map_or("", |name| name.as_str()).to_owned(),
+            };
+            link.assert_target_exists(&file);
             mentions += 1;
         }
     }
     assert!(mentions > 0);
+}
+
+#[test]
+fn the_runbook_names_every_prometheus_rule() {
+    let read = |file| fs::read_to_string(manual::path(file)).expect("text");
+    let runbook = read("docs/operators/runbook.md");
+    let rules = read("monitoring/alerts.yml");
+
+    let names: Vec<&str> = rules
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("- alert: "))
+        .collect();
+    assert!(!names.is_empty());
+    for name in names {
+        assert!(runbook.contains(&format!("`{name}`")), "{name}");
+    }
 }
 
 #[test]

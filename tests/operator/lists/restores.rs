@@ -194,7 +194,6 @@ fn a_corrected_word_reaches_the_reminders_that_a_restore_has_held_or_released() 
 }
 
 #[test]
-#[ignore = "a long scenario"]
 fn new_rows_are_held_until_the_missing_period_is_accounted_for() {
     let world = clinic("");
     begin(&world, &ALL[..1]);

@@ -8,7 +8,6 @@ use crate::postgres::Server;
 use crate::support::World;
 
 #[test]
-#[ignore = "a long scenario"]
 fn every_reason_to_wait_is_in_every_view() {
     let reasons: Vec<_> = WaitReason::ALL
         .iter()
