@@ -32,11 +32,15 @@ pub fn run() {
         "drain while opt-outs are added and removed, relative to no opt-outs: {}",
         goal::at_least(median(ratios.collect()), 0.85)
     );
-    // A foreign number makes the agent load the numbering plans.
-    long.command(&["suppress", "add", "+1 212 555 0100"]);
+
+    // A foreign number makes an agent load the numbering plans.
+    for folder in [&empty, &long] {
+        folder.command(&["suppress", "add", "+1 212 555 0100"]);
+    }
+    let [without_mb, with_mb] = agents.each_ref().map(|agent| agent.usage().1);
     println!(
-        "peak memory with {count} opt-outs, MB: {}",
-        goal::at_most(agents[1].usage().1, 48.0)
+        "peak memory with {count} opt-outs: {with_mb:.0} MB; relative to one opt-out: {}",
+        goal::at_most(with_mb / without_mb, 1.25)
     );
     agents.into_iter().for_each(|agent| agent.stop());
 }

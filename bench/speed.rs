@@ -53,7 +53,7 @@ use onceward::vendor::client::{Client, ClientSettings};
 use rusqlite::Connection;
 
 use crate::folder::{Folder, INSERT, PAYLOAD, median, ms, percentile};
-use crate::sink::{rate, sink, wait_total};
+use crate::sink::{Sink, rate, sink, wait_total};
 
 /// The same threads and the same HTTP client, without a database.
 fn without_a_database(threads: usize, delay: Duration, total: usize) -> f64 {
@@ -197,14 +197,17 @@ fn producers() {
             });
         waits.push((waited.expect("sound").0.by_id[&id].1 - begun).as_secs_f64() * 1000.0);
     }
-    for (name, share) in [("p50", 0.5), ("p99", 0.99)] {
+    for (name, share, limit) in [("p50", 0.5, None), ("p99", 0.99, Some(5.0))] {
         let (wait, three) = (
             percentile(&mut waits, share),
             3.0 * percentile(&mut commits, share),
         );
+        let rest = match limit {
+            Some(limit) => goal::at_most(wait - three, limit),
+            None => format!("{:.2}", wait - three),
+        };
         println!(
-            "insert to request, {name}: {wait:.2} ms; minus three commits ({three:.2} ms): {:.2} ms",
-            wait - three
+            "insert to request, {name}: {wait:.2} ms; minus three commits ({three:.2} ms), in ms: {rest}"
         );
     }
 
@@ -225,38 +228,53 @@ fn producers() {
 }
 
 fn million() {
-    let mut rates = vec![];
-    for waiting in [1_000, 1_000_000] {
+    const ROUNDS: usize = 9;
+    const EACH_ROUND: usize = 20_000;
+
+    let [few, many] = [1_000, 1_000_000].map(|waiting| {
         let (vendor, sink) = sink(Duration::ZERO);
         let folder = Folder::new(vendor, 16);
-        folder.fill("million", waiting + 20_000);
+        folder.fill("million", waiting);
         let agent = folder.agent();
         folder.command(&["pause", "ALL"]);
+
         let begun = Instant::now();
         folder.wait_for_ingestion();
-        if waiting == 1_000_000 {
-            println!(
-                "taking over a backlog: {:.0} a second",
-                waiting as f64 / begun.elapsed().as_secs_f64()
-            );
-        }
-        let before = sink.0.lock().expect("sound").total;
+        let ingest_rate = waiting as f64 / begun.elapsed().as_secs_f64();
+        (folder, sink, agent, ingest_rate)
+    });
+
+    // Each round adds as many messages as it sends.
+    let drain = |folder: &Folder, sink: &Sink, round: usize| {
+        folder.fill(&format!("round {round}"), EACH_ROUND);
+        folder.wait_for_ingestion();
         *sink.0.lock().expect("sound") = Default::default();
+
         folder.command(&["resume", "ALL"]);
-        wait_total(&sink, 20_000 - before.min(10_000));
-        rates.push(rate(&sink));
-        if waiting == 1_000_000 {
-            println!(
-                "peak memory with 1,000,000 waiting: {:.0} MB",
-                agent.usage().1
-            );
-        }
-        agent.stop();
-    }
+        wait_total(sink, EACH_ROUND);
+        let rate = rate(sink);
+        folder.command(&["pause", "ALL"]);
+        rate
+    };
+    let (few_folder, few_sink, few_agent, _) = few;
+    let (many_folder, many_sink, many_agent, ingest_rate) = many;
+
+    // In turns, because a single pair of drains varies by a fifth.
+    let ratios = (0..ROUNDS)
+        .map(|round| drain(&many_folder, &many_sink, round) / drain(&few_folder, &few_sink, round));
+    let ratio = median(ratios.collect());
+
+    println!("taking over a backlog: {ingest_rate:.0} a second");
+    println!(
+        "peak memory with 1,000,000 waiting: {:.0} MB",
+        many_agent.usage().1
+    );
     println!(
         "drain with 1,000,000 waiting, relative to 1,000 waiting: {}",
-        goal::at_least(rates[1] / rates[0], 0.95)
+        goal::at_least(ratio, 0.95)
     );
+    few_agent.stop();
+    many_agent.stop();
 }
 
 /// What people look at, and what it costs, beside 5,000,000 messages that have ended.
