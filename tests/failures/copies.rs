@@ -198,7 +198,7 @@ fn f26_an_old_copy_of_the_databases_sends_nothing_until_adopt() {
     );
     let advice = world.command(&["check"]).text();
     assert!(
-        advice.contains("opt-outs") && advice.contains("onceward adopt"),
+        advice.contains("Before adopt") && advice.contains("onceward adopt"),
         "{advice}"
     );
     agent.stop();

@@ -66,8 +66,8 @@ impl Words {
                 ),
                 say!(
                     self,
-                    "Your administrator has to run `onceward adopt` on the server.",
-                    "서버에서 `onceward adopt`를 실행해야 합니다."
+                    "Your administrator has to finish the restore on the server. `onceward check` names the steps.",
+                    "관리자가 서버에서 복원을 마쳐야 합니다. 절차는 `onceward check`로 확인할 수 있습니다."
                 ),
                 None,
             ),
