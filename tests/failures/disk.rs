@@ -7,7 +7,7 @@ use std::process::Command;
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::{Agent, SOON, World, programs, wait};
+use crate::support::{Agent, World, programs, wait, wait_limit};
 
 /// An ext4 of its own under the databases of a world. Only root can mount one.
 struct Disk<'a> {
@@ -166,7 +166,7 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
     let ids: Vec<String> = (0..10)
         .map(|number| world.insert(&number.to_string()))
         .collect();
-    assert!(world.vendor.ledger().wait_for(5, SOON));
+    assert!(world.vendor.ledger().wait_for(5, wait_limit()));
     disk.fill();
     let insert = "INSERT INTO outbox (dedup_key, kind, recipient, payload)
                   VALUES (hex(randomblob(9)), 'K', '1', hex(zeroblob(30000)))";
@@ -249,7 +249,7 @@ fn f19_a_log_that_a_reader_has_kept_long_is_short_again() {
             .expect("there")
             .len()
     };
-    assert!(world.vendor.ledger().wait_for(700, SOON));
+    assert!(world.vendor.ledger().wait_for(700, wait_limit()));
     assert!(log() > LIMIT);
     reader.execute_batch("COMMIT").expect("ended");
     let mut number = 0;

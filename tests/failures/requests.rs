@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::support::{Agent, SOON, World, wait};
+use crate::support::{Agent, World, wait, wait_limit};
 
 /// A later message goes out, also after another start, and no earlier one goes again.
 #[track_caller]
@@ -168,7 +168,7 @@ fn f16_sigterm_lets_requests_end_and_begins_no_more() {
     world.faults(&["delay=500ms"]);
     (0..20).for_each(|number| drop(world.insert(&number.to_string())));
     let mut agent = world.start();
-    assert!(world.vendor.ledger().wait_for(5, SOON));
+    assert!(world.vendor.ledger().wait_for(5, wait_limit()));
     agent.terminate();
     assert!(agent.wait_for_end().success());
     let requests = world.vendor.ledger().totals().arrived as i64;
@@ -205,7 +205,7 @@ fn kills_at_any_moment_lose_nothing_and_send_nothing_twice() {
         }
         let agent = world.launch(&[]);
         let requests = world.vendor.ledger().totals().arrived as usize;
-        world.vendor.ledger().wait_for(requests + 1, SOON);
+        world.vendor.ledger().wait_for(requests + 1, wait_limit());
         std::thread::sleep(Duration::from_micros(kill * 7_919 % 40_000));
         agent.kill();
     }

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 
-use crate::support::{SOON, World, programs};
+use crate::support::{World, programs, wait_limit};
 use rustix::process::{Pid, Signal, kill_process};
 
 /// The system calls that a name in `SystemCallFilter=` stands for.
@@ -61,7 +61,7 @@ fn calls_of_an_agent() -> BTreeSet<String> {
         .stderr(Stdio::piped())
         .spawn()
         .expect("strace runs");
-    let is_sent = world.vendor.ledger().wait_for(1, SOON);
+    let is_sent = world.vendor.ledger().wait_for(1, wait_limit());
     world.command(&["check"]);
     kill_process(Pid::from_child(&agent), Signal::TERM).expect("signalled");
     let output = agent.wait_with_output().expect("the agent ends");

@@ -5,7 +5,7 @@ use onceward::config::Settings;
 use onceward::{Embedded, Kind, NewMessage, Put};
 use serde_json::json;
 
-use crate::support::{SOON, World, manual, wait};
+use crate::support::{World, manual, wait, wait_limit};
 
 /// The child processes of other tests share our locks for a moment.
 fn once_unlocked<T, E: ToString>(start: impl Fn() -> Result<T, E>) -> T {
@@ -30,7 +30,7 @@ fn a_dropped_agent_finishes_its_request_and_starts_no_other() {
     )
     .unwrap();
     let dispatcher = agent.dispatcher().clone();
-    assert!(world.vendor.ledger().wait_for(1, SOON));
+    assert!(world.vendor.ledger().wait_for(1, wait_limit()));
 
     drop(agent);
     assert_eq!(world.status(&first), "SENT");

@@ -32,7 +32,8 @@ use onceward_sandbox::{Options, Sandbox};
 use rusqlite::types::{FromSql, ValueRef};
 use rusqlite::{Connection, OpenFlags, OptionalExtension};
 
-pub use self::waiting::{SOON, wait};
+#[allow(unused_imports, reason = "each test uses its part of it")]
+pub use self::waiting::{SOON, wait, wait_limit};
 
 /// Runs independent cases at once, so that a test with many does not keep its binary waiting.
 pub fn side_by_side<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T) + Sync) {
@@ -174,7 +175,12 @@ impl World {
         wait(&format!("{id} is {status}"), || {
             // Other content under a known key has no row of its own in the outbox.
             let told = self.told(id);
-            self.status(id) == status && (told.is_empty() || told == in_outbox)
+            let current = self.status(id);
+            assert!(
+                self.can_become(id, &current, status),
+                "{id} is {current}, and can never become {status}"
+            );
+            current == status && (told.is_empty() || told == in_outbox)
         });
         assert_eq!(
             self.requests(id),
@@ -205,6 +211,24 @@ impl World {
             "{id} is {status}, and a person sees:\n{}",
             trouble.text()
         );
+    }
+
+    /// Whether the trigger `inbox_move` leaves a way from one status to the other.
+    fn can_become(&self, id: &str, current: &str, expected: &str) -> bool {
+        match current {
+            _ if current == expected => true,
+            "SENT" | "SKIPPED" | "EXPIRED" => false,
+            "FAILED" => expected == "SENT",
+            "CANCELLED" => {
+                let sql = format!(
+                    "SELECT status <> 'CANCELLED' OR ifnull(reason, '') GLOB 'ROW_REMOVED:*'
+                         OR EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)
+                       FROM inbox WHERE message_id = '{id}'"
+                );
+                self.ask("inbox", &sql) != Some(false)
+            }
+            _ => true,
+        }
     }
 
     /// Whether a rejected or expired message is recent, and nobody has settled, handled or resent

@@ -30,11 +30,19 @@ impl Drop for Outer {
     }
 }
 
+/// How long a test waits for a condition before it fails: `TEST_WAIT_SECONDS`, or else [`SOON`].
+pub fn wait_limit() -> Duration {
+    match std::env::var("TEST_WAIT_SECONDS") {
+        Ok(text) => Duration::from_secs(text.parse().expect("TEST_WAIT_SECONDS is a number")),
+        Err(_) => SOON,
+    }
+}
+
 /// Looks again and again until it is so.
 #[track_caller]
 pub fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
     let _outer = Outer(KEPT.replace(Some(Connections::new())));
-    let (end, mut pause) = (Instant::now() + SOON, PAUSE_MIN);
+    let (end, mut pause) = (Instant::now() + wait_limit(), PAUSE_MIN);
     while !is_so() {
         assert!(Instant::now() < end, "it did not happen: {what}");
         std::thread::sleep(pause);

@@ -18,7 +18,7 @@ use crate::postgres::Server;
 use crate::release::Process;
 use crate::release::Release::{self, Current, Old};
 use crate::shared_outbox::{old_world, server_with, source_settings};
-use crate::support::{SOON, World, wait};
+use crate::support::{World, wait, wait_limit};
 use crate::{INBOX_VERSION, OUTBOX_VERSION, POSTGRES_VERSION};
 
 /// Workers per agent, and so the most messages that one kill may turn into ERROR.
@@ -107,7 +107,8 @@ impl Fleet<'_> {
         let first = self.ledger.totals().arrived;
         let wait_for = |requests| {
             assert!(
-                self.ledger.wait_for((first + requests) as usize, SOON),
+                self.ledger
+                    .wait_for((first + requests) as usize, wait_limit()),
                 "{name}: stalled"
             )
         };
