@@ -45,13 +45,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> 
     let bytes = std::fs::read(path)
         .map_err(|error| format!("CA file {name} cannot be read: {error}; check `ca_file`"))?;
 
-    // PEM is ASCII, so dropping all other bytes decodes UTF-16, and removes the byte order marks of
-    // concatenated files.
-    let text: String = bytes
-        .iter()
-        .filter(|byte| matches!(byte, 1..=127))
-        .map(|byte| char::from(*byte))
-        .collect();
+    let text = ascii(&bytes);
     let usable: Vec<_> = CertificateDer::pem_slice_iter(text.as_bytes())
         .flatten()
         .filter(is_usable)
@@ -72,6 +66,16 @@ pub(super) fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> 
     }
 
     Ok(usable)
+}
+
+/// The text of a PEM file. PEM is ASCII, so dropping all other bytes decodes UTF-16, and removes the
+/// byte order marks of concatenated files.
+pub(super) fn ascii(bytes: &[u8]) -> String {
+    bytes
+        .iter()
+        .filter(|byte| matches!(byte, 1..=127))
+        .map(|byte| char::from(*byte))
+        .collect()
 }
 
 fn is_usable(certificate: &CertificateDer<'_>) -> bool {

@@ -8,9 +8,9 @@
 //! ureq --request--> Guarded (counts or refuses) --> TLS --> TCP, or a proxy's tunnel --> vendor
 //! ```
 //!
-//! [`Guard`] wraps ureq's proxy and TCP connectors and our TLS connector, and wraps each connection
-//! that they open in a [`Guarded`]. The TLS handshake and a proxy's CONNECT happen below that
-//! layer, so only the request itself is counted.
+//! [`Guard`] wraps ureq's proxy connector and our connector for TCP and TLS, and wraps each
+//! connection that they open in a [`Guarded`]. The TLS handshake and a proxy's CONNECT happen below
+//! that layer, so only the request itself is counted.
 //!
 //! A pooled connection outlives a call and serves many workers, so the count cannot live in the
 //! connection. ureq runs a call entirely on the calling thread, so the record, a [`Wire`], is
@@ -38,10 +38,10 @@ use std::time::{Duration, Instant};
 use ureq::Error;
 use ureq::unversioned::transport::{
     Buffers, ChainedConnector, ConnectProxyConnector, ConnectionDetails, Connector, NextTimeout,
-    TcpConnector, Transport,
+    Transport,
 };
 
-use super::tls::Tls;
+use super::addresses::Dialler;
 use crate::base::clock;
 use crate::model::message::Timing;
 
@@ -171,20 +171,37 @@ pub(super) fn connect_by() -> Option<Instant> {
     wire(|w| w.connect_by)
 }
 
-/// The connectors below TLS: the proxy's, then TCP.
-type Plain = ChainedConnector<(), ChainedConnector<(), (), ConnectProxyConnector>, TcpConnector>;
+/// Whether the current call only tests the connection.
+pub(super) fn is_probe() -> bool {
+    wire(|w| w.probe)
+}
+
+/// A copy of `details` whose timeout begins now.
+pub(super) fn with_timeout<'a>(
+    details: &ConnectionDetails<'a>,
+    timeout: NextTimeout,
+) -> ConnectionDetails<'a> {
+    ConnectionDetails {
+        uri: details.uri,
+        addrs: details.addrs.clone(),
+        config: details.config,
+        request_level: details.request_level,
+        resolver: details.resolver,
+        now: (details.current_time)(),
+        timeout,
+        current_time: details.current_time.clone(),
+        run_connector: details.run_connector.clone(),
+        register_shutdown: details.register_shutdown.clone(),
+    }
+}
 
 /// The outermost connector, which records what passes through the proxy, TCP and TLS connectors.
 #[derive(Debug)]
-pub(super) struct Guard(ChainedConnector<(), Plain, Tls>);
+pub(super) struct Guard(ChainedConnector<(), ConnectProxyConnector, Dialler>);
 
 impl Guard {
-    pub(super) fn new(tls: Tls) -> Self {
-        Self(
-            ().chain(ConnectProxyConnector::default())
-                .chain(TcpConnector::default())
-                .chain(tls),
-        )
+    pub(super) fn new(dialler: Dialler) -> Self {
+        Self(ConnectProxyConnector::default().chain(dialler))
     }
 }
 
@@ -233,18 +250,7 @@ impl Connector<()> for Guard {
             reason: ureq::Timeout::Connect,
             ..details.timeout
         };
-        let details = ConnectionDetails {
-            uri: details.uri,
-            addrs: details.addrs.clone(),
-            config: details.config,
-            request_level: details.request_level,
-            resolver: details.resolver,
-            now: (details.current_time)(),
-            timeout,
-            current_time: details.current_time.clone(),
-            run_connector: details.run_connector.clone(),
-            register_shutdown: details.register_shutdown.clone(),
-        };
+        let details = with_timeout(details, timeout);
 
         let transport = self.0.connect(&details, chained)?;
         // ureq lets each step overrun its timeout slightly. Our deadline is strict, and nothing is
@@ -341,6 +347,7 @@ mod tests {
     use ureq::unversioned::resolver::DefaultResolver;
 
     use super::*;
+    use crate::net::client::tls::Tls;
 
     /// An agent with ureq's defaults: it follows ten redirects and reuses connections.
     fn careless_agent() -> Agent {
@@ -349,7 +356,9 @@ mod tests {
                 .proxy(None)
                 .timeout_global(Some(Duration::from_secs(10)))
                 .build(),
-            Guard::new(Tls::new(None).expect("nothing is read yet")),
+            Guard::new(Dialler::new(
+                Tls::new(None, None).expect("nothing is read yet"),
+            )),
             DefaultResolver::default(),
         )
     }

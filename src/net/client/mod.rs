@@ -26,8 +26,11 @@
 //!   first write, because connecting may take seconds.
 //! - **Only the settings choose a proxy.** Proxy environment variables are ignored.
 
+mod addresses;
 mod answer;
 mod ca_file;
+pub(crate) mod certificate;
+mod client_auth;
 pub(crate) mod date;
 mod guard;
 mod reasons;
@@ -43,11 +46,15 @@ use std::time::{Duration, Instant};
 use ureq::http::{Method, Request, Uri};
 use ureq::{Agent, AsSendBody, Error, Proxy, ProxyProtocol};
 
+use self::addresses::Dialler;
 pub use self::answer::Answer;
+use self::certificate::ClientCertificate;
+pub(crate) use self::client_auth::Demand;
 use self::guard::{Call, Guard};
 pub(crate) use self::reasons::tls_reason;
 use self::resolver::CachedResolver;
-use self::tls::Tls;
+use self::tls::{HandshakeFailed, Tls};
+use crate::base::clock;
 use crate::model::message::{NotSentProof, Timing};
 use crate::model::reason::ReasonCode;
 
@@ -58,7 +65,11 @@ pub const ANSWER_BYTES_MAX: u64 = 256 * 1024;
 const ANSWER_HEAD_BYTES_MAX: usize = 16 * 1024;
 const BUFFER_BYTES: usize = 32 * 1024;
 
+/// How many of a host's addresses a probe tries, if their handshakes fail.
+const PROBED_ADDRESSES_MAX: u32 = 3;
+
 const USER_AGENT: &str = concat!("onceward/", env!("CARGO_PKG_VERSION"));
+const BUG: &str = "the HTTP client failed; this is a bug, please report it";
 /// The end of the text that [`Client::connect_only`] returns.
 pub(crate) const NO_REQUEST: &str = "; no request was made";
 /// Headers that callers may not set. A wrong length hangs the call after the headers are sent, and
@@ -118,7 +129,7 @@ pub enum Exchange {
 pub struct Client {
     settings: ClientSettings,
     proxy: Option<Proxy>,
-    tls: Tls,
+    dialler: Dialler,
     resolver: CachedResolver,
     /// ureq's client, built on first use. It is rebuilt after a panic inside ureq, which may poison
     /// the lock of its pool.
@@ -133,14 +144,39 @@ struct Peer {
     name: String,
 }
 
+/// A connection that a probe has made.
+pub(crate) struct Probed {
+    /// For the operator.
+    pub(crate) text: String,
+    pub(crate) demand: Demand,
+}
+
 impl Client {
     /// Opens no connection. Fails on an unreadable or empty CA file, or an invalid proxy. The
     /// system's CA store is read only for `https`.
     pub fn new(settings: &ClientSettings) -> Result<Self, String> {
+        Self::build(settings, None)
+    }
+
+    /// Like [`Client::new`], for a server that may demand a certificate. Even the first request
+    /// waits for that server's verdict on ours, or on the lack of one.
+    pub(crate) fn with_certificate(
+        settings: &ClientSettings,
+        certificate: Option<ClientCertificate>,
+    ) -> Result<Self, String> {
+        let client = Self::build(settings, certificate)?;
+        client.dialler.tls.client_auth.doubt();
+        Ok(client)
+    }
+
+    fn build(
+        settings: &ClientSettings,
+        certificate: Option<ClientCertificate>,
+    ) -> Result<Self, String> {
         Ok(Self {
             proxy: settings.proxy.as_deref().map(read_proxy).transpose()?,
             settings: settings.clone(),
-            tls: Tls::new(settings.ca_file.as_deref())?,
+            dialler: Dialler::new(Tls::new(settings.ca_file.as_deref(), certificate)?),
             resolver: CachedResolver::default(),
             agent: Mutex::default(),
             answer_bytes_max: ANSWER_BYTES_MAX,
@@ -185,36 +221,60 @@ impl Client {
     /// Opens a new connection, including any proxy and TLS handshake, and closes it without a
     /// request. Returns a text for the operator.
     pub fn connect_only(&self, url: &str) -> Result<String, String> {
-        let peer = self.peer(url)?;
+        self.probe(url).map(|probed| probed.text)
+    }
 
+    /// Like [`Client::connect_only`], and also tells whether the server asked for a certificate.
+    pub(crate) fn probe(&self, url: &str) -> Result<Probed, String> {
+        let peer = self.peer(url)?;
+        self.check_certificate(&peer)?;
+
+        // `check` has a new client, which does not know yet which addresses work.
+        let mut tries_left = PROBED_ADDRESSES_MAX;
+        let took = loop {
+            tries_left -= 1;
+            match self.connect(url) {
+                Ok(took) => break took,
+                Err(Some(error)) if tries_left > 0 && has_untried_address(&error) => {}
+                Err(Some(error)) => return Err(self.unsent_reason(&error, &peer)),
+                Err(None) => return Err(ReasonCode::Internal.with(BUG)),
+            }
+        };
+
+        let how = if peer.secure {
+            "connected with TLS"
+        } else {
+            "connected (no TLS)"
+        };
+        let took = reasons::format_duration(took);
+        Ok(Probed {
+            text: format!("{how}: {} in {took}{NO_REQUEST}", peer.name),
+            demand: client_auth::last_demand(),
+        })
+    }
+
+    /// Connects once, and returns the time that it took. There is no error if ureq has panicked, or
+    /// has returned without writing.
+    fn connect(&self, url: &str) -> Result<Duration, Option<Error>> {
         // A new agent, because reusing an idle connection would prove nothing.
         let agent = self.build_agent();
         let call = Call::begin_probe(self.connect_timeout());
         let result = catch_unwind(AssertUnwindSafe(|| agent.get(url).call()));
-        let wire = call.record();
-        let took = call.begun.elapsed();
-        drop(call);
 
         // The guard refuses a probe's first write, which ureq attempts only once it is connected.
-        if wire.refused > 0 {
-            let how = if peer.secure {
-                "connected with TLS"
-            } else {
-                "connected (no TLS)"
-            };
-            return Ok(format!(
-                "{how}: {} in {}{NO_REQUEST}",
-                peer.name,
-                reasons::format_duration(took)
-            ));
+        if call.record().refused > 0 {
+            return Ok(call.begun.elapsed());
         }
+        Err(result.ok().and_then(Result::err))
+    }
 
-        match result {
-            Ok(Err(error)) => Err(self.unsent_reason(&error, &peer)),
-            Ok(Ok(_)) => Err(ReasonCode::Internal
-                .with("the HTTP client ended the probe without a connection; please report this")),
-            Err(_) => Err(ReasonCode::Internal
-                .with("the HTTP client failed; this is a bug, please report it")),
+    /// Fails if the client certificate has expired, also while a connection is still open.
+    fn check_certificate(&self, peer: &Peer) -> Result<(), String> {
+        match &self.dialler.tls.client_auth.certificate {
+            Some(certificate) if peer.secure => certificate
+                .check_period(clock::wall_ms())
+                .map_err(|why| ReasonCode::TlsFailed.with(why)),
+            _ => Ok(()),
         }
     }
 
@@ -232,7 +292,7 @@ impl Client {
             Ok(peer) => peer,
             Err(reason) => return (not_sent(reason), Timing::default()),
         };
-        if let Err(reason) = check_headers(headers) {
+        if let Err(reason) = check_headers(headers).and_then(|()| self.check_certificate(&peer)) {
             return (not_sent(reason), Timing::default());
         }
 
@@ -268,15 +328,18 @@ impl Client {
                 too_late: true,
             },
             Ok(Err(error)) if wire.attempted == 0 => not_sent(self.unsent_reason(&error, &peer)),
-            Ok(Err(error)) => Exchange::Unknown {
-                status,
-                reason: reasons::unknown(&error, status, self.settings.timeout),
-            },
+            Ok(Err(error)) => {
+                // The cause may be a late refusal of the client certificate.
+                self.dialler.tls.client_auth.doubt();
+                Exchange::Unknown {
+                    status,
+                    reason: reasons::unknown(&error, status, self.settings.timeout),
+                }
+            }
             Err(_) => {
                 // ureq panicked. The next call builds a new agent.
                 *self.agent.lock().unwrap_or_else(PoisonError::into_inner) = None;
-                let reason = ReasonCode::Internal
-                    .with("the HTTP client failed; this is a bug, please report it");
+                let reason = ReasonCode::Internal.with(BUG);
                 if wire.attempted == 0 {
                     not_sent(reason)
                 } else {
@@ -366,8 +429,17 @@ impl Client {
             .timeout_connect(Some(self.connect_timeout()))
             .build();
 
-        Agent::with_parts(config, Guard::new(self.tls.clone()), self.resolver.clone())
+        Agent::with_parts(
+            config,
+            Guard::new(self.dialler.clone()),
+            self.resolver.clone(),
+        )
     }
+}
+
+fn has_untried_address(error: &Error) -> bool {
+    matches!(error, Error::Other(why)
+        if why.downcast_ref().is_some_and(|failure: &HandshakeFailed| failure.has_untried_address))
 }
 
 /// Refuses the headers in `OWN_HEADERS`.

@@ -3,13 +3,14 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use rustls::{AlertDescription, CertificateError};
+use rustls::{AlertDescription, CertificateError, PeerIncompatible};
 use ureq::Error;
 
 use super::ANSWER_HEAD_BYTES_MAX;
+use super::client_auth::Demand;
 use super::guard::Refused;
 use super::resolver::LookupFailed;
-use super::tls::NoCertificates;
+use super::tls::{HandshakeFailed, NoCertificates};
 use crate::model::reason::ReasonCode;
 
 /// Why a request failed before any of it was written. `name` describes the server.
@@ -22,6 +23,9 @@ pub(super) fn unsent(
     let connect_timeout = format_duration(connect_timeout);
 
     match error {
+        Error::Other(why) if let Some(failure) = why.downcast_ref() => {
+            handshake(failure, name, &connect_timeout)
+        }
         Error::Timeout(ureq::Timeout::Resolve) => ReasonCode::Unreachable.with(format_args!(
             "DNS lookup of {name} timed out after {connect_timeout}"
         )),
@@ -64,6 +68,49 @@ pub(super) fn unsent(
             }
         },
         _ => ReasonCode::Unreachable.with(format_args!("no connection to {name}")),
+    }
+}
+
+/// Why a TLS handshake failed, with its likely cause.
+fn handshake(failure: &HandshakeFailed, name: &str, connect_timeout: &str) -> String {
+    let about_certificate = match failure.demand {
+        Demand::NotAsked => None,
+        Demand::Unanswered => Some("the server requires a client certificate; set `client_cert`"),
+        Demand::Answered => {
+            Some("the server has refused the client certificate; check `client_cert`")
+        }
+        Demand::OtherIssuers => Some(
+            "the server has refused the client certificate, and asks for one from another issuer; check `client_cert`",
+        ),
+    };
+    let tls_failed = |why: &str| ReasonCode::TlsFailed.with(format_args!("TLS with {name}: {why}"));
+
+    let error = match &failure.cause {
+        Error::Io(error) => error,
+        Error::Timeout(_) => {
+            return ReasonCode::Unreachable.with(format_args!(
+                "no connection to {name} within {connect_timeout}: the TLS handshake did not finish; \
+                 a firewall or a broken route, often IPv6, may drop its packets"
+            ));
+        }
+        _ => return ReasonCode::Unreachable.with(format_args!("no connection to {name}")),
+    };
+
+    match (rustls_error(error), about_certificate) {
+        (Some(rustls::Error::AlertReceived(alert)), Some(cause)) => {
+            tls_failed(&format!("{cause} (alert {})", alert_name(*alert)))
+        }
+        (Some(error), _) => tls_failed(&describe(error)),
+        (None, Some(cause)) if is_closed(error.kind()) => {
+            ReasonCode::Unreachable.with(format_args!(
+                "connection closed by {name} before the request could begin; probably {cause}"
+            ))
+        }
+        (None, None) if is_closed(error.kind()) => ReasonCode::Unreachable.with(format_args!(
+            "connection closed by {name} before the request could begin, during the TLS handshake; \
+             a firewall may block this host, or the server may lack TLS 1.2 with a modern cipher"
+        )),
+        (None, _) => ReasonCode::Unreachable.with(format_args!("no connection to {name}: {error}")),
     }
 }
 
@@ -123,19 +170,45 @@ fn is_closed(kind: ErrorKind) -> bool {
 
 /// The text of an I/O error that TLS caused, or `None` for any other error.
 pub fn tls_reason(error: &std::io::Error) -> Option<String> {
-    let error = error.get_ref()?.downcast_ref::<rustls::Error>()?;
-    Some(match error {
+    rustls_error(error).map(describe)
+}
+
+fn rustls_error(error: &std::io::Error) -> Option<&rustls::Error> {
+    error.get_ref()?.downcast_ref()
+}
+
+fn describe(error: &rustls::Error) -> String {
+    const TOO_OLD: &str = "it offers neither TLS 1.2 nor 1.3";
+
+    match error {
         rustls::Error::InvalidCertificate(why) => certificate_reason(why),
         rustls::Error::AlertReceived(AlertDescription::CertificateRequired) => {
             "the server requires a client certificate".into()
         }
         rustls::Error::AlertReceived(alert) => {
-            let alert = split_camel_case(&format!("{alert:?}"));
-            format!("the server refused with the alert {}", alert)
+            let cause = match alert {
+                AlertDescription::ProtocolVersion => format!("; {TOO_OLD}"),
+                AlertDescription::HandshakeFailure | AlertDescription::InsufficientSecurity => {
+                    "; it may offer only old ciphers (CBC, or RSA key exchange), or not serve this host name".into()
+                }
+                AlertDescription::UnrecognisedName => "; it does not serve this host name".into(),
+                _ => String::new(),
+            };
+            format!(
+                "the server refused with the alert {}{cause}",
+                alert_name(*alert)
+            )
+        }
+        rustls::Error::PeerIncompatible(PeerIncompatible::ServerDoesNotSupportTls12Or13) => {
+            format!("the server is too old; {TOO_OLD}")
         }
         rustls::Error::InvalidMessage(_) => "the server does not speak TLS on this port".into(),
         other => other.to_string(),
-    })
+    }
+}
+
+fn alert_name(alert: AlertDescription) -> String {
+    split_camel_case(&format!("{alert:?}"))
 }
 
 fn certificate_reason(error: &CertificateError) -> String {
@@ -146,7 +219,7 @@ fn certificate_reason(error: &CertificateError) -> String {
             "the certificate is not valid yet; check this machine's clock"
         }
         E::UnknownIssuer => {
-            "the certificate's issuer is unknown; check `ca_file`, and that the server sends its intermediate certificates"
+            "the certificate's issuer is unknown; update the package ca-certificates or check `ca_file`, and check that the server sends its intermediate certificates"
         }
         E::NotValidForNameContext { presented, .. } if presented.is_empty() => {
             "the certificate has no subjectAltName, and its common name does not count; reissue it with one"
@@ -224,7 +297,7 @@ mod tests {
                 "no application protocol",
             ),
         ] {
-            assert_eq!(split_camel_case(&format!("{alert:?}")), words);
+            assert_eq!(alert_name(alert), words);
         }
     }
 }
