@@ -42,6 +42,8 @@ pub(crate) struct Capabilities {
     /// Acceptance is judged by the status alone, without the administrator having said so. An HTML
     /// document is then suspect.
     pub distrusts_html: bool,
+    /// The settings define the request and read the response, so `check --reveal` shows both.
+    pub reveals_exchange: bool,
     pub idempotency: Option<Idempotency>,
 }
 

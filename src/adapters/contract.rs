@@ -99,6 +99,22 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
     /// Whether the message could ever be sent. Needs no secret.
     fn check(&self, destination: &DestinationSettings, message: &Message) -> Result<Fit, Unfit>;
 
+    /// The request that would send a message, without secrets or the recipient's number. `None` if
+    /// the settings do not define the request.
+    fn show_request(
+        &self,
+        _destination: &DestinationSettings,
+        _message: &Message,
+    ) -> Option<String> {
+        None
+    }
+
+    /// The settings that are valid, but probably do not do what their author expects.
+    fn doubts(&self, destination: &DestinationSettings) -> Vec<String> {
+        let text = "`url` contains {{, which is sent literally. Only type = \"http\" has templates";
+        Vec::from_iter(destination.url.contains("{{").then(|| text.to_owned()))
+    }
+
     /// The limits by which a neutral text becomes an SMS or an LMS. None if the vendor has no LMS.
     fn text_limits(&self) -> Option<Limits> {
         Some(Limits::COMMON)
@@ -178,6 +194,11 @@ pub(crate) trait Queries: Vendor {
         Ok(verdict.map_or(Found::Nothing, Found::ByRule))
     }
 
+    /// What `check` should say after a successful [`Vendor::probe`]. None of it stops the sending.
+    fn findings(&self) -> Vec<Finding> {
+        Vec::new()
+    }
+
     /// The account's credit, if it has a balance.
     fn balance(&self) -> Result<Option<Balance>, NoReports> {
         Ok(None)
@@ -191,6 +212,13 @@ pub(crate) trait Queries: Vendor {
     ) -> Result<Page<VendorOptOut>, NoReports> {
         Ok(Page::default())
     }
+}
+
+/// Something that a probe has noticed, as a text for the operator.
+pub(crate) enum Finding {
+    Warning(String),
+    /// Messages will very probably be refused.
+    Fault(String),
 }
 
 /// One page of a list that is polled from the vendor.

@@ -10,7 +10,7 @@ use toml::de::{DeTable, DeValue};
 use super::bizppurio::settings::BizPpurioSettings;
 use super::{Capabilities, destination_type};
 use crate::adapters::contract::Adapter;
-use crate::adapters::http::HttpSettings;
+use crate::adapters::http::{self, HttpSettings};
 use crate::model::recipient::Region;
 use crate::net::sandbox_mark;
 use crate::settings::content::ContentSettings;
@@ -34,7 +34,7 @@ pub struct DestinationSettings {
     /// The settings of a type that has no variant in [`VendorSettings`].
     other_vendor: Option<Arc<dyn Adapter>>,
     pub(crate) content: ContentSettings,
-    /// `https://`, or `http://` to this machine.
+    /// `https://`, or `http://` to this machine. For `type = "http"`, it can be a template.
     pub url: String,
     /// `[agent] region`
     pub(crate) region: Region,
@@ -111,7 +111,16 @@ impl DestinationSettings {
 
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let address = |value: &DeValue<'_>| {
-            safe_url(insecure_http)(value).map(|_| value.as_str().unwrap_or_default().to_owned())
+            let text = value.as_str().unwrap_or_default();
+            match &vendor {
+                // It has reported what is wrong with the template.
+                Some(VendorSettings::Http(_)) if !section.are_sound(&["url"]) => {}
+                Some(VendorSettings::Http(http)) if http.url_template(text).is_some() => {
+                    safe_url(insecure_http)(&DeValue::String(http::origin(text).into()))?;
+                }
+                _ => drop(safe_url(insecure_http)(value)?),
+            }
+            Ok(text.to_owned())
         };
         let timeout = section.get("timeout", "'15s'", duration("1s", "5m"));
         let connect_timeout = section.optional(
@@ -217,7 +226,25 @@ impl DestinationSettings {
     pub fn is_practice(&self) -> bool {
         self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
             || self.url.starts_with("http://127.0.0.1:7790/sandbox/")
-            || sandbox_mark::is_on(&self.url)
+            || sandbox_mark::is_on(self.origin())
+    }
+
+    /// The scheme, host and port of `url`, which are literal even in a template.
+    pub(crate) fn origin(&self) -> &str {
+        http::origin(&self.url)
+    }
+
+    /// The file that `client_cert` names.
+    pub(crate) fn client_cert(&self) -> Option<&Path> {
+        self.http()?.client_cert()
+    }
+
+    /// The settings of `type = "http"`. `None` for any other type.
+    fn http(&self) -> Option<&HttpSettings> {
+        match (&self.other_vendor, &self.vendor) {
+            (None, VendorSettings::Http(settings)) => Some(settings),
+            _ => None,
+        }
     }
 
     /// Whether this destination fetches the delivery reports of the account that `other` sends
@@ -238,8 +265,7 @@ impl DestinationSettings {
 
     /// Whether the request depends on `[agent] region` at the time of sending.
     pub(crate) fn reads_numbers_late(&self) -> bool {
-        matches!(&self.vendor, VendorSettings::Http(http)
-            if http.neutral.is_none() && http.body.as_ref().is_some_and(|body| body.reads_numbers))
+        self.http().is_some_and(HttpSettings::reads_numbers_late)
     }
 
     /// The settings of the destination's type, whichever field holds them.

@@ -8,8 +8,9 @@ use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::{input, payload};
 use crate::config::Settings;
+use crate::model::transcript::Transcript;
 use crate::operations::health::check::Check;
-use crate::operations::health::first_contact::{AlimtalkTrial, BeginContact, Begun};
+use crate::operations::health::first_contact::{AlimtalkTrial, BeginContact, Begun, Followed};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, TryAlerts};
 
@@ -30,6 +31,18 @@ pub struct Args {
     /// Value for the placeholder #{NAME} in --template; repeat for each variable
     #[arg(long = "var", value_name = "NAME=VALUE", requires = "template")]
     variables: Vec<String>,
+    /// Send this JSON as the payload, instead of a text
+    #[arg(
+        long,
+        value_name = "JSON",
+        requires = "send_to",
+        conflicts_with = "template"
+    )]
+    payload: Option<String>,
+    /// Also show an HTTP destination's request, its response, and the rule that decided. The output
+    /// is then not fit for a bug report
+    #[arg(long, requires = "send_to")]
+    reveal: bool,
     /// Send the test message without asking
     #[arg(long, requires = "send_to")]
     yes: bool,
@@ -66,6 +79,8 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
             destination: destination.clone(),
             recipient: recipient.clone(),
             alimtalk,
+            payload: args.payload.clone().map(payload::parse).transpose()?,
+            reveal: args.reveal,
         };
         return first_contact(&context, &request, args);
     }
@@ -113,14 +128,14 @@ fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Resu
         let can_ask = !args.json && stdin().is_terminal();
         if can_ask {
             errln!(
-                "Send one real message through {}? The vendor may charge for it. [y/N]",
+                "Send one real message through {}? Each run is a new, real request, which the vendor carries out and may charge for. [y/N]",
                 request.destination
             );
         }
         if !(can_ask && input::reads_yes()?) {
             return Err(Refusal::new(
                 Kind::No,
-                "nothing was sent. To send one real message, add --yes",
+                "nothing was sent. To send one real message, add --yes. Each run is a new, real request",
             ));
         }
     }
@@ -129,18 +144,43 @@ fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Resu
         mut verdicts,
         follow,
     } = context.ask(request)?;
+    let mut rest = Followed::default();
     if let Some(follow) = follow {
         errln!("Waiting for the message and its report. This can take a few minutes.");
-        let rest = loop {
+        rest = loop {
             match context.ask(&follow)? {
                 Some(rest) => break rest,
                 None => std::thread::sleep(FOLLOW_EVERY),
             }
         };
-        verdicts.verdicts.extend(rest.verdicts);
     }
+    verdicts.verdicts.append(&mut rest.verdicts.verdicts);
+    let all = Followed { verdicts, ..rest };
 
-    print(&verdicts, args.json)
+    if args.json {
+        print::json(&all)?;
+    } else {
+        print_verdicts(&all.verdicts);
+        all.transcript.iter().for_each(print_transcript);
+    }
+    fail_if_bad(&all.verdicts)
+}
+
+fn print_transcript(transcript: &Transcript) {
+    outln!("\nRequest:");
+    print::quoted(&transcript.request);
+
+    outln!("\nResponse:");
+    print::quoted(
+        transcript
+            .response
+            .as_deref()
+            .unwrap_or("None was complete."),
+    );
+
+    if let Some(rule) = &transcript.rule {
+        outln!("\nRule: {rule}");
+    }
 }
 
 /// Prints the verdicts, and fails if any is bad.
@@ -148,16 +188,23 @@ fn print(all: &Verdicts, json: bool) -> Result<(), Refusal> {
     if json {
         print::json(all)?;
     } else {
-        for one in &all.verdicts {
-            let grade = match one.verdict {
-                Grade::Ok => console::style("ok     ").green(),
-                Grade::Warning => console::style("warning").yellow(),
-                Grade::Bad => console::style("bad    ").red(),
-            };
-            print::labelled(&grade, &format!("{:<22} {}", one.what, one.text));
-        }
+        print_verdicts(all);
     }
+    fail_if_bad(all)
+}
 
+fn print_verdicts(all: &Verdicts) {
+    for one in &all.verdicts {
+        let grade = match one.verdict {
+            Grade::Ok => console::style("ok     ").green(),
+            Grade::Warning => console::style("warning").yellow(),
+            Grade::Bad => console::style("bad    ").red(),
+        };
+        print::labelled(&grade, &format!("{:<22} {}", one.what, one.text));
+    }
+}
+
+fn fail_if_bad(all: &Verdicts) -> Result<(), Refusal> {
     if all.verdicts.iter().any(|one| one.verdict == Grade::Bad) {
         Err(Refusal::new(Kind::No, ""))
     } else {

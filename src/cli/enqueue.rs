@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use super::input::{Input, unreadable};
 use super::job::{self, Job, JobArgs};
 use super::payload::PayloadArgs;
-use super::print::{errln, outln};
+use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::unused::Unused;
 use crate::base::clock;
@@ -96,7 +96,8 @@ pub struct Args {
     /// Print the result for each message as JSON lines
     #[arg(long)]
     json: bool,
-    /// Validate, and show the final text with its type and size, without queueing anything
+    /// Validate, and show the final text with its type and size, and an HTTP destination's request,
+    /// without queueing anything
     #[arg(long, conflicts_with_all = ["wait", "json"])]
     dry_run: bool,
 }
@@ -114,6 +115,8 @@ struct Tally {
     keeps_ids: bool,
     /// In a dry run: the fingerprint of each key that would have been queued.
     previewed: Option<HashMap<String, String>>,
+    /// In a dry run: the agent has used older settings than the file has.
+    needs_reload: bool,
 }
 
 impl Tally {
@@ -231,6 +234,11 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         return Err(Refusal::new(Kind::Usage, text));
     }
 
+    if tally.needs_reload {
+        errln!(
+            "Warning: the settings have changed, and the agent still uses the old ones. Run `onceward reload`, and repeat this."
+        );
+    }
     if tally.bad > 0 {
         return Err(Refusal::new(Kind::BadData, ""));
     }
@@ -294,6 +302,10 @@ pub(super) fn print_preview(key: &str, preview: &Preview) {
     );
     for text in &preview.texts {
         outln!("{text}");
+    }
+    if let Some(request) = &preview.request {
+        outln!("Request:");
+        print::quoted(request);
     }
     for note in &preview.notes {
         outln!("Warning: {note}.");
@@ -396,6 +408,8 @@ fn put(
         }
     })?;
 
+    tally.needs_reload |= done.needs_reload;
+
     let mut previews = done.previews.iter().cloned();
     let numbered = numbers.into_iter().zip(&request.messages);
     for ((line, message), put) in numbered.zip(done.messages.clone()) {
@@ -408,10 +422,12 @@ fn put(
         }
 
         // In a file, a vendor-specific payload is already its own preview.
-        let preview = previews
-            .next()
-            .flatten()
-            .filter(|preview| preview.is_neutral || line.is_none() || !preview.notes.is_empty());
+        let preview = previews.next().flatten().filter(|preview| {
+            preview.is_neutral
+                || preview.request.is_some()
+                || line.is_none()
+                || !preview.notes.is_empty()
+        });
         if let Some(preview) = &preview {
             print_preview(&message.dedup_key, preview);
         }

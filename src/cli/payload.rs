@@ -37,17 +37,10 @@ impl PayloadArgs {
     }
 
     pub(super) fn to_json(&self) -> Result<Box<RawValue>, Refusal> {
-        let json = match &self.payload {
-            Some(json) => json.clone(),
-            None => self.neutral()?,
-        };
-
-        RawValue::from_string(json).map_err(|error| {
-            let text = format!(
-                r#"is not JSON ({error}). Use --text, or JSON such as {{"text":"Your order is ready."}}"#
-            );
-            Refusal::in_field(Kind::BadData, "payload", text)
-        })
+        match &self.payload {
+            Some(json) => parse(json.clone()),
+            None => parse(self.neutral()?),
+        }
     }
 
     fn neutral(&self) -> Result<String, Refusal> {
@@ -67,6 +60,16 @@ impl PayloadArgs {
         }
         Ok(payload.to_string())
     }
+}
+
+/// Reads the value of `--payload`.
+pub(super) fn parse(json: String) -> Result<Box<RawValue>, Refusal> {
+    RawValue::from_string(json).map_err(|error| {
+        let text = format!(
+            r#"is not JSON ({error}). A text is written as {{"text":"Your order is ready."}}"#
+        );
+        Refusal::in_field(Kind::BadData, "payload", text)
+    })
 }
 
 /// Reads the values of `--var`.

@@ -51,6 +51,13 @@ pub fn document(text: &str) {
     print!("{}", plain(text));
 }
 
+/// Prints foreign text with an indent, so that none of its lines passes for one of ours.
+pub fn quoted(text: &str) {
+    for line in text.lines() {
+        println!("{}", plain(&format!("    {line}")).trim_end());
+    }
+}
+
 /// Prints CSV with CRLF line endings. The output is usually a file, so a full disk is an error
 /// rather than a panic.
 pub fn csv(text: &str) -> Result<(), Refusal> {

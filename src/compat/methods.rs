@@ -7,7 +7,7 @@ use std::time::Instant;
 use rusqlite::Connection;
 
 use crate::adapters::contract::WebhookRequest;
-use crate::adapters::http::template::{Escaping, Scope, Template, Variables};
+use crate::adapters::http::template::{Escaping, Input, Scope, Target, Template, Variables};
 use crate::base::clock;
 use crate::config::{Problem, SettingsError};
 use crate::engine::destination::{Destination, UNNAMED};
@@ -27,7 +27,7 @@ use crate::store::inbox::{
 };
 
 const PLAIN: Scope<'static> = Scope {
-    is_neutral: false,
+    input: Input::Message,
     secrets: &BTreeMap::new(),
 };
 
@@ -41,7 +41,7 @@ impl Delivery {
 impl Template {
     /// Compiles a template. Fails if no message could fill it.
     pub fn compile(source: &str, escaping: Escaping) -> Result<Self, String> {
-        Self::compile_in(source, escaping, PLAIN)
+        Self::compile_in(source, Target::Body(escaping), PLAIN)
     }
 
     /// Renders a message. Errors contain none of its values.
@@ -53,7 +53,8 @@ impl Template {
             secrets: PLAIN.secrets,
             region: Region::default(),
         };
-        self.fill(&variables).map_err(|error| error.detail)
+        let body = self.fill(&variables).map_err(|error| error.detail)?;
+        Ok(body.into_bytes())
     }
 }
 

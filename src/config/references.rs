@@ -1,6 +1,7 @@
 //! Lists the secrets and files that the settings name, for commands that must handle all of them.
 
 use std::cell::RefCell;
+use std::path::Path;
 
 use super::{Reference, Settings, read};
 use crate::settings::postgres_url::PostgresUrl;
@@ -25,6 +26,7 @@ impl Settings {
             certificates.push(webhook.ca_file);
         }
         for destination in settings.destinations {
+            certificates.push(destination.client_cert().map(Path::to_owned));
             certificates.push(destination.ca_file);
         }
         for source in settings.sources {
@@ -66,6 +68,8 @@ mod tests {
             type = 'http'
             url = 'https://127.0.0.1:1/send'
             ca_file = 'vendor.pem'
+            client_cert = 'branch.pem'
+            client_key = 'file:branch.key'
             headers = { Authorization = 'env:TOKEN', Accept = 'text/plain' }
             proxy = 'http://branch@127.0.0.1:1'
             proxy_password = 'file:proxy'
@@ -94,6 +98,7 @@ mod tests {
         expected.extend(
             [
                 "proxy",
+                "branch.key",
                 "hook",
                 "secrets/events",
                 "/elsewhere/token",
@@ -105,6 +110,7 @@ mod tests {
         expected.extend(
             [
                 "vendor.pem",
+                "branch.pem",
                 "alert.pem",
                 "events.pem",
                 "/tls/ca.pem",

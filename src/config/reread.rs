@@ -42,6 +42,11 @@ impl Settings {
         read(path, &text(path).unwrap_or_default(), Reading::Nothing).0
     }
 
+    /// Whether the file has been edited since these settings were read from it.
+    pub(crate) fn is_outdated(&self) -> bool {
+        text(&self.file_as_named).is_ok_and(|current| current != self.text.as_str())
+    }
+
     /// Gives the keys that only a restart can apply their `running` values, and names those that
     /// differed.
     pub(crate) fn keep_fixed_keys_of(&mut self, running: &Self) -> Vec<&'static str> {

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::model::reason::ReasonCode;
+use crate::model::transcript::TranscriptSlot;
 
 /// A message's permanent id, sent to the vendor as a reference. By default `ow-`, milliseconds and
 /// 64 random bits in hex: 30 bytes.
@@ -300,6 +301,8 @@ pub struct Sending {
     /// The message's deadline or the end of its sending hours, for vendors that can limit the time
     /// in their queue.
     pub(crate) deliver_before: Option<std::time::Instant>,
+    /// Set if `check --reveal` waits to see the request and its response.
+    pub(crate) transcript: Option<TranscriptSlot>,
     report: Option<Box<dyn FnOnce(Finished) + Send>>,
 }
 
@@ -331,6 +334,7 @@ impl Sending {
             is_timed_by_arrival: false,
             cleared_at: None,
             deliver_before: None,
+            transcript: None,
             report: Some(Box::new(report)),
         }
     }
@@ -344,6 +348,7 @@ impl Sending {
             is_timed_by_arrival: false,
             cleared_at: None,
             deliver_before: None,
+            transcript: None,
             report: None,
         }
     }

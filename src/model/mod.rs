@@ -15,5 +15,6 @@ pub mod reason;
 pub mod recipient;
 pub mod reports;
 pub(crate) mod revision;
+pub(crate) mod transcript;
 pub(crate) mod unused;
 pub mod wait;

@@ -17,7 +17,7 @@ pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
     first_match(routes, kind).map(|route| route.destination.as_str())
 }
 
-fn first_match<'a>(routes: &'a [Route], kind: &str) -> Option<&'a Route> {
+pub(crate) fn first_match<'a>(routes: &'a [Route], kind: &str) -> Option<&'a Route> {
     routes.iter().find(|route| matches(&route.kind, kind))
 }
 

@@ -335,6 +335,19 @@ impl<'a> Section<'a> {
         self.table.is_some_and(|table| table.contains_key(key))
     }
 
+    /// The string under a key that other code reads. The key does not become a known one.
+    pub(crate) fn peek(&self, key: &str) -> Option<&'a str> {
+        self.table?.get(key)?.get_ref().as_str()
+    }
+
+    /// Refuses a key that people expect, with the reason why it does not exist.
+    pub(crate) fn refuse(&self, key: &'static str, why: &str) {
+        if self.has(key) {
+            self.allow_key(key);
+            self.problem(key, why);
+        }
+    }
+
     /// Whether the value is `"off"` instead of a table.
     pub(crate) fn is_off(&self, key: &'static str) -> bool {
         self.value(key)

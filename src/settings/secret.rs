@@ -3,7 +3,7 @@
 //!
 //! # Invariants
 //!
-//! - **Every reference passes through [`Secrets::get`].** That is how all of them can be listed,
+//! - **Every reference passes through [`Secrets::get_text`].** That is how all of them can be listed,
 //!   and how most commands load the settings without reading any.
 //! - **No error or debug output shows a secret.** An invalid reference is not quoted either,
 //!   because it may be the secret itself.
@@ -90,7 +90,7 @@ pub(crate) enum Reference {
     Program(PathBuf),
 }
 
-const PLACES: &str =
+pub(crate) const PLACES: &str =
     "must be a reference to a secret: \"credential:NAME\" (systemd), \"file:PATH\" or \"env:NAME\"";
 
 impl<'a> Secrets<'a> {
@@ -110,6 +110,18 @@ impl Secrets<'_> {
         self,
         check: impl Fn(&str) -> Result<(), String>,
     ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
+        self.get_text(move |text| {
+            let line = one_line(text)?;
+            check(&line).map_err(|error| invisible::explain(error, &line))?;
+            Ok(line)
+        })
+    }
+
+    /// Like [`Secrets::get`], for a secret of any number of lines. `parse` returns what to keep.
+    pub(crate) fn get_text(
+        self,
+        parse: impl Fn(String) -> Result<String, String>,
+    ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
         move |value| {
             let place = value.as_str().and_then(place).ok_or(PLACES)?;
             if let Reading::References(found) = self.read {
@@ -117,8 +129,7 @@ impl Secrets<'_> {
             }
 
             let (kind, name) = place;
-            let is_wanted =
-                self.read == Reading::All || self.read == Reading::Files && kind == "file";
+            let is_wanted = self.read == Reading::All || self.reads_files() && kind == "file";
             if !is_wanted {
                 return Ok(Secret::default());
             }
@@ -126,12 +137,15 @@ impl Secrets<'_> {
             let resolve = || {
                 let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
                 let text = self.fetch(place, credentials.as_deref().map(Path::new))?;
-                let line = one_line(text)?;
-                check(&line).map_err(|error| invisible::explain(error, &line))?;
-                Ok(Secret(line))
+                parse(text).map(Secret)
             };
             resolve().map_err(|what: String| format!("({}:{}) {what}", kind, name))
         }
+    }
+
+    /// Whether the files that the settings name are read.
+    pub(crate) fn reads_files(self) -> bool {
+        matches!(self.read, Reading::Files | Reading::All)
     }
 
     fn reference(self, (kind, name): (&str, &str)) -> Reference {

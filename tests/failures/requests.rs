@@ -149,16 +149,17 @@ fn f14_connections_that_the_vendor_closes_make_no_request_go_twice() {
 #[test]
 fn f15_a_redirect_is_not_followed() {
     let world = World::new();
-    let [unknown, refused] = ["302", "307"].map(|status| world.insert(status));
+    let [found, temporary] = ["302", "307"].map(|status| world.insert(status));
     world.faults(&[
-        &format!("id={unknown},status=302"),
-        &format!("id={refused},once,status=307"),
+        &format!("id={found},status=302"),
+        &format!("id={temporary},status=307,accepted=yes"),
     ]);
     let agent = world.start();
-    world.ends(&unknown, "ERROR", 1);
-    // It proves that nothing was done, so the message goes once more to the address in the
-    // settings.
-    world.ends(&refused, "SENT", 1);
+
+    // A gateway may send first, and redirect then.
+    for id in [found, temporary] {
+        world.ends(&id, "ERROR", 1);
+    }
     agent.stop();
 }
 

@@ -35,7 +35,8 @@ const FAULTS: &[&str] = &[
     "chance=0.005,status=500",
     "chance=0.001,status=429,retry_after=1",
     "chance=0.01,status=403",
-    "chance=0.01,status=307",
+    "chance=0.01,status=307,accepted=yes",
+    "chance=0.01,status=404",
     "chance=0.01,status=422",
     "chance=0.005,reset",
     "chance=0.005,close",
@@ -103,7 +104,12 @@ fn play_rounds(round: fn(Rng)) {
 
 fn round(mut dice: Rng) {
     let begun = Instant::now();
-    let world = World::with("timeout = '1s'\nthreads = 8\nnot_sent = { status = [403, 429] }");
+    let world = World::with(
+        "timeout = '1s'\nthreads = 8\nnot_sent = { status = [403, 429] }\nauth.bearer = 'file:password'\nheaders.X-Kind = '{{ kind }}'",
+    );
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+    let url = "/send/{{ payload.to }}?key={{ dedup_key }}";
+    world.write("onceward.toml", &settings.replace("/send", url));
     let databases = databases(&world);
     world.faults(&[REFUSED, FAULTS].concat());
     let kills = scope(|scope| {

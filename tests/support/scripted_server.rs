@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use crossbeam_channel::{Receiver, Sender, unbounded};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
@@ -425,6 +425,15 @@ impl Authority {
 
     pub fn server(&self, flaw: Flaw) -> Arc<ServerConfig> {
         self.config(flaw, rustls::ALL_VERSIONS, false)
+    }
+
+    /// A client's certificate and key in PEM, valid for so many days from now.
+    pub fn client(&self, days: u64) -> (String, String) {
+        let mut params = CertificateParams::new(Vec::new()).unwrap();
+        params.not_after = (SystemTime::now() + Duration::from_secs(days * 86_400)).into();
+        let key = KeyPair::generate().unwrap();
+        let certificate = params.signed_by(&key, &self.issuer).unwrap();
+        (certificate.pem(), key.serialize_pem())
     }
 
     /// A server that wants a client certificate.

@@ -195,7 +195,7 @@ impl Vendor {
 /// error".
 fn refuses(answer: &Answer, fault: &Fault) -> bool {
     match answer.status {
-        307 | 308 => true,
+        307 | 308 => !fault.accepts(),
         408 => false,
         400..500 => fault.action != Action::Code(3011),
         _ => false,

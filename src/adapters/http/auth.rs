@@ -8,7 +8,10 @@ use ring::hmac;
 use toml::de::DeValue;
 
 use super::headers::sendable;
+use super::login::Login;
 use super::oauth2::OAuth2;
+use super::session::{Grant, is_token};
+use super::template::Scope;
 use crate::base::standard_webhooks::{self, SigningKey};
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets, place};
@@ -23,11 +26,10 @@ const NAVER_HEADERS: [&str; 3] = [
 /// A way to authenticate a request. Schemes that use different headers can be combined.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Scheme {
-    Basic {
-        user: Secret,
-        password: Secret,
-    },
-    OAuth2(OAuth2),
+    Basic(Basic),
+    Bearer(Secret),
+    /// A bearer token that a login has returned.
+    Session(Box<Grant>),
     Naver {
         access_key: Secret,
         secret_key: Secret,
@@ -46,38 +48,15 @@ pub(super) struct Request<'a> {
     pub token: Option<&'a Secret>,
 }
 
-impl Scheme {
-    pub(super) fn read_all(auth: &Section<'_>, secrets: Secrets<'_>) -> Vec<Self> {
-        let table = |key| {
-            // The table is opened even if it is absent, which makes its key a known one.
-            let table = auth.table(key);
-            auth.has(key).then_some(table)
-        };
+/// A user and a password, for a message or for a login.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Basic {
+    user: Secret,
+    password: Secret,
+}
 
-        let basic = table("basic").map(|basic| Self::read_basic(&basic, secrets));
-        let oauth2 = table("oauth2").map(|oauth2| Self::OAuth2(OAuth2::read(&oauth2, secrets)));
-        let naver = table("naver").map(|naver| Self::Naver {
-            access_key: naver.required(
-                "access_key",
-                "\"ACCESS_KEY_ID\"",
-                identifier(secrets, sendable),
-            ),
-            secret_key: naver.required(
-                "secret_key",
-                "\"file:naver.secret\"",
-                secrets.get(|_| Ok(())),
-            ),
-        });
-        let signature = auth.optional("signing_secret", "", secrets.get(is_signing_key));
-        let signature = signature.map(|secret| Self::StandardWebhooks { secret });
-
-        [basic, oauth2, naver, signature]
-            .into_iter()
-            .flatten()
-            .collect()
-    }
-
-    fn read_basic(basic: &Section<'_>, secrets: Secrets<'_>) -> Self {
+impl Basic {
+    pub(super) fn read(basic: &Section<'_>, secrets: Secrets<'_>) -> Self {
         let is_user = |user: &str| {
             if user.contains(':') {
                 return Err(
@@ -95,7 +74,7 @@ impl Scheme {
             }
         };
 
-        Self::Basic {
+        Self {
             user: basic.required("user", "\"shop\"", user),
             password: basic
                 .optional("password", "", secrets.get(|_| Ok(())))
@@ -103,9 +82,69 @@ impl Scheme {
         }
     }
 
+    pub(super) fn identity(&self) -> Vec<&str> {
+        vec!["basic", self.user.reveal(), self.password.reveal()]
+    }
+
+    pub(super) fn header(&self) -> String {
+        basic(self.user.reveal(), self.password.reveal())
+    }
+
+    fn secrets(&self) -> Vec<String> {
+        let secret = match self.password.reveal() {
+            "" => self.user.reveal(),
+            password => password,
+        };
+        vec![secret.to_owned(), self.header()]
+    }
+}
+
+impl Scheme {
+    /// `scope` is that of a login's templates.
+    pub(super) fn read_all(
+        auth: &Section<'_>,
+        secrets: Secrets<'_>,
+        scope: Scope<'_>,
+    ) -> Vec<Self> {
+        let table = |key| {
+            // The table is opened even if it is absent, which makes its key a known one.
+            let table = auth.table(key);
+            auth.has(key).then_some(table)
+        };
+        let session = |grant| Self::Session(Box::new(grant));
+
+        let bearer = auth
+            .optional("bearer", "", secrets.get(is_bare_token))
+            .map(Self::Bearer);
+        let basic = table("basic").map(|basic| Self::Basic(Basic::read(&basic, secrets)));
+        let oauth2 =
+            table("oauth2").map(|oauth2| session(Grant::OAuth2(OAuth2::read(&oauth2, secrets))));
+        let login =
+            table("login").map(|login| session(Grant::Login(Login::read(&login, secrets, scope))));
+        let naver = table("naver").map(|naver| Self::Naver {
+            access_key: naver.required(
+                "access_key",
+                "\"ACCESS_KEY_ID\"",
+                identifier(secrets, sendable),
+            ),
+            secret_key: naver.required(
+                "secret_key",
+                "\"file:naver.secret\"",
+                secrets.get(|_| Ok(())),
+            ),
+        });
+        let signature = auth.optional("signing_secret", "", secrets.get(is_signing_key));
+        let signature = signature.map(|secret| Self::StandardWebhooks { secret });
+
+        [bearer, basic, oauth2, login, naver, signature]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
     pub(super) fn header_names(&self) -> &'static [&'static str] {
         match self {
-            Self::Basic { .. } | Self::OAuth2(_) => &[AUTHORIZATION],
+            Self::Basic(_) | Self::Bearer(_) | Self::Session(_) => &[AUTHORIZATION],
             Self::Naver { .. } => &NAVER_HEADERS,
             Self::StandardWebhooks { .. } => &standard_webhooks::HEADERS,
         }
@@ -116,19 +155,60 @@ impl Scheme {
         matches!(self, Self::Naver { .. } | Self::StandardWebhooks { .. })
     }
 
-    pub(super) fn as_oauth2(&self) -> Option<&OAuth2> {
-        if let Self::OAuth2(oauth2) = self {
-            Some(oauth2)
-        } else {
-            None
+    pub(super) fn grant(&self) -> Option<&Grant> {
+        match self {
+            Self::Session(grant) => Some(grant),
+            _ => None,
         }
+    }
+
+    pub(super) fn login(&self) -> Option<&Login> {
+        match self.grant()? {
+            Grant::Login(login) => Some(login),
+            Grant::OAuth2(_) => None,
+        }
+    }
+
+    /// The credentials that a response must not show.
+    pub(super) fn secrets(&self) -> Vec<String> {
+        let secret = match self {
+            Self::Basic(basic) => return basic.secrets(),
+            Self::Bearer(token) => token,
+            Self::Session(grant) => match &**grant {
+                Grant::OAuth2(oauth2) => &oauth2.client_secret,
+                Grant::Login(login) => {
+                    return Vec::from_iter(login.basic.iter().flat_map(Basic::secrets));
+                }
+            },
+            Self::Naver { secret_key, .. } => secret_key,
+            Self::StandardWebhooks { secret } => secret,
+        };
+        vec![secret.reveal().to_owned()]
+    }
+
+    /// The scheme's headers, with placeholders for what only a real request has.
+    pub(super) fn placeholders(&self, id: &str) -> Vec<(&'static str, String)> {
+        let values: &[&str] = match self {
+            Self::Basic(_) => &["Basic SECRET"],
+            Self::Bearer(_) => &["Bearer SECRET"],
+            Self::Session(_) => &["Bearer TOKEN"],
+            Self::Naver { .. } => &["TIME", "ACCESS_KEY", "SIGNATURE"],
+            Self::StandardWebhooks { .. } => &[id, "TIME", "SIGNATURE"],
+        };
+
+        let values = values.iter().map(|value| (*value).to_owned());
+        self.header_names().iter().copied().zip(values).collect()
     }
 
     /// Everything that decides which account gets a request, for the account hash.
     pub(super) fn identity(&self) -> Vec<&str> {
         match self {
-            Self::Basic { user, password } => vec!["basic", user.reveal(), password.reveal()],
-            Self::OAuth2(oauth2) => oauth2.identity(),
+            Self::Basic(basic) => basic.identity(),
+            Self::Bearer(token) => vec!["bearer", token.reveal()],
+            Self::Session(grant) => match &**grant {
+                Grant::OAuth2(oauth2) => oauth2.identity(),
+                Grant::Login(login) => login.identity(),
+            },
             Self::Naver {
                 access_key,
                 secret_key,
@@ -145,10 +225,9 @@ impl Scheme {
         now_ms: i64,
     ) -> Option<Vec<(&'static str, String)>> {
         Some(match self {
-            Self::Basic { user, password } => {
-                vec![(AUTHORIZATION, basic(user.reveal(), password.reveal()))]
-            }
-            Self::OAuth2(_) => vec![(AUTHORIZATION, format!("Bearer {}", request.token?.reveal()))],
+            Self::Basic(basic) => vec![(AUTHORIZATION, basic.header())],
+            Self::Bearer(token) => vec![(AUTHORIZATION, bearer(token))],
+            Self::Session(_) => vec![(AUTHORIZATION, bearer(request.token?))],
             Self::Naver {
                 access_key,
                 secret_key,
@@ -171,6 +250,17 @@ impl Scheme {
 
 pub(super) fn basic(user: &str, password: &str) -> String {
     format!("Basic {}", STANDARD.encode(format!("{user}:{password}")))
+}
+
+fn bearer(token: &Secret) -> String {
+    format!("Bearer {}", token.reveal())
+}
+
+fn is_bare_token(token: &str) -> Result<(), String> {
+    if is_token(token) {
+        return Ok(());
+    }
+    Err("must have only the token, in ASCII, without spaces or the word Bearer".into())
 }
 
 fn naver_signature(

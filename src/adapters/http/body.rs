@@ -56,6 +56,10 @@ fn is_code(text: &str) -> bool {
         && text.matches(char::is_numeric).count() <= 8
 }
 
+/// What surrounds a pattern, so that it covers the whole text.
+const OPEN: &str = r"(?s)\A(?:";
+const CLOSE: &str = r")\z";
+
 /// The value of `matches`. It must cover the whole text, so that `OK` does not match `NOT OK`.
 #[derive(Clone, Debug)]
 pub(super) struct Pattern(Regex);
@@ -67,10 +71,16 @@ impl Pattern {
             .ok_or_else(|| wrong(value, r"a regular expression, like 'ERROR:(\d+)'"))?;
 
         // It is first compiled alone, because a stray bracket could end the group around it.
-        let whole = Regex::new(source).and_then(|_| Regex::new(&format!(r"(?s)\A(?:{source})\z")));
+        let whole = Regex::new(source).and_then(|_| Regex::new(&format!("{OPEN}{source}{CLOSE}")));
         whole
             .map(Self)
             .map_err(|error| format!("is not a regular expression: {error}"))
+    }
+
+    /// The pattern as it was written.
+    pub(super) fn source(&self) -> &str {
+        let whole = self.0.as_str();
+        &whole[OPEN.len()..whole.len() - CLOSE.len()]
     }
 
     pub(super) fn matches(&self, text: &str) -> bool {

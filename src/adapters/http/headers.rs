@@ -3,8 +3,10 @@
 use http::{HeaderName, HeaderValue};
 use toml::de::DeValue;
 
+use super::template::{Recognised, Scope, Target, Template};
 use crate::settings::reader::{Section, wrong};
-use crate::settings::secret::{Secret, Secrets, place};
+use crate::settings::secret::{PLACES, Secret, Secrets, place};
+use crate::settings::values::text;
 
 const SET_BY_AGENT: [&str; 9] = [
     "connection",
@@ -35,36 +37,108 @@ pub(super) fn header_name_or_none(value: &DeValue<'_>) -> Result<String, String>
     }
 }
 
-pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Vec<(String, Secret)> {
-    let mut headers: Vec<(String, Secret)> = Vec::new();
-    for (name, value) in section.entries() {
-        let read = header_name(name).and_then(|_| header_value(name, value, secrets));
-        let is_duplicate = headers
-            .iter()
-            .any(|(known, _)| known.eq_ignore_ascii_case(name));
-        match read {
-            Ok(_) if is_duplicate => section.problem(name, "is set twice"),
-            Ok(value) => headers.push((name.to_owned(), value)),
-            Err(what) => section.problem(name, what),
-        }
-    }
-    headers
+pub(super) fn media_type(value: &DeValue<'_>) -> Result<String, String> {
+    text("a media type like \"application/json\"", |text| {
+        (text.contains('/') && HeaderValue::from_str(text).is_ok()).then(|| text.to_owned())
+    })(value)
 }
 
-/// Reads a header's value: plain text or a reference to a secret. A header whose name suggests a
-/// credential must be a reference.
-fn header_value(name: &str, value: &DeValue<'_>, secrets: Secrets<'_>) -> Result<Secret, String> {
-    let name = name.to_lowercase();
-    let is_secret = ["auth", "cookie", "token", "secret", "key", "password"]
-        .iter()
-        .any(|word| name.contains(word));
+/// `headers`
+#[derive(Default)]
+pub(super) struct Headers {
+    /// The names and values. A template's value is its source.
+    pub values: Vec<(String, Secret)>,
+    pub written: Written,
+}
 
-    match value.as_str() {
-        Some(text) if !is_secret && place(text).is_none() => {
-            sendable(text).map(|()| Secret::new(text.to_owned()))
+/// The values that stand in the settings themselves. Any other value is a secret.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(super) struct Written(Vec<(String, Option<Template>)>);
+
+/// How a header gets its value.
+pub(super) enum Source<'a> {
+    Secret,
+    Text,
+    Template(&'a Template),
+}
+
+impl Written {
+    pub(super) fn source(&self, name: &str, value: &Secret) -> Source<'_> {
+        match self.0.iter().find(|(written, _)| written == name) {
+            None => Source::Secret,
+            // A Rust caller may have replaced the value since.
+            Some((_, Some(template))) if template.source() == value.reveal() => {
+                Source::Template(template)
+            }
+            Some(_) => Source::Text,
         }
-        _ => secrets.get(sendable)(value),
     }
+
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Template> {
+        self.0.iter().filter_map(|(_, template)| template.as_ref())
+    }
+}
+
+impl Headers {
+    pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>, scope: Scope<'_>) -> Self {
+        let mut headers = Self::default();
+        for (name, value) in section.entries() {
+            if let Err(what) = headers.add(name, value, secrets, scope) {
+                section.problem(name, what);
+            }
+        }
+        headers
+    }
+
+    /// Reads one header: a reference to a secret, a template, or plain text.
+    fn add(
+        &mut self,
+        name: &str,
+        value: &DeValue<'_>,
+        secrets: Secrets<'_>,
+        scope: Scope<'_>,
+    ) -> Result<(), String> {
+        header_name(name)?;
+        let is_duplicate = |(known, _): &(String, _)| known.eq_ignore_ascii_case(name);
+        if self.values.iter().any(is_duplicate) {
+            return Err("is set twice".into());
+        }
+
+        let Some(text) = value.as_str().filter(|text| place(text).is_none()) else {
+            let secret = secrets.get(sendable)(value)?;
+            self.values.push((name.to_owned(), secret));
+            return Ok(());
+        };
+
+        let template = match Template::recognise(text, Target::Header, scope)? {
+            Recognised::Template(template) => Some(*template),
+            Recognised::Literal(why) if suggests_a_secret(name) => return Err(why),
+            Recognised::Plain if suggests_a_secret(name) => return Err(advice_for_secret(text)),
+            Recognised::Literal(_) | Recognised::Plain => sendable(text).map(|()| None)?,
+        };
+        self.values
+            .push((name.to_owned(), Secret::new(text.to_owned())));
+        self.written.0.push((name.to_owned(), template));
+        Ok(())
+    }
+}
+
+/// Whether a header's value must not be plain text.
+fn suggests_a_secret(name: &str) -> bool {
+    let name = name.to_lowercase();
+    ["auth", "cookie", "token", "secret", "key", "password"]
+        .iter()
+        .any(|word| name.contains(word))
+}
+
+/// The error for a credential in plain text. It never quotes the text.
+fn advice_for_secret(text: &str) -> String {
+    let other_way = if text.to_lowercase().starts_with("bearer ") {
+        "For a bearer token, write auth.bearer = \"file:PATH\" instead"
+    } else {
+        "To put a word before the secret, write a template such as \"Token {{ secrets.NAME }}\""
+    };
+    format!("{PLACES}. {other_way}")
 }
 
 pub(super) fn sendable(text: &str) -> Result<(), String> {

@@ -10,7 +10,7 @@ use std::slice;
 use serde_json::Value;
 
 use super::body::{Body, Pattern};
-use super::rule_syntax::{read_pattern, read_rule};
+use super::rule_syntax::{read_pattern, read_rule, show_rule};
 use crate::settings::reader::Section;
 
 /// Matches a response by its status and, optionally, one JSON field.
@@ -98,6 +98,8 @@ impl MoreRules {
             verdict,
             single,
             more: self,
+            naming: None,
+            only_body_tests: false,
         }
     }
 }
@@ -108,6 +110,10 @@ pub(super) struct RuleSet<'a> {
     pub verdict: Verdict,
     single: &'a Match,
     more: &'a MoreRules,
+    /// Leaves out the rules that do not list this very status.
+    naming: Option<u16>,
+    /// Leaves out the rules that test only the status.
+    only_body_tests: bool,
 }
 
 /// The result of testing a response against a [`RuleSet`].
@@ -141,6 +147,65 @@ impl<'a> RuleSet<'a> {
         [(slice::from_ref(self.single), None)]
             .into_iter()
             .chain(more)
+            .filter(move |(parts, pattern)| self.includes(parts, *pattern))
+    }
+
+    fn includes(self, parts: &[Match], pattern: Option<&Pattern>) -> bool {
+        let names = |status| {
+            parts
+                .iter()
+                .all(|part| part.status.contains(&(status..=status)))
+        };
+        let tests_body = || pattern.is_some() || parts.iter().any(|part| part.json.is_some());
+
+        self.naming.is_none_or(names) && (!self.only_body_tests || tests_body())
+    }
+
+    /// Only the rules that name this status. A class such as `"4xx"` names none.
+    pub(super) fn naming(self, status: u16) -> Self {
+        Self {
+            naming: Some(status),
+            ..self
+        }
+    }
+
+    /// Only the rules that test the body.
+    pub(super) fn testing_body(self) -> Self {
+        Self {
+            only_body_tests: true,
+            ..self
+        }
+    }
+
+    pub(super) fn is_match(self, status: u16, body: &Body) -> bool {
+        matches!(self.test(status, body), Matched::Yes { .. })
+    }
+
+    /// Whether some rule applies to this status.
+    pub(super) fn covers(self, status: u16) -> bool {
+        self.rules().any(|(parts, _)| has_status(parts, status))
+    }
+
+    /// Each rule, as the settings would have it.
+    pub(super) fn show_rules(self) -> Vec<String> {
+        let is_set = |parts: &[Match]| parts.iter().any(|part| !part.status.is_empty());
+        let rules = self.rules().filter(|(parts, _)| is_set(parts));
+        Vec::from_iter(rules.map(|(parts, pattern)| show_rule(parts, pattern)))
+    }
+
+    /// The first rule that matches, as the settings would have it.
+    pub(super) fn show_match(self, status: u16, body: &Body) -> Option<String> {
+        let (parts, pattern) = self.rules().find(|(parts, pattern)| {
+            matches!(
+                test_rule(parts, *pattern, status, body),
+                Matched::Yes { .. }
+            )
+        })?;
+        Some(format!(
+            "{} = {}",
+            self.verdict.key(),
+            show_rule(parts, pattern)
+        ))
     }
 
     pub(super) fn is_empty(self) -> bool {
@@ -161,22 +226,9 @@ impl<'a> RuleSet<'a> {
 
     /// Returns the first match. Without one, a single undecidable rule makes the set undecidable.
     pub(super) fn test(self, status: u16, body: &Body) -> Matched {
-        let has_status = |part: &Match| {
-            part.status
-                .iter()
-                .any(|statuses| statuses.contains(&status))
-        };
-
         let mut matched = Matched::No;
         for (parts, pattern) in self.rules() {
-            if !parts.iter().all(has_status) {
-                continue;
-            }
-
-            let found = match pattern {
-                Some(pattern) => test_text(pattern, status, body),
-                None => test_fields(parts, status, body),
-            };
+            let found = test_rule(parts, pattern, status, body);
             match found {
                 Matched::Yes { .. } => return found,
                 Matched::Undecidable(_) => matched = found,
@@ -204,6 +256,20 @@ impl<'a> RuleSet<'a> {
         self.rules()
             .flat_map(|(parts, _)| parts)
             .find_map(|part| Some(part.json.as_ref()?.0.as_str()))
+    }
+}
+
+fn has_status(parts: &[Match], status: u16) -> bool {
+    parts
+        .iter()
+        .all(|part| part.status.iter().any(|range| range.contains(&status)))
+}
+
+fn test_rule(parts: &[Match], pattern: Option<&Pattern>, status: u16, body: &Body) -> Matched {
+    match pattern {
+        _ if !has_status(parts, status) => Matched::No,
+        Some(pattern) => test_text(pattern, status, body),
+        None => test_fields(parts, status, body),
     }
 }
 

@@ -1,38 +1,48 @@
 //! The generic HTTP adapter. The settings define the POST request and classify its responses; any
 //! other response is *unknown*.
 //!
-//! `encode.rs` renders the body with `template/`, `auth.rs` and `oauth2.rs` add the credentials,
+//! `encode.rs` renders the request with `template/`, `auth.rs` and `session.rs` add the credentials,
 //! and `rules/` classifies the response. `lookup.rs` and `webhook.rs` read what the receiver says
-//! later.
+//! later. `show.rs` and `doubts.rs` serve `check` and dry runs.
 
+mod address;
 mod auth;
 mod body;
+mod certificate;
+mod doubts;
 mod encode;
 mod headers;
+mod login;
 mod lookup;
 mod lookup_probe;
+mod masking;
 mod matching;
 mod oauth2;
 pub(crate) mod presets;
 mod registration;
 mod rule_syntax;
 mod rules;
+mod session;
 mod settings;
+mod show;
 pub mod template;
 mod webhook;
 
-use std::borrow::Cow;
+use std::sync::{Mutex, PoisonError};
 
 use percent_encoding::utf8_percent_encode;
 
 use self::auth::{Request, Scheme};
+use self::encode::{Encoder, borrowed};
 pub use self::lookup::LookUpSettings;
 use self::lookup_probe::LookupProbe;
 pub use self::matching::Match;
-use self::oauth2::Session;
 pub(crate) use self::registration::TYPE;
+pub(crate) use self::rules::lacks_route;
+use self::session::Session;
 pub use self::settings::HttpSettings;
 use self::template::ENCODED;
+pub(crate) use self::template::url::origin;
 use super::link::Link;
 use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, not_sent, rest};
 use crate::base::clock;
@@ -40,14 +50,13 @@ use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sen
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
 use crate::model::reports::LookedUp;
-use crate::net::client::{Client, ClientSettings, Exchange, NO_REQUEST};
+use crate::model::transcript::Transcript;
+use crate::net::client::{Client, ClientSettings, Demand, Exchange, NO_REQUEST};
 use crate::settings::secret::Secret;
 
 /// The id that a probe looks up. It has the form of a generated message id, so that a receiver's
 /// validation accepts it.
 const PROBE_ID: &str = "ow-000000000000000000000000000";
-
-type Header<'a> = (&'a str, Cow<'a, str>);
 
 /// The adapter of one `type = "http"` destination, shared by its workers.
 pub struct Http {
@@ -55,10 +64,12 @@ pub struct Http {
     url: String,
     region: Region,
     settings: HttpSettings,
-    /// The login, if `auth` has OAuth2.
+    /// The login, if `auth` has one.
     session: Option<Session>,
     link: Link,
     lookup_probe: LookupProbe,
+    /// Whether the server asked the last probe for a certificate.
+    demand: Mutex<Demand>,
 }
 
 impl Http {
@@ -69,17 +80,18 @@ impl Http {
         client: &ClientSettings,
     ) -> Result<Self, String> {
         Ok(Self {
-            client: Client::new(client)?,
+            client: Client::with_certificate(client, settings.loaded_certificate().cloned())?,
             url: destination.url.clone(),
             region: destination.region,
             settings: settings.clone(),
             session: settings
                 .auth
                 .iter()
-                .find_map(Scheme::as_oauth2)
+                .find_map(Scheme::grant)
                 .map(Session::new),
             link: Link::default(),
             lookup_probe: LookupProbe::default(),
+            demand: Mutex::default(),
         })
     }
 
@@ -87,34 +99,33 @@ impl Http {
         self.session.as_ref()?.tokens.at_hand()
     }
 
-    /// The configured headers and the credentials for a request. An error is always *not sent*.
-    fn headers(&self, request: &Request<'_>) -> Result<Vec<Header<'_>>, Outcome> {
-        let configured = self.settings.headers.iter();
-        let mut headers: Vec<Header<'_>> = configured
-            .map(|(name, value)| (name.as_str(), value.reveal().into()))
-            .collect();
-
-        for scheme in &self.settings.auth {
-            let Some(added) = scheme.headers(request, clock::wall_ms()) else {
-                if matches!(scheme, Scheme::OAuth2(_)) {
-                    return Err(oauth2::token_lost());
-                }
-                let reason = ReasonCode::Misconfigured
-                    .with("cannot sign the request; check `auth` and `url`");
-                return Err(not_sent(NotSentKind::Denied, None, reason));
-            };
-            headers.extend(added.into_iter().map(|(name, value)| (name, value.into())));
+    fn encoder(&self) -> Encoder<'_> {
+        Encoder {
+            settings: &self.settings,
+            url: &self.url,
+            region: self.region,
+            placeholders: None,
         }
-
-        Ok(headers)
     }
-}
 
-fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {
-    headers
-        .iter()
-        .map(|(name, value)| (*name, value.as_ref()))
-        .collect()
+    /// Describes an exchange for `check --reveal`.
+    fn transcript(
+        &self,
+        message: &Message,
+        token: Option<&Secret>,
+        exchange: &Exchange,
+    ) -> Transcript {
+        let answer = match exchange {
+            Exchange::Answered(answer) => Some(answer),
+            Exchange::NotSent { .. } | Exchange::Unknown { .. } => None,
+        };
+
+        Transcript {
+            request: show::request(self.encoder(), message).unwrap_or_default(),
+            response: answer.map(|answer| show::response(self.encoder(), message, token, answer)),
+            rule: answer.map(|answer| rules::explain(&self.settings, answer)),
+        }
+    }
 }
 
 fn login_failure(outcome: Outcome) -> String {
@@ -125,7 +136,7 @@ fn login_failure(outcome: Outcome) -> String {
 }
 
 impl Http {
-    /// Logs in, if the destination uses OAuth2. With `force`, it does so even if the token is
+    /// Logs in, if the destination has a login. With `force`, it does so even if the token is
     /// fresh.
     fn log_in(&self, force: bool) -> Result<(), Box<Reply>> {
         match &self.session {
@@ -152,7 +163,10 @@ impl Http {
             body: b"",
             token,
         };
-        let headers = self.headers(&request).map_err(login_failure)?;
+        let headers = self
+            .encoder()
+            .common_headers(&request)
+            .map_err(login_failure)?;
 
         let (exchange, _) = self.client.get_once(url, &borrowed(&headers));
         Ok(exchange)
@@ -216,7 +230,7 @@ impl Http {
 
 impl Vendor for Http {
     fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
-        encode::prepare(&self.settings, self.region, message)
+        self.encoder().prepare(message)
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
@@ -236,35 +250,36 @@ impl Vendor for Http {
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
 
-        let id = message.message_id.as_str();
+        let url = match self.encoder().url(message) {
+            Ok(url) => url,
+            // Only a caller that has skipped `prepare` gets here.
+            Err(unfit) => {
+                return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason));
+            }
+        };
         let token = self.token();
         let request = Request {
             method: "POST",
-            url: &self.url,
-            id,
+            url: &url,
+            id: message.message_id.as_str(),
             body: &prepared.body,
             token: token.as_ref(),
         };
-        let credentials = match self.headers(&request) {
+        let headers = match self.encoder().headers(&request, prepared) {
             Ok(headers) => headers,
             Err(outcome) => return Reply::without_answer(outcome),
         };
 
-        let mut headers = borrowed(&credentials);
-        headers.push(("Content-Type", &self.settings.content_type));
-        for (name, value) in &prepared.headers {
-            // A signature has set `webhook-id` already.
-            let is_set = credentials
-                .iter()
-                .any(|(set, _)| set.eq_ignore_ascii_case(name));
-            if !is_set {
-                headers.push((name, value));
-            }
+        let (exchange, timing) = self.client.post_before(
+            prepared.begin_before,
+            &url,
+            &borrowed(&headers),
+            &prepared.body,
+        );
+        if let Some(slot) = &sending.transcript {
+            slot.put(self.transcript(message, token.as_ref(), &exchange));
         }
 
-        let (exchange, timing) =
-            self.client
-                .post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
         self.link.reply(exchange, timing, |answer| {
             let outcome = rules::read(&self.settings, answer);
             if matches!(outcome, Outcome::Accepted { .. }) {
@@ -283,7 +298,10 @@ impl Vendor for Http {
     }
 
     fn probe(&self) -> Result<String, String> {
-        let connected = self.client.connect_only(&self.url)?;
+        let probed = self.client.probe(origin(&self.url))?;
+        *self.demand.lock().unwrap_or_else(PoisonError::into_inner) = probed.demand;
+        let connected = probed.text;
+
         self.log_in(self.link.is_suspect())
             .map_err(|reply| login_failure(reply.outcome))?;
 

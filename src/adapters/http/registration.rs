@@ -1,15 +1,18 @@
 //! The entry of `type = "http"` in the registry.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use super::auth::Scheme;
-use super::{Http, HttpSettings, encode};
+use super::encode::Encoder;
+use super::matching::Verdict;
+use super::{Http, HttpSettings, certificate, doubts, show};
 use crate::adapters::contract::{
-    Adapter, AdapterType, Found, Posted, Queries, WebhookError, WebhookRequest,
+    Adapter, AdapterType, Finding, Found, Posted, Queries, WebhookError, WebhookRequest,
 };
 use crate::adapters::{
     Capabilities, DestinationSettings, Fit, Idempotency, NeutralChannels, NoReports, Unfit,
 };
+use crate::base::clock;
 use crate::model::content::Limits;
 use crate::model::message::Message;
 use crate::model::reports::LookupQuery;
@@ -20,9 +23,9 @@ pub(crate) const TYPE: AdapterType = AdapterType {
     default_url: None,
     default_rate: "''",
     keep_alive_max: "1m",
-    optional_tables: "lookup = {}\nreports = {}\nauth = { basic = {}, oauth2 = {}, naver = {} }",
-    sample: "",
-    sample_secrets: &[],
+    optional_tables: "lookup = {}\nreports = {}\nauth = { basic = {}, oauth2 = {}, login = { basic = {} }, naver = {} }",
+    sample: include_str!("sample.toml"),
+    sample_secrets: &["http.token"],
     read: |section, secrets| Arc::new(HttpSettings::read(section, secrets)),
 };
 
@@ -45,7 +48,8 @@ impl Adapter for HttpSettings {
                 .lookup
                 .as_ref()
                 .map(|lookup| lookup.never_received_after),
-            distrusts_html: !self.has_accepted_rule,
+            distrusts_html: !self.is_written(Verdict::Accepted),
+            reveals_exchange: true,
             idempotency: Some(Idempotency {
                 header: self.idempotency_header.clone(),
                 window: self.idempotency_window,
@@ -74,15 +78,31 @@ impl Adapter for HttpSettings {
             .chain(secrets)
             .map(str::to_owned);
 
-        // The body may carry credentials, too.
+        let certificate = self
+            .loaded_certificate()
+            .map(|one| hex::encode(one.as_bytes()));
+
+        // The body may carry credentials, too. A setting that is absent adds nothing, so that stored
+        // hashes stay valid.
         headers
             .chain([format!("{:?}", self.body)])
             .chain(credentials)
+            .chain(certificate)
             .collect()
     }
 
     fn check(&self, destination: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
-        encode::prepare(self, destination.region, message).map(|_| Fit::default())
+        Encoder::new(self, destination)
+            .prepare(message)
+            .map(|_| Fit::default())
+    }
+
+    fn show_request(&self, destination: &DestinationSettings, message: &Message) -> Option<String> {
+        show::request(Encoder::new(self, destination), message)
+    }
+
+    fn doubts(&self, destination: &DestinationSettings) -> Vec<String> {
+        doubts::all(self, &destination.url)
     }
 
     fn text_limits(&self) -> Option<Limits> {
@@ -107,6 +127,11 @@ impl Queries for Http {
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
         let verdict = self.ask(&query.message.message_id)?;
         Ok(verdict.map_or(Found::Nothing, Found::ByRule))
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        let demand = *self.demand.lock().unwrap_or_else(PoisonError::into_inner);
+        certificate::findings(self.settings.loaded_certificate(), demand, clock::wall_ms())
     }
 }
 
@@ -136,6 +161,10 @@ mod tests {
     #[test]
     fn every_credential_counts_in_the_account_hash() {
         for settings in [
+            "auth.bearer = 'file:key'",
+            "auth.login = { url = 'https://d.example', basic = { user = 'a', password = 'file:key' } }",
+            "secrets.key = 'file:key'\nauth.login = { url = 'https://d.example', body = '{{ secrets.key }}' }",
+            "secrets.key = 'file:key'\nheaders.Key = 'Token {{ secrets.key }}'",
             "auth.basic = { user = 'file:key' }",
             "auth.basic = { user = 'a', password = 'file:key' }",
             "auth.oauth2 = { token_url = 'https://d.example', client_id = 'a', client_secret = 'file:key' }",

@@ -54,6 +54,38 @@ pub(super) fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Patte
     Some(pattern)
 }
 
+/// Writes a rule in the syntax of the settings.
+pub(super) fn show_rule(parts: &[Match], pattern: Option<&Pattern>) -> String {
+    let show_status = |range: &RangeInclusive<u16>| {
+        if range.start() == range.end() {
+            range.start().to_string()
+        } else {
+            format!("\"{}xx\"", range.start() / 100)
+        }
+    };
+    let show_values =
+        |values: &[Value]| Vec::from_iter(values.iter().map(Value::to_string)).join(", ");
+
+    let statuses = parts.iter().take(1).flat_map(|part| &part.status);
+    let statuses = Vec::from_iter(statuses.map(show_status)).join(", ");
+
+    let fields = Vec::from_iter(parts.iter().filter_map(|part| part.json.as_ref()));
+    let test = match (pattern, &fields[..]) {
+        (Some(pattern), _) => format!(", matches = '{}'", pattern.source()),
+        (None, []) => String::new(),
+        (None, [(pointer, values)]) => {
+            format!(", json = {pointer:?}, equals = [{}]", show_values(values))
+        }
+        (None, all) => {
+            let each = all
+                .iter()
+                .map(|(pointer, values)| format!("{pointer:?} = [{}]", show_values(values)));
+            format!(", all = {{ {} }}", Vec::from_iter(each).join(", "))
+        }
+    };
+    format!("{{ status = [{statuses}]{test} }}")
+}
+
 /// Parses `all`: JSON pointers, each with the values that it may have.
 fn fields(value: &DeValue<'_>) -> Result<Vec<(String, Vec<Value>)>, String> {
     let table = value.as_table().filter(|table| !table.is_empty());

@@ -1,27 +1,33 @@
 //! The settings of `type = "http"`, and the checks across their keys.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
-use http::HeaderValue;
 use toml::de::DeValue;
 
+use super::address::{self, NO_METHOD};
 use super::auth::Scheme;
-use super::headers::{self, header_name_or_none};
+use super::certificate::CertificateSettings;
+use super::headers::{Headers, Written, header_name_or_none, media_type};
 use super::lookup::LookUpSettings;
 use super::matching::{Match, MoreRules, RuleSet, Verdict};
 use super::rule_syntax::json_pointer;
-use super::template::{Escaping, Scope, Template};
+use super::template::{Escaping, Input, Scope, Target, Template};
 use super::webhook::Webhook;
 use crate::model::content::Limits;
+use crate::net::client::certificate::ClientCertificate;
 use crate::settings::reader::{Section, wrong};
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{duration, text, unless_empty, whole};
 
+/// Rules that behave like the defaults of `not_sent` and `denied`, for advice.
+const DEFAULT_REFUSALS: &str = "not_sent = { status = [429] } and denied = { status = [401, 403] }";
+
 /// `type = "http"`
 #[derive(Clone, PartialEq, Debug)]
 pub struct HttpSettings {
-    /// The headers that are sent with every request.
+    /// The headers of a request. The value of a template is its source.
     pub headers: Vec<(String, Secret)>,
     /// The header that carries the message id; empty = none.
     pub reference_header: String,
@@ -47,8 +53,11 @@ pub struct HttpSettings {
     pub lookup: Option<LookUpSettings>,
     /// JSON pointer to the receiver's result code.
     pub(super) vendor_code: Option<String>,
-    /// Whether the settings give `accepted`, instead of leaving it at the default.
-    pub(super) has_accepted_rule: bool,
+    /// The verdicts whose rules the settings give, instead of leaving them at the default.
+    written_rules: Vec<Verdict>,
+    pub(super) written_headers: Written,
+    url_template: Option<Template>,
+    pub(super) certificate: Option<CertificateSettings>,
     /// The responses that mean that the account is refused.
     denied: Match,
     more_rules: MoreRules,
@@ -61,16 +70,23 @@ pub struct HttpSettings {
 
 impl HttpSettings {
     pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        let media_type = text("a media type like \"application/json\"", |text| {
-            (text.contains('/') && HeaderValue::from_str(text).is_ok()).then(|| text.to_owned())
-        });
         let content_type = section.get("content_type", "'application/json'", media_type);
         let neutral = read_neutral(section);
-        let body_secrets = read_secrets(&section.table("secrets"), secrets);
-        let scope = Scope {
-            is_neutral: neutral.is_some(),
-            secrets: &body_secrets,
+        let named_secrets = read_secrets(&section.table("secrets"), secrets);
+        let scope = scope(neutral, &named_secrets);
+        let login_scope = Scope {
+            input: Input::Secrets,
+            ..scope
         };
+
+        section.refuse("method", NO_METHOD);
+        let headers = Headers::read(&section.table("headers"), secrets, scope);
+        let verdicts = [
+            Verdict::Denied,
+            Verdict::NotSent,
+            Verdict::Rejected,
+            Verdict::Accepted,
+        ];
 
         let mut more_rules = MoreRules::default();
         let settings = Self {
@@ -80,23 +96,31 @@ impl HttpSettings {
                 as usize,
             idempotency_header: section.get("idempotency_header", "''", header_name_or_none),
             idempotency_window: section.get("idempotency_window", "'5m'", duration("1s", "30d")),
-            headers: headers::read(&section.table("headers"), secrets),
+            headers: headers.values,
+            written_headers: headers.written,
+            url_template: read_url(section, scope),
+            certificate: CertificateSettings::read(section, secrets),
             accepted: more_rules.read(section, Verdict::Accepted, "['2xx']"),
-            has_accepted_rule: section.has("accepted"),
+            written_rules: Vec::from_iter(
+                verdicts.into_iter().filter(|one| section.has(one.key())),
+            ),
             rejected: more_rules.read(section, Verdict::Rejected, "[400, 404, 422]"),
             not_sent: more_rules.read(section, Verdict::NotSent, "[401, 403, 429]"),
             denied: read_denied(section, &mut more_rules),
             vendor_ref: section.get("vendor_ref", "''", unless_empty(json_pointer)),
             vendor_code: section.get("vendor_code", "''", unless_empty(json_pointer)),
             lookup: LookUpSettings::read(section),
-            auth: Scheme::read_all(&section.table("auth"), secrets),
+            auth: Scheme::read_all(&section.table("auth"), secrets, login_scope),
             reports: Webhook::read(section, secrets),
-            secrets: body_secrets,
+            secrets: named_secrets,
             content_type,
             more_rules,
             neutral,
         };
 
+        if section.are_sound(&["body", "url", "headers", "auth"]) {
+            settings.check_variables_are_used(section);
+        }
         if section.are_sound(&["reference_header", "idempotency_header"]) {
             settings.check_headers(section);
         }
@@ -105,6 +129,59 @@ impl HttpSettings {
         }
 
         settings
+    }
+
+    pub(super) fn scope(&self) -> Scope<'_> {
+        scope(self.neutral, &self.secrets)
+    }
+
+    /// The template that `url` is. A Rust caller may have replaced the URL since it was read.
+    pub(crate) fn url_template(&self, url: &str) -> Option<&Template> {
+        self.url_template.as_ref().filter(|one| one.source() == url)
+    }
+
+    /// The templates of a message's request.
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Template> {
+        let url_and_body = self.url_template.iter().chain(&self.body);
+        url_and_body.chain(self.written_headers.templates())
+    }
+
+    /// Whether a template reads phone numbers, which ingest has not normalised.
+    pub(crate) fn reads_numbers_late(&self) -> bool {
+        self.neutral.is_none() && self.templates().any(|template| template.reads_numbers)
+    }
+
+    pub(crate) fn client_cert(&self) -> Option<&Path> {
+        Some(&self.certificate.as_ref()?.path)
+    }
+
+    pub(super) fn loaded_certificate(&self) -> Option<&ClientCertificate> {
+        self.certificate.as_ref()?.loaded.as_ref()
+    }
+
+    pub(super) fn is_written(&self, verdict: Verdict) -> bool {
+        self.written_rules.contains(&verdict)
+    }
+
+    /// Checks that there is a template for the settings that only add variables.
+    fn check_variables_are_used(&self, section: &Section<'_>) {
+        let has_template = self.templates().any(|one| !one.source().is_empty());
+        if has_template {
+            return;
+        }
+
+        if self.neutral.is_some() {
+            section.problem(
+                "payload",
+                "is \"neutral\", which requires a body or url template with {{ text }}",
+            );
+        }
+        if !self.secrets.is_empty() && !self.auth.iter().any(|one| one.login().is_some()) {
+            section.problem(
+                "secrets",
+                "requires a body, url or header template with {{ secrets.NAME }}",
+            );
+        }
     }
 
     /// The rules of each verdict, in order of precedence.
@@ -200,7 +277,8 @@ fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
         let one = one.verdict.key();
         let other = other.verdict.key();
         let what = format!(
-            "status {status} matches both {one} and {other}; set both rules explicitly, and list the status in only one"
+            "status {status} matches both {one} and {other}; set both rules explicitly, and list the status in only one. \
+             Write not_sent and denied together; their defaults equal {DEFAULT_REFUSALS}"
         );
         section.problem(if section.has(one) { one } else { other }, what);
     }
@@ -216,36 +294,37 @@ fn read_denied(section: &Section<'_>, more_rules: &mut MoreRules) -> Match {
     }
 }
 
+fn scope(neutral: Option<Limits>, secrets: &BTreeMap<String, Secret>) -> Scope<'_> {
+    let input = match neutral {
+        Some(_) => Input::Neutral,
+        None => Input::Message,
+    };
+    Scope { input, secrets }
+}
+
+/// Compiles `url` if it is a template. The key itself belongs to the settings of every type.
+fn read_url(section: &Section<'_>, scope: Scope<'_>) -> Option<Template> {
+    address::template(section.peek("url")?, scope).unwrap_or_else(|what| {
+        section.problem("url", what);
+        None
+    })
+}
+
 fn read_body(section: &Section<'_>, content_type: &str, scope: Scope<'_>) -> Option<Template> {
-    let body = section.get("body", "'payload'", |value: &DeValue<'_>| {
+    let target = Target::Body(Escaping::of(content_type));
+
+    section.get("body", "'payload'", |value: &DeValue<'_>| {
         match value.as_str() {
             Some("payload") => Ok(None),
-            Some(source) if source.contains('{') => {
-                Template::compile_in(source, Escaping::of(content_type), scope).map(Some)
+            Some(source) if source.is_empty() || source.contains('{') => {
+                Template::compile_in(source, target, scope).map(Some)
             }
             _ => Err(wrong(
                 value,
-                "\"payload\" or a template like '{\"to\": {{ recipient }}}'",
+                "\"payload\", \"\" for none, or a template like '{\"to\": {{ recipient }}}'",
             )),
         }
-    });
-
-    if body.is_none() && section.are_sound(&["body"]) {
-        if scope.is_neutral {
-            section.problem(
-                "payload",
-                "is \"neutral\", which requires a body template with {{ text }}",
-            );
-        }
-        if !scope.secrets.is_empty() {
-            section.problem(
-                "secrets",
-                "requires a body template with {{ secrets.NAME }}",
-            );
-        }
-    }
-
-    body
+    })
 }
 
 fn read_secrets(section: &Section<'_>, secrets: Secrets<'_>) -> BTreeMap<String, Secret> {

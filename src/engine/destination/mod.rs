@@ -8,7 +8,7 @@
 //! |---|---|---|
 //! | link | connecting or logging in fails | a *probe*, a login or a harmless request without a message |
 //! | account (`account.rs`) | the vendor denies the account | one message |
-//! | outcomes (`unknown.rs`) | consecutive outcomes are unknown | one message, of another kind if possible |
+//! | outcomes (`unknown.rs`) | consecutive outcomes are unknown, or a proxy's 404 | one message, of another kind if possible |
 //! | one per kind (`unknown.rs`) | only that kind has unknown outcomes | one message of that kind |
 //!
 //! Operators see the destination as CLOSED while one of the first three has tripped. Requests that
@@ -39,6 +39,7 @@ use self::polls::Polls;
 pub(crate) use self::polls::UNNAMED;
 use self::rate::SLOW_DOWN;
 use self::unknown::Kind;
+use crate::adapters::http;
 use crate::base::clock;
 use crate::config::DestinationSettings;
 use crate::model::message::{DestinationName, NotSentKind, Outcome};
@@ -235,6 +236,9 @@ impl Destination {
             Outcome::Accepted { .. } => {
                 self.polls.count_accepted();
                 self.succeeded(kind, now);
+            }
+            Outcome::Rejected { reason, .. } if http::lacks_route(reason) => {
+                self.learn_no_route(kind, began, reason, now);
             }
             Outcome::Rejected { .. } => self.succeeded(kind, now),
             Outcome::Unknown { reason, .. } => self.learn_unknown(kind, began, reason, now),

@@ -6,6 +6,9 @@
 //! consecutive unknown outcomes, the destination therefore sends only single trials. The cause may
 //! be just one kind of message, so a trial prefers another kind. If that succeeds, the destination
 //! opens, and a kind that keeps failing gets a breaker of its own.
+//!
+//! A proxy that answers 404 during a deployment would fail the whole queue in the same way. Those
+//! rejections count for the destination's breaker, too.
 
 use std::time::{Duration, Instant};
 
@@ -117,16 +120,44 @@ impl Destination {
         }
         self.kinds.push(known);
 
-        if self.is_unclear() || self.unknown_in_a_row >= self.close_after_unknown {
-            // An unknown outcome since the last failure shows that the link was not the cause.
-            if !self.outcomes.is_stale(began) {
-                self.blames_link = false;
-            }
-            self.outcomes.fail(began, UNKNOWN, reason, now);
-
+        if self.trip_if_due(began, reason, now) {
             // A lookup that finds these messages at the vendor can reopen the destination.
             self.look_up_at(now);
         }
+    }
+
+    /// Records a 404 that probably comes from a proxy. It says nothing about the message's kind.
+    pub(super) fn learn_no_route(
+        &mut self,
+        kind: &str,
+        began: Instant,
+        reason: &str,
+        now: Instant,
+    ) {
+        if self.close_after_unknown == 0 {
+            return;
+        }
+
+        if let Some(kind) = self.kind(kind) {
+            kind.breaker.inconclusive(began, now);
+        }
+        self.unknown_in_a_row += 1;
+        self.trip_if_due(began, reason, now);
+    }
+
+    /// Trips the destination's breaker after too many failures in a row, or after a failed trial.
+    /// Returns whether it has tripped.
+    fn trip_if_due(&mut self, began: Instant, reason: &str, now: Instant) -> bool {
+        if !self.is_unclear() && self.unknown_in_a_row < self.close_after_unknown {
+            return false;
+        }
+
+        // A failed request since the last failure shows that the link was not the cause.
+        if !self.outcomes.is_stale(began) {
+            self.blames_link = false;
+        }
+        self.outcomes.fail(began, UNKNOWN, reason, now);
+        true
     }
 
     /// Stops counting an unknown outcome, because the vendor turned out to have the message.

@@ -15,6 +15,7 @@ use super::opt_outs::OptOutSync;
 use super::pause_gate::PauseReads;
 use super::reload::Reloads;
 use super::request_gate::RequestGate;
+use super::transcripts::Transcripts;
 use crate::adapters::NoReports;
 use crate::base::health::Health;
 use crate::base::{channel, clock};
@@ -121,6 +122,7 @@ pub struct ToDispatcher {
     pub(crate) requests: RequestGate,
     pub(crate) reloads: Reloads,
     pub(crate) started: Instant,
+    pub(crate) transcripts: Transcripts,
     suspension: Arc<Mutex<Option<Suspension>>>,
 }
 
@@ -136,6 +138,7 @@ impl ToDispatcher {
             requests: RequestGate::default(),
             reloads: Reloads::default(),
             started: clock::mono(),
+            transcripts: Transcripts::default(),
             feed: Arc::default(),
             suspension: Arc::default(),
         }

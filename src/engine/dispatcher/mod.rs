@@ -36,6 +36,7 @@ mod reload;
 mod request_gate;
 mod shown_state;
 mod suspension;
+mod transcripts;
 mod trouble;
 mod turn;
 mod vendor;

@@ -122,6 +122,7 @@ impl Worker {
             sending.deliver_before = claim_deadline;
         }
 
+        sending.transcript = self.dispatcher.transcripts.slot(message);
         self.vendor.send(sending, message, &prepared)
     }
 

@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::{check_account, doubtful_settings, jobs};
+use super::{check_account, doubtful_routes, doubtful_settings, jobs};
 use crate::adapters;
+use crate::adapters::contract::Finding;
 use crate::base::{clock, disk};
 use crate::config::{DestinationSettings, Settings};
 use crate::model::problem::ProblemKind;
@@ -70,6 +71,7 @@ impl Request for Check {
                 }
                 verdicts.add_problem(&problem);
             }
+            doubtful_settings::check_destination(&mut verdicts, known);
             return Ok(verdicts);
         }
 
@@ -136,9 +138,12 @@ impl Request for Check {
             self.check_destination(&mut verdicts, operator, &obstacles, known, with_secrets);
         }
 
-        doubtful_settings::check_destinations(&mut verdicts, settings);
+        for known in &settings.destinations {
+            doubtful_settings::check_destination(&mut verdicts, known);
+        }
         doubtful_settings::check_values(&mut verdicts, settings);
         doubtful_settings::check_routes(&mut verdicts, settings);
+        doubtful_routes::check(&mut verdicts, settings);
         doubtful_settings::check_templates(&mut verdicts, settings);
 
         super::leftovers::check(&mut verdicts, settings, &*operator.read()?)?;
@@ -230,6 +235,13 @@ impl Check {
         let (Ok(vendor), Ok(_)) = (vendor, probed) else {
             return false;
         };
+
+        for finding in vendor.findings() {
+            match finding {
+                Finding::Warning(text) => verdicts.add(Grade::Warning, &what, text),
+                Finding::Fault(text) => verdicts.add(Grade::Bad, &what, text),
+            }
+        }
 
         // A retry can cost a message, so a full check, which monitoring may run every minute,
         // starts only a harmless one.

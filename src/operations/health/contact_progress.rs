@@ -111,7 +111,7 @@ impl Progress<'_> {
     }
 
     /// Judges the vendor's response. Returns whether it has accepted the message.
-    pub(super) fn judge_acceptance(&self, verdicts: &mut Verdicts) -> bool {
+    pub(super) fn judge_acceptance(&self, verdicts: &mut Verdicts, is_revealed: bool) -> bool {
         let of_last_attempt = self
             .attempts
             .last()
@@ -135,6 +135,13 @@ impl Progress<'_> {
                 Grade::Bad,
                 format!(
                     "the outcome is unknown: {why}. It may be retried until its deadline; see `onceward show`"
+                ),
+            ),
+            // Only a rejection advises another run. After an unknown outcome, it could charge twice.
+            Status::Failed if !is_revealed && self.destination.capabilities().reveals_exchange => (
+                Grade::Bad,
+                format!(
+                    "the vendor rejected the message: {why}. To see its response, run this again with --reveal"
                 ),
             ),
             Status::Failed => (
@@ -173,8 +180,12 @@ impl Progress<'_> {
             }
             (None, _) if !can.has_reports() => (
                 if can.any_recipient { Grade::Warning } else { Grade::Bad },
-                "reports are turned off, so delivery cannot be confirmed. Remove `reports = \"off\"`, or see `reports` in the manual"
-                    .to_owned(),
+                if can.reveals_exchange {
+                    "reports are not set up, so delivery cannot be confirmed. See \"Delivery reports\" in docs/administrators/http.md"
+                } else {
+                    "reports are turned off, so delivery cannot be confirmed. Remove `reports = \"off\"`, or see `reports` in the manual"
+                }
+                .to_owned(),
             ),
             (None, Some(why)) => (
                 Grade::Bad,

@@ -4,7 +4,7 @@ use toml::{Table, Value};
 
 use crate::base::text::invisible;
 use crate::base::text::pattern::is_match;
-use crate::config::{Reference, Secret, Settings};
+use crate::config::{DestinationSettings, Reference, Secret, Settings};
 use crate::ingest::render::kakao;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::settings::reader::FREE_TEXT;
@@ -169,17 +169,15 @@ pub(super) fn check_templates(verdicts: &mut Verdicts, settings: &Settings) {
     }
 }
 
-pub(super) fn check_destinations(verdicts: &mut Verdicts, settings: &Settings) {
-    for destination in &settings.destinations {
-        let subject = format!("settings of {}", destination.name);
-        if destination.capabilities().distrusts_html {
-            let text = "`accepted` is not set, so any 2xx response means SENT, even one with an error in its body. \
-                        Set it to match the vendor's success response; see docs/administrators/http.md";
-            verdicts.add(Grade::Warning, &subject, text);
-        }
-        if destination.url.contains("{{") {
-            let text = "`url` contains {{, which is sent literally. Only `body` is a template";
-            verdicts.add(Grade::Warning, &subject, text);
-        }
+pub(super) fn check_destination(verdicts: &mut Verdicts, destination: &DestinationSettings) {
+    let subject = format!("settings of {}", destination.name);
+    if destination.capabilities().distrusts_html {
+        let text = "`accepted` is not set, so any 2xx response means SENT, even one with an error in its body. \
+                    Set it to match the vendor's success response; see docs/administrators/http.md";
+        verdicts.add(Grade::Warning, &subject, text);
+    }
+
+    for text in destination.adapter().doubts(destination) {
+        verdicts.add(Grade::Warning, &subject, text);
     }
 }

@@ -1,5 +1,6 @@
 //! `check DESTINATION --send-to NUMBER`: proves an account with one ordinary, recorded message. No
 //! verdict has a secret, the number or the text, so that the output can go into a bug report.
+//! `--reveal` adds a transcript, which has the text and the vendor's own words.
 //!
 //! [`BeginContact`] logs in and queues the message. The caller then repeats [`FollowContact`] until
 //! waiting can no longer change a verdict. `contact_progress.rs` judges what was stored.
@@ -7,11 +8,13 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::check::Check;
-use super::check_account;
 use super::contact_progress::{Progress, REPORT};
+use super::{check_account, doubtful_settings};
+use crate::adapters::contract::Finding;
 use crate::adapters::{self, TEST_CREDENTIALS};
 use crate::base::clock;
 use crate::config::DestinationSettings;
@@ -21,6 +24,7 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Class;
 use crate::model::reason::{self, ReasonCode};
+use crate::model::transcript::Transcript;
 use crate::operations::messages::enqueue::{NewMessage, Put};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Action, Change, Enqueue, Kind, Operator, Refusal, Request};
@@ -39,9 +43,16 @@ const BALANCE: &str = "balance";
 pub(crate) struct BeginContact {
     pub(crate) destination: String,
     pub(crate) recipient: String,
-    /// Left out for a text, because a running agent of an earlier release refuses unknown fields.
+    /// This field and the next ones are left out unless they are used, because a running agent of an
+    /// earlier release refuses unknown fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) alimtalk: Option<AlimtalkTrial>,
+    /// The content, instead of a text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) payload: Option<Box<RawValue>>,
+    /// Whether to return the request and its response.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) reveal: bool,
 }
 
 /// A template of the settings, whose Alimtalk is sent instead of a text.
@@ -105,6 +116,72 @@ pub(crate) struct FollowContact {
     has_test_credentials: bool,
 }
 
+/// The answer to [`FollowContact`]. Without a transcript, it has the form of [`Verdicts`].
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Followed {
+    #[serde(flatten)]
+    pub(crate) verdicts: Verdicts,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) transcript: Option<Transcript>,
+}
+
+impl BeginContact {
+    /// The payload and the class of the message. `code` is different in each run.
+    fn content(
+        &self,
+        operator: &Operator,
+        destination: &DestinationSettings,
+        code: &str,
+    ) -> Result<(Box<RawValue>, Class), Refusal> {
+        let raw = |payload: Value| serde_json::value::to_raw_value(&payload).expect("it is JSON");
+
+        if let Some(trial) = &self.alimtalk {
+            let (payload, class) = trial.content(destination, &operator.settings.templates)?;
+            return Ok((raw(payload), class));
+        }
+
+        // The code makes the text new, so that the vendor does not take it for a repeat.
+        let text = || raw(json!({"text": format!("Onceward test {code:.8}")}));
+        Ok((
+            self.payload.clone().unwrap_or_else(text),
+            Class::Transactional,
+        ))
+    }
+
+    fn invalid(&self, field: &str, why: &str) -> Refusal {
+        let needs_content = field == "payload" && self.payload.is_none() && self.alimtalk.is_none();
+        let advice = if needs_content {
+            ". To give it other content than a text, add --payload JSON"
+        } else {
+            ""
+        };
+        Refusal::new(
+            Kind::BadData,
+            format!("the test message is invalid: {field} {why}{advice}"),
+        )
+    }
+}
+
+/// Connects and logs in, and adds the verdicts on that. Returns what the probe has said.
+fn log_in(destination: &DestinationSettings, verdicts: &mut Verdicts) -> Option<String> {
+    let probed =
+        adapters::build(destination).and_then(|vendor| Ok((vendor.probe()?, vendor.findings())));
+    let (text, findings) = match probed {
+        Ok(probed) => probed,
+        Err(why) => {
+            verdicts.add(Grade::Bad, LOGIN, reason::detail(&why));
+            return None;
+        }
+    };
+
+    verdicts.add(Grade::Ok, LOGIN, without_promise(&text));
+    // The message is about to show whether they matter.
+    for Finding::Warning(finding) | Finding::Fault(finding) in findings {
+        verdicts.add(Grade::Warning, LOGIN, finding);
+    }
+    Some(text)
+}
+
 impl Request for BeginContact {
     const NAME: &'static str = "begin_contact";
     const ACTS: bool = true;
@@ -112,39 +189,38 @@ impl Request for BeginContact {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Begun, Refusal> {
         let destination = destination(operator, &self.destination)?;
+        if self.reveal && !destination.capabilities().reveals_exchange {
+            return Err(Refusal::new(
+                Kind::Usage,
+                "--reveal is only for a destination with type = \"http\". Nothing was sent",
+            ));
+        }
         let code = fingerprint::random::<8>();
-        let (payload, class) = match &self.alimtalk {
-            Some(trial) => trial.content(destination, &operator.settings.templates)?,
-            // The code makes the text new, so that neither `same_text` nor the vendor takes it for
-            // a repeat.
-            None => (
-                json!({"text": format!("Onceward test {code:.8}")}),
-                Class::Transactional,
-            ),
-        };
+        let (payload, class) = self.content(operator, destination, &code)?;
 
         let mut verdicts = Verdicts::default();
         // Warns if the agent does not use what the settings file has now.
         Check::default().read_again(operator, &mut verdicts);
-        let login = adapters::build(destination).and_then(|vendor| vendor.probe());
-        let has_test_credentials = login.as_deref() == Ok(TEST_CREDENTIALS);
-        match &login {
-            Ok(text) => verdicts.add(Grade::Ok, LOGIN, without_promise(text)),
-            Err(why) => verdicts.add(Grade::Bad, LOGIN, reason::detail(why)),
-        }
-        if login.is_err() {
+        doubtful_settings::check_destination(&mut verdicts, destination);
+        let Some(login) = log_in(destination, &mut verdicts) else {
             return Ok(Begun {
                 verdicts,
                 follow: None,
             });
+        };
+        let has_test_credentials = login == TEST_CREDENTIALS;
+
+        let dedup_key = format!("{CHECK_KIND}:{code}");
+        if self.reveal {
+            operator.running()?.transcripts.expect(&dedup_key);
         }
 
         let deadline_ms = clock::wall_ms() + DEADLINE_MS;
         let message = NewMessage {
-            dedup_key: format!("{CHECK_KIND}:{code}"),
+            dedup_key,
             kind: CHECK_KIND.to_owned(),
             recipient: self.recipient.clone(),
-            payload: serde_json::value::to_raw_value(&payload).expect("it is JSON"),
+            payload,
             class: Some(class.as_str().to_owned()),
             destination: Some(destination.name.clone()),
             ordering_key: None,
@@ -160,12 +236,7 @@ impl Request for BeginContact {
             Put::New { message_id, .. }
             | Put::Same { message_id }
             | Put::OtherContent { message_id } => message_id,
-            Put::Bad { field, why } => {
-                return Err(Refusal::new(
-                    Kind::BadData,
-                    format!("the test message is invalid: {field} {why}"),
-                ));
-            }
+            Put::Bad { field, why } => return Err(self.invalid(&field, &why)),
         };
 
         let by = By::new(who, Did::SendOne, None);
@@ -208,9 +279,9 @@ fn destination<'a>(operator: &'a Operator, name: &str) -> Result<&'a Destination
 impl Request for FollowContact {
     const NAME: &'static str = "follow_contact";
     const ACTS: bool = true;
-    type Answer = Option<Verdicts>;
+    type Answer = Option<Followed>;
 
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Option<Verdicts>, Refusal> {
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Option<Followed>, Refusal> {
         let Some(progress) = self.progress(operator)? else {
             return Ok(None);
         };
@@ -228,14 +299,26 @@ impl Request for FollowContact {
             }
         }
 
+        let key = &progress.record.message.dedup_key;
+        let transcript = operator.running()?.transcripts.take(key);
+        Ok(Some(Followed {
+            verdicts: self.judge(&progress, transcript.is_some())?,
+            transcript,
+        }))
+    }
+}
+
+impl FollowContact {
+    fn judge(&self, progress: &Progress<'_>, is_revealed: bool) -> Result<Verdicts, Refusal> {
         let mut verdicts = Verdicts::default();
         let vendor = adapters::build(progress.destination).map_err(Refusal::try_again)?;
+
         progress.judge_senders(&mut verdicts);
-        if progress.judge_acceptance(&mut verdicts) {
+        if progress.judge_acceptance(&mut verdicts, is_revealed) {
             if self.has_test_credentials {
                 let text = "test credentials have no reports, lookup or balance";
                 verdicts.add(Grade::Warning, REPORT, text);
-                return Ok(Some(verdicts));
+                return Ok(verdicts);
             }
             progress.judge_report(&mut verdicts);
             progress.judge_lookup(vendor.as_ref(), &mut verdicts);
@@ -245,11 +328,9 @@ impl Request for FollowContact {
         let (grade, text) =
             balance.unwrap_or((Grade::Ok, "the vendor does not report a balance".to_owned()));
         verdicts.add(grade, BALANCE, text);
-        Ok(Some(verdicts))
+        Ok(verdicts)
     }
-}
 
-impl FollowContact {
     /// Reads what is stored about the message. `None` while waiting could still change a verdict.
     fn progress<'a>(&self, operator: &'a Operator) -> Result<Option<Progress<'a>>, Refusal> {
         let reader = operator.read()?;

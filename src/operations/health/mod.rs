@@ -6,6 +6,7 @@ pub(crate) mod check;
 mod check_account;
 mod contact_progress;
 pub(crate) mod count;
+mod doubtful_routes;
 mod doubtful_settings;
 mod event_webhook;
 pub(crate) mod first_contact;

@@ -43,7 +43,7 @@ fn is_trial(settings: &Settings) -> bool {
     // The demo's vendor is inside its own process, so only its address tells. A real gateway can be
     // on loopback too.
     let is_mock = |one: &DestinationSettings| {
-        one.is_practice() || state_dir.starts_with(&temporary) && is_loopback(&one.url)
+        one.is_practice() || state_dir.starts_with(&temporary) && is_loopback(one.origin())
     };
     is_scratch && !is_installed && settings.destinations.iter().all(is_mock)
 }

@@ -40,6 +40,9 @@ pub struct Enqueued {
     /// In a dry run, one for each message. `None` if the message is invalid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) previews: Vec<Option<Preview>>,
+    /// In a dry run: the settings file has edits that the running agent does not use yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) needs_reload: bool,
 }
 
 /// What a dry run shows of one message.
@@ -55,6 +58,9 @@ pub(crate) struct Preview {
     /// Who else gets the fallback.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// The request to an HTTP destination, without secrets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<String>,
 }
 
 impl Preview {
@@ -74,6 +80,18 @@ impl Preview {
             recipient: words::masked(&outgoing.recipient),
             is_neutral: render::is_neutral(settings, outgoing),
             texts: render::final_texts(settings, outgoing),
+            request: None,
+        }
+    }
+
+    /// Like [`Self::of`], with the request.
+    fn with_request(accepted: &Accepted, settings: &Settings) -> Self {
+        let outgoing = &accepted.outgoing;
+        let destination = settings.destination(outgoing.destination.as_str());
+
+        Self {
+            request: destination.and_then(|one| one.adapter().show_request(one, outgoing)),
+            ..Self::of(&accepted.message, outgoing, settings)
         }
     }
 }
@@ -196,8 +214,7 @@ impl Enqueue {
         if mode == Mode::DryRun {
             for result in &checked {
                 let accepted = result.as_ref().ok();
-                previews
-                    .push(accepted.map(|one| Preview::of(&one.message, &one.outgoing, settings)));
+                previews.push(accepted.map(|one| Preview::with_request(one, settings)));
             }
         }
 
@@ -226,6 +243,7 @@ impl Enqueue {
 
         let known = super::known::statuses(operator, &outbox, &self.messages, &messages);
         Ok(Enqueued {
+            needs_reload: mode == Mode::DryRun && settings.is_outdated(),
             previews,
             messages,
             known,

@@ -1,16 +1,26 @@
-//! `type = "http"` from outside: authentication, secrets, the shipped settings and delivery
-//! reports.
+//! `type = "http"` from outside: templates, authentication, rules, the shipped settings, delivery
+//! reports, and what `check` and a dry run show.
 //!
 //! The authentication methods are checked against the Python packages `oauthlib`,
 //! `standardwebhooks` and Naver's `ncloud-server`.
 
 mod auth;
+mod certificates;
+mod doubts;
+mod links;
+mod login;
+mod nginx;
 mod presets;
 mod receiver;
+mod recipes;
 mod reports;
+mod rules;
 mod settings;
+mod showing;
+mod templates;
 
 use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 use crate::support::{World, wait};
 
@@ -65,4 +75,50 @@ fn column(world: &World, id: &str, name: &str) -> String {
             &format!("SELECT coalesce({name}, '') || '' FROM inbox WHERE message_id = '{id}'"),
         )
         .unwrap()
+}
+
+/// Inserts a message with this payload.
+fn insert_json(world: &World, key: &str, payload: &serde_json::Value) -> String {
+    let sql = format!("'{}'", payload.to_string().replace('\'', "''"));
+    world.insert_with(key, &[("payload", &sql)])
+}
+
+/// Waits until the destination is closed, and returns the reason.
+#[track_caller]
+fn wait_until_closed(world: &World) -> String {
+    let reason = || {
+        world.ask(
+            "inbox",
+            "SELECT reason FROM destination WHERE state = 'CLOSED'",
+        )
+    };
+    let mut found: Option<String> = None;
+    wait("the destination is closed", || {
+        found = reason();
+        found.is_some()
+    });
+    found.unwrap()
+}
+
+/// Runs the calling test again in network and mount namespaces of its own, which have only
+/// loopback. Returns true in there.
+fn is_isolated() -> bool {
+    const MARK: &str = "TEST_IS_ISOLATED";
+    if std::env::var_os(MARK).is_some() {
+        return true;
+    }
+
+    let thread = std::thread::current();
+    let output = Command::new("unshare")
+        .args(["--map-root-user", "--net", "--mount", "sh", "-ec"])
+        .arg("ip link set lo up; exec \"$0\" \"$@\"")
+        .arg(std::env::current_exe().unwrap())
+        .args(["--include-ignored", "--exact", thread.name().unwrap()])
+        .env(MARK, "1")
+        .output()
+        .expect("unshare is installed");
+
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(said.contains("test result: ok. 1 passed"), "{said}");
+    false
 }

@@ -2,17 +2,17 @@
 //! libraries.
 
 use std::io::{BufRead, BufReader};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 use onceward_wire::{Answer, Connection, Head};
 
-use crate::support::SOON;
+use crate::support::{SOON, wait};
 
 pub struct Receiver {
     pub url: String,
-    bodies: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<(Head, String)>>>,
 }
 
 impl Receiver {
@@ -20,9 +20,9 @@ impl Receiver {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let receiver = Self {
             url: format!("http://{}/send", listener.local_addr().unwrap()),
-            bodies: Arc::default(),
+            requests: Arc::default(),
         };
-        let bodies = receiver.bodies.clone();
+        let requests = receiver.requests.clone();
         std::thread::spawn(move || {
             for socket in listener.incoming() {
                 let mut connection = Connection::new(socket.unwrap(), SOON, SOON);
@@ -31,7 +31,7 @@ impl Receiver {
                 };
                 let body = String::from_utf8(connection.body(&head).unwrap().to_vec()).unwrap();
                 let answer = respond(&head, &body);
-                bodies.lock().unwrap().push(body);
+                requests.lock().unwrap().push((head, body));
                 connection.answer(&answer, false).unwrap();
             }
         });
@@ -39,7 +39,49 @@ impl Receiver {
     }
 
     pub fn bodies(&self) -> Vec<String> {
-        self.bodies.lock().unwrap().clone()
+        Vec::from_iter(self.requests().into_iter().map(|(_, body)| body))
+    }
+
+    pub fn requests(&self) -> Vec<(Head, String)> {
+        self.requests.lock().unwrap().clone()
+    }
+
+    /// The scheme, host and port.
+    pub fn origin(&self) -> &str {
+        self.url.trim_end_matches("/send")
+    }
+}
+
+/// A server of another project, which ends with the test.
+pub struct Daemon(Child);
+
+impl Daemon {
+    /// Starts it, and waits until it listens on `address`.
+    pub fn start(command: &mut Command, address: SocketAddr) -> Self {
+        let mut daemon = Self::spawn(command);
+        wait(&format!("{command:?} listens"), || {
+            assert!(
+                daemon.0.try_wait().unwrap().is_none(),
+                "{command:?} has ended"
+            );
+            TcpStream::connect(address).is_ok()
+        });
+        daemon
+    }
+
+    pub fn spawn(command: &mut Command) -> Self {
+        Self(
+            command
+                .spawn()
+                .unwrap_or_else(|error| panic!("{command:?}: {error}")),
+        )
+    }
+}
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
     }
 }
 

@@ -58,6 +58,22 @@ fn unsafe_and_ineffective_settings_are_refused() {
         ("secrets.key = 'env:A'", "requires a body"),
         ("payload = 'neutral'", "requires a body"),
         ("body = '{{ text }}'", "requires payload"),
+        ("method = 'PUT'", "nginx repeat"),
+        ("headers.Authorization = 'Bearer hunter2'", "auth.bearer"),
+        ("headers.X-Api-Key = '{{.text}}'", "not a valid template"),
+        ("headers.X-User = '{{ secrets.kye }}'", "undefined secret"),
+        ("auth.bearer = 'hunter2'", "reference to a secret"),
+        (
+            "auth = { bearer = 'env:A', login.url = 'https://d.example' }",
+            "another setting also sets",
+        ),
+        ("auth.login.url = 'http://d.example'", "unencrypted"),
+        (
+            "auth.login = { url = 'https://d.example', body = '{{ recipient }}' }",
+            "only secrets",
+        ),
+        ("client_cert = 'client.pem'", "client_key is missing"),
+        ("client_key = 'file:client.key'", "client_cert is missing"),
         ("limits.subject = 44", "applies only"),
         (
             &format!("{reports}\nmessage_id = '/id'"),

@@ -8,8 +8,10 @@
 //! - **A rule that cannot be evaluated is not skipped.** If the body may be truncated, or is not
 //!   the JSON that the rule needs, a later verdict might match only because an earlier one could
 //!   not. The outcome is then unknown.
-//! - **No rule applies to 301, 302, 303, 307 or 308.** The first three are unknown, and the last
-//!   two are not sent.
+//! - **A redirect proves nothing,** because a gateway may send first and redirect then. No rule
+//!   applies to 301, 302 or 303. To 307 and 308, only a rule that names them applies.
+//! - **No default overrules a written rule for a 403's body.** Payment APIs decline a card with 403,
+//!   and the defaults would try the charge again.
 //! - **A web page is no acceptance by default.** A captive portal also responds with 200, so HTML
 //!   is accepted only if the settings give `accepted`.
 
@@ -20,11 +22,15 @@ use super::matching::{Matched, RuleSet, Verdict, may_hide_refusal};
 use crate::adapters::{not_sent, refusal_code};
 use crate::base::text::identifier;
 use crate::model::message::{NotSentKind, Outcome};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::net::client::Answer;
 use crate::net::pace;
 
 const REDIRECTED: &str = "redirected, not followed; set `url` to the new address";
+
+/// The detail of a rejection that probably comes from a proxy, and not from the vendor.
+const NO_ROUTE: &str =
+    "status 404 without JSON: `url` may be wrong, or a proxy has no route to the vendor";
 
 pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     let status = answer.status;
@@ -35,19 +41,18 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         reason: ReasonCode::UnclearResponse.with(format_args!("status {status}: {why}")),
     };
 
-    match status {
-        // These ask for the same request at another URL, so it was not processed.
-        307 | 308 => {
-            let reason = refusal_code(status).with(format_args!("status {status}: {REDIRECTED}"));
-            return not_sent(NotSentKind::Refused, Some(status.to_string()), reason);
-        }
-        // These may follow a processed request, so no rule may classify them as *not sent*.
-        301..=303 => return unknown(REDIRECTED),
-        _ => {}
+    // These may follow a processed request, so no rule may classify them as *not sent*.
+    if matches!(status, 301..=303) {
+        return unknown(REDIRECTED);
     }
 
-    let all_rules @ [.., accepted] = settings.rules();
+    let all_rules @ [.., accepted] = applicable(settings, status);
+    let skips_defaults = overrules_defaults(all_rules, status, body);
     for rules in all_rules {
+        if skips_defaults && !settings.is_written(rules.verdict) {
+            continue;
+        }
+
         let name = rules.verdict.key();
         let (code, captured) = match rules.test(status, body) {
             Matched::Yes { code, captured } => (code, captured),
@@ -65,7 +70,10 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
                 "the response matches both {name} and accepted; correct the rules"
             ));
         }
-        if rules.verdict == Verdict::Accepted && !settings.has_accepted_rule && answer.is_html() {
+        if rules.verdict == Verdict::Accepted
+            && !settings.is_written(Verdict::Accepted)
+            && answer.is_html()
+        {
             return Outcome::Unknown {
                 code: Some(code),
                 reason: ReasonCode::HtmlResponse.with(format_args!(
@@ -78,12 +86,66 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         return outcome(settings, rules.verdict, &code, vendor_code, answer, body);
     }
 
+    if matches!(status, 307 | 308) {
+        return unknown(REDIRECTED);
+    }
     let code = unlisted_code(accepted, body)
         .map(|code| format!(" (code {code})"))
         .unwrap_or_default();
     unknown(&format!(
         "no rule in the settings matches this response{code}"
     ))
+}
+
+/// The rules that may decide about this status, in their order.
+fn applicable(settings: &HttpSettings, status: u16) -> [RuleSet<'_>; 4] {
+    match status {
+        307 | 308 => settings.rules().map(|rules| rules.naming(status)),
+        _ => settings.rules(),
+    }
+}
+
+/// Whether a rule names 403, tests the body and matches. No default does that.
+fn overrules_defaults(all_rules: [RuleSet<'_>; 4], status: u16, body: &Body) -> bool {
+    status == 403
+        && all_rules
+            .iter()
+            .any(|rules| rules.naming(status).testing_body().is_match(status, body))
+}
+
+/// Whether a rejection that [`read`] has just returned probably concerns the destination, and not
+/// the message. `Outcome` is public and cannot gain a field for this.
+pub(crate) fn lacks_route(reason: &str) -> bool {
+    reason.ends_with(NO_ROUTE)
+}
+
+/// Says which rule decides about a response.
+pub(super) fn explain(settings: &HttpSettings, answer: &Answer) -> String {
+    let verdict = match read(settings, answer) {
+        Outcome::Accepted { .. } => Verdict::Accepted,
+        Outcome::Rejected { .. } => Verdict::Rejected,
+        Outcome::NotSent {
+            kind: NotSentKind::Denied,
+            ..
+        } => Verdict::Denied,
+        Outcome::NotSent { .. } => Verdict::NotSent,
+        Outcome::Unknown { reason, .. } => return format!("none ({})", reason::detail(&reason)),
+    };
+
+    let body = Body::of(answer);
+    let rule = applicable(settings, answer.status)
+        .into_iter()
+        .filter(|rules| rules.verdict == verdict)
+        .find_map(|rules| rules.show_match(answer.status, &body));
+    let origin = if settings.is_written(verdict) {
+        ""
+    } else {
+        " (the default)"
+    };
+    format!(
+        "{}{origin}",
+        rule.unwrap_or_else(|| verdict.key().to_owned())
+    )
 }
 
 /// The outcome of a verdict. `listed` is the code or status that the rule matched.
@@ -123,8 +185,18 @@ fn outcome(
             };
         }
         Verdict::Rejected => {
+            let [.., accepted] = settings.rules();
+            let is_from_proxy = status == 404
+                && body.json.is_none()
+                && !settings.is_written(verdict)
+                && !accepted.is_match(status, body);
+            let detail = if is_from_proxy {
+                NO_ROUTE.to_owned()
+            } else {
+                why()
+            };
             return Outcome::Rejected {
-                reason: ReasonCode::VendorRejected.with(why()),
+                reason: ReasonCode::VendorRejected.with(detail),
                 code,
             };
         }
@@ -145,6 +217,10 @@ fn outcome(
             NotSentKind::Throttled(pace::wait_after_refusal(answer)),
             ReasonCode::VendorBusy.with(why()),
         ),
+        _ if matches!(status, 307 | 308) => (
+            NotSentKind::Refused,
+            refusal_code(status).with(format_args!("status {status}: {REDIRECTED}")),
+        ),
         _ => (NotSentKind::Refused, refusal_code(status).with(why())),
     };
     not_sent(kind, Some(code), reason)
@@ -154,8 +230,7 @@ fn outcome(
 /// denied message is retried without limit, and a pattern is easily too wide. Between other rules,
 /// their order decides.
 fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
-    let is_match =
-        |rules: RuleSet<'_>, body: &Body| matches!(rules.test(status, body), Matched::Yes { .. });
+    let is_match = |rules: RuleSet<'_>, body: &Body| rules.is_match(status, body);
     let is_risky = match matching.verdict {
         Verdict::Accepted => false,
         Verdict::Denied => true,

@@ -82,9 +82,21 @@ fn rules_are_read_in_their_order() {
 }
 
 #[test]
-fn redirects_follow_f15_whatever_the_rules_say() {
+fn only_a_rule_that_names_307_or_308_applies_to_a_redirect() {
     check(307, "", "not sent Refused");
-    check(308, "", "not sent Refused");
+    check(308, "", "unknown");
+    for (rules, wanted) in [
+        ("", "unknown"),
+        ("accepted = { status = ['2xx', '3xx'] }", "unknown"),
+        (
+            "not_sent = { status = ['3xx'], json = '/a', equals = [1] }",
+            "unknown",
+        ),
+        ("accepted = { status = [200, 307] }", "accepted 307 None"),
+        ("rejected = { status = [307] }", "rejected 307"),
+    ] {
+        check_with(&with_rules(rules), 307, r#"{"a":1}"#, wanted);
+    }
     for status in [301, 302, 303] {
         check(status, r#"{"code":1000}"#, "unknown");
     }
@@ -353,4 +365,93 @@ fn a_lookup_settles_nothing_by_a_text_that_may_be_truncated() {
     };
     assert!(judge("FAI", false).is_none());
     assert!(judge("SENT", true).is_some());
+}
+
+#[test]
+fn only_a_matching_rule_for_the_body_of_a_403_comes_before_the_defaults() {
+    let rule = |statuses: &str| {
+        format!("rejected = {{ status = [{statuses}], json = '/code', equals = ['CARD'] }}")
+    };
+    let declined = r#"{"code":"CARD"}"#;
+    let denied = "not sent Denied";
+
+    for (rules, status, body, wanted) in [
+        (rule("403"), 403, declined, "rejected CARD"),
+        (
+            rule("403") + "\ndenied = { status = [401] }",
+            403,
+            declined,
+            "rejected CARD",
+        ),
+        (
+            "rejected = { status = [403], matches = 'NO' }".into(),
+            403,
+            "NO",
+            "rejected 403",
+        ),
+        (rule("403"), 403, r#"{"code":"KEY"}"#, denied),
+        (rule("403"), 403, "<html>", denied),
+        (rule("'4xx'"), 403, declined, denied),
+        (rule("401, 403"), 401, declined, denied),
+        (
+            rule("403, 429"),
+            429,
+            declined,
+            "not sent Throttled(Some(5s))",
+        ),
+        (
+            rule("403") + "\nnot_sent = { status = [429] }\ndenied = { status = [401, 403] }",
+            403,
+            declined,
+            denied,
+        ),
+    ] {
+        check_with(&with_rules(&rules), status, body, wanted);
+    }
+}
+
+#[test]
+fn only_a_404_without_json_that_the_default_rejects_is_taken_for_a_proxys() {
+    for (rules, status, body, is_proxys) in [
+        ("", 404, "not found", true),
+        ("", 404, "", true),
+        ("", 404, r#"{"error":"no such user"}"#, false),
+        ("", 400, "bad", false),
+        (
+            "rejected = { status = [400, 404, 422] }",
+            404,
+            "not found",
+            false,
+        ),
+    ] {
+        let Outcome::Rejected { reason, .. } =
+            read(&with_rules(rules), &answer(status, body, true))
+        else {
+            panic!("{rules} {status}")
+        };
+        assert_eq!(lacks_route(&reason), is_proxys, "{rules} {status} {body}");
+    }
+}
+
+#[test]
+fn the_deciding_rule_is_shown_as_it_was_written() {
+    let settings = with_rules(
+        "accepted = [{ status = [200], all = { '/a' = [1], '/b' = ['x', true] } }, { status = [201], matches = 'OK.*' }]",
+    );
+    for (status, body, wanted) in [
+        (
+            200,
+            r#"{"a":1,"b":"x"}"#,
+            r#"accepted = { status = [200], all = { "/a" = [1], "/b" = ["x", true] } }"#,
+        ),
+        (201, "OK", "accepted = { status = [201], matches = 'OK.*' }"),
+        (401, "", "denied = { status = [401, 403] } (the default)"),
+        (
+            500,
+            "",
+            "none (status 500: no rule in the settings matches this response)",
+        ),
+    ] {
+        assert_eq!(explain(&settings, &answer(status, body, true)), wanted);
+    }
 }

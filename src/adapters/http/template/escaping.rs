@@ -1,18 +1,21 @@
-//! Escapes inserted values, so that nothing in a message can change the structure of a body.
+//! Escapes inserted values, so that nothing in a message can change the structure of a request.
 //!
 //! In JSON, each inserted value is marked, and a second pass escapes a string inside quotes or adds
-//! quotes outside them. So `"{{ recipient }}"` and `{{ recipient }}` both work.
+//! quotes outside them. So `"{{ recipient }}"` and `{{ recipient }}` both work. A URL has a
+//! second pass too, in `url.rs`.
 
 use minijinja::value::{Value, ValueKind};
 use minijinja::{Error, ErrorKind, HtmlEscape, Output};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
+use super::filters::BadInput;
+
 /// The marks that delimit inserted values during rendering. Escaped data never contains control
 /// characters, and a template with a mark is refused.
-const TEXT: char = '\u{1}';
+pub(super) const TEXT: char = '\u{1}';
 const STRUCTURE: char = '\u{2}';
 const SCALAR: char = '\u{3}';
-const END: char = '\u{4}';
+pub(super) const END: char = '\u{4}';
 pub(super) const MARKS: [char; 4] = [TEXT, STRUCTURE, SCALAR, END];
 
 /// Characters to percent-encode in a form or URL. Unreserved ones are exempt, because some servers
@@ -55,8 +58,16 @@ impl Escaping {
     }
 }
 
-/// The template's formatter: writes one value, escaped for the content type.
-pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> Result<(), Error> {
+/// The part of a request that a template renders.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Target {
+    Body(Escaping),
+    Url,
+    Header,
+}
+
+/// The template's formatter: writes one value, escaped for its target.
+pub(super) fn insert(output: &mut Output, value: &Value, target: Target) -> Result<(), Error> {
     if value.is_undefined() {
         return Err(Error::from(ErrorKind::UndefinedError));
     }
@@ -67,9 +78,16 @@ pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> 
     {
         return write(output, text);
     }
-    if escaping == Escaping::Json {
-        return write(output, &marked(value)?);
-    }
+    let escaping = match target {
+        Target::Body(Escaping::Json) => return write(output, &marked(value)?),
+        Target::Body(escaping) => escaping,
+        Target::Header => return write(output, &exact_text(value)?),
+        Target::Url => {
+            let text = exact_text(value)?;
+            let encoded = utf8_percent_encode(&text, ENCODED);
+            return write(output, &format!("{TEXT}{encoded}{END}"));
+        }
+    };
 
     let text = match value.kind() {
         ValueKind::String | ValueKind::Number | ValueKind::Bool => value.to_string(),
@@ -82,6 +100,28 @@ pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> 
     }
 }
 
+/// A value for a URL or a header, where it usually identifies something.
+fn exact_text(value: &Value) -> Result<String, Error> {
+    /// Above this, a float has lost some of the digits that the payload had.
+    const EXACT_MAX: f64 = (1_u64 << 53) as f64;
+
+    match value.kind() {
+        // As in `marked`, marks would be escaped twice.
+        ValueKind::String if value.as_str().is_some_and(|text| text.contains(MARKS)) => {
+            Err(ErrorKind::BadSerialization.into())
+        }
+        ValueKind::Number
+            if !value.is_integer()
+                && !f64::try_from(value.clone()).is_ok_and(|number| number.abs() < EXACT_MAX) =>
+        {
+            Err(BadInput::Inexact.into())
+        }
+        ValueKind::String | ValueKind::Number => Ok(value.to_string()),
+        ValueKind::Bool => Ok(value.is_true().to_string()),
+        _ => Err(ErrorKind::BadSerialization.into()),
+    }
+}
+
 fn write(output: &mut Output, text: &str) -> Result<(), Error> {
     output
         .write_str(text)
@@ -89,15 +129,15 @@ fn write(output: &mut Output, text: &str) -> Result<(), Error> {
 }
 
 /// The `tojson` filter: a whole JSON value, quotes included.
-pub(super) fn to_json(value: &Value, escaping: Escaping) -> Result<Value, Error> {
+pub(super) fn to_json(value: &Value, target: Target) -> Result<Value, Error> {
     if value.is_undefined() {
         return Err(Error::from(ErrorKind::UndefinedError));
     }
 
     let json =
         serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
-    Ok(match escaping {
-        Escaping::Json => Value::from_safe_string(format!("{STRUCTURE}{json}{END}")),
+    Ok(match target {
+        Target::Body(Escaping::Json) => Value::from_safe_string(format!("{STRUCTURE}{json}{END}")),
         // In other formats, JSON is ordinary text and still needs escaping.
         _ => Value::from(json),
     })

@@ -1,4 +1,4 @@
-//! The filters and tests of body templates. They are listed one by one, so that none can bypass the
+//! The filters and tests of templates. They are listed one by one, so that none can bypass the
 //! escaping.
 
 use std::error::Error as _;
@@ -9,7 +9,7 @@ use minijinja::value::{Rest, Value, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, State, filters, tests};
 use percent_encoding::utf8_percent_encode;
 
-use super::escaping::{ENCODED, Escaping, to_json};
+use super::escaping::{ENCODED, Target, to_json};
 use crate::model::content::Number;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
@@ -21,6 +21,8 @@ pub(super) enum BadInput {
     Escaped,
     #[error("the value is not an integer")]
     NotInteger,
+    #[error("the number has too many digits to be read exactly; write it as a string")]
+    Inexact,
     #[error("the value is not a number")]
     NotNumber,
     #[error("the value is not a phone number")]
@@ -51,11 +53,11 @@ impl From<BadInput> for Error {
     }
 }
 
-pub(super) fn add_all(environment: &mut Environment<'static>, escaping: Escaping) {
-    environment.add_filter("tojson", move |value: Value| to_json(&value, escaping));
+pub(super) fn add_all(environment: &mut Environment<'static>, target: Target) {
+    environment.add_filter("tojson", move |value: Value| to_json(&value, target));
     environment.add_filter("default", filters::default);
 
-    for (name, filter) in checked_filters() {
+    for (name, filter) in checked_filters(target) {
         environment.add_filter(
             name,
             move |state: &mut State, arguments: Rest<ValueOrKwargs>| {
@@ -80,7 +82,13 @@ pub(super) fn add_all(environment: &mut Environment<'static>, escaping: Escaping
 }
 
 /// The filters whose arguments must pass [`check_argument`].
-fn checked_filters() -> Vec<(&'static str, Value)> {
+fn checked_filters(target: Target) -> Vec<(&'static str, Value)> {
+    let urlencode = match target {
+        // A URL encodes each value anyway, and must do so only once.
+        Target::Url => Value::from_function(|value: Value| value),
+        _ => Value::from_function(|text: String| utf8_percent_encode(&text, ENCODED).to_string()),
+    };
+
     vec![
         ("abs", Value::from_function(filters::abs)),
         ("capitalize", Value::from_function(filters::capitalize)),
@@ -106,10 +114,7 @@ fn checked_filters() -> Vec<(&'static str, Value)> {
             "base64",
             Value::from_function(|text: String| STANDARD.encode(text)),
         ),
-        (
-            "urlencode",
-            Value::from_function(|text: String| utf8_percent_encode(&text, ENCODED).to_string()),
-        ),
+        ("urlencode", urlencode),
         ("digits", Value::from_function(digits)),
         ("int", Value::from_function(int)),
         ("thousands", Value::from_function(thousands)),

@@ -1,4 +1,4 @@
-//! The variables of a body template.
+//! The variables of a template.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -11,7 +11,7 @@ use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::settings::secret::Secret;
 
-/// The variables of every template.
+/// The variables of every template for a message.
 const ALWAYS: [&str; 9] = [
     "message_id",
     "dedup_key",
@@ -26,10 +26,20 @@ const ALWAYS: [&str; 9] = [
 /// The additional variables with `payload = "neutral"`.
 const NEUTRAL: [&str; 3] = ["text", "subject", "type"];
 
+/// What a template is rendered from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Input {
+    /// No message, as for a login.
+    Secrets,
+    Message,
+    /// A message of a destination with `payload = "neutral"`.
+    Neutral,
+}
+
 /// The settings that decide which variables a template may use.
 #[derive(Clone, Copy)]
 pub(crate) struct Scope<'a> {
-    pub is_neutral: bool,
+    pub input: Input,
     pub secrets: &'a BTreeMap<String, Secret>,
 }
 
@@ -52,24 +62,44 @@ impl Scope<'_> {
         })
     }
 
+    fn available(self) -> Vec<&'static str> {
+        match self.input {
+            Input::Secrets => vec!["secrets"],
+            Input::Message => ALWAYS.to_vec(),
+            Input::Neutral => [&ALWAYS[..], &NEUTRAL].concat(),
+        }
+    }
+
+    /// Fails unless a template may use this variable.
+    pub(super) fn check_name(self, name: &str) -> Result<(), String> {
+        let available = self.available();
+        if available.contains(&name) {
+            return Ok(());
+        }
+        if self.input == Input::Secrets {
+            return Err(format!(
+                "uses the variable {name}, but a login has only secrets.NAME"
+            ));
+        }
+
+        let hint = if NEUTRAL.contains(&name) {
+            ", which requires payload = \"neutral\""
+        } else {
+            ""
+        };
+        let available = available.join(", ");
+        Err(format!(
+            "uses the unknown variable {name}{hint}; available variables: {available} (and payload.NAME)"
+        ))
+    }
+
     fn check(self, path: &[&str]) -> Result<(), String> {
-        let available = [&ALWAYS[..], if self.is_neutral { &NEUTRAL } else { &[] }].concat();
         match path {
             ["secrets", name, ..] if !self.secrets.contains_key(*name) => Err(format!(
                 "uses an undefined secret; add secrets = {{ {name} = \"file:PATH\" }}"
             )),
-            [name, ..] if !available.contains(name) => {
-                let hint = if NEUTRAL.contains(name) {
-                    ", which requires payload = \"neutral\""
-                } else {
-                    ""
-                };
-                let available = available.join(", ");
-                Err(format!(
-                    "uses the unknown variable {name}{hint}; available variables: {available} (and payload.NAME)"
-                ))
-            }
-            _ => Ok(()),
+            [name, ..] => self.check_name(name),
+            [] => Ok(()),
         }
     }
 }
@@ -97,9 +127,15 @@ pub(crate) struct Variables<'a> {
 }
 
 impl<'a> Variables<'a> {
-    pub(super) fn context(&self) -> Result<Value, String> {
+    /// Without `reads_payload`, the payload need not be JSON.
+    pub(super) fn context(&self, reads_payload: bool) -> Result<Value, String> {
         let message = self.message;
-        let payload: serde_json::Value = serde_json::from_str(&message.payload)
+        let json = if reads_payload {
+            &message.payload
+        } else {
+            "null"
+        };
+        let payload: serde_json::Value = serde_json::from_str(json)
             .map_err(|error| format!("payload is not JSON: {}", place(&error)))?;
 
         Ok(context! {
@@ -118,6 +154,11 @@ impl<'a> Variables<'a> {
             _region => self.region.as_str(),
         })
     }
+}
+
+/// The context of a template that needs no message.
+pub(super) fn only_secrets(secrets: &BTreeMap<String, Secret>) -> Value {
+    context! { secrets => revealed(secrets) }
 }
 
 /// The secrets as template values. Commands that only validate a message load no secrets. The

@@ -202,6 +202,12 @@ fn f15_redirects_are_not_followed_and_only_307_and_308_prove_anything() {
             bench.unknown("redirect", say(status, &to, ""), 1);
         }
         for status in [307, 308] {
+            // Only a vendor's own documents, or a written rule, make them proof.
+            if bench.adapter.name.starts_with("http") {
+                bench.unknown("redirect", say(status, &to, ""), 1);
+                continue;
+            }
+
             let before = bench.server.messages();
             let reply = bench.send(say(status, &to, ""));
             assert_eq!(

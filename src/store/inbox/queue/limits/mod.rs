@@ -29,6 +29,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::without_origin;
+use crate::policy::route::CHECK_KIND;
 use crate::policy::{consent, lateness};
 use crate::settings::limits::Quota;
 use crate::store::db::Lossy;
@@ -205,7 +206,9 @@ impl<'a> Limiter<'a> {
         admission: &Admission,
         message: &Message,
     ) -> rusqlite::Result<Option<String>> {
+        // A copy and a test by `check` are repeats that an operator has asked for.
         if let Some(window) = self.limits.same_text
+            && message.kind != CHECK_KIND
             && !is_copy_id(&message.message_id)
             && self.is_repeat(admission, window)?
         {

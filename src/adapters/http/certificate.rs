@@ -1,0 +1,108 @@
+//! `client_cert` and `client_key`. Both files are read with the secrets, so a renewal counts as a
+//! changed secret.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use crate::adapters::contract::Finding;
+use crate::base::text::limits;
+use crate::net::client::Demand;
+use crate::net::client::certificate::{Chain, ClientCertificate, day, private_key};
+use crate::settings::reader::Section;
+use crate::settings::secret::Secrets;
+use crate::settings::values::{path, unless_empty};
+
+/// How long before a certificate expires `check` warns.
+const WARNING_MS: i64 = 31 * 86_400_000;
+
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct CertificateSettings {
+    pub path: PathBuf,
+    /// `None` if the settings were loaded without secrets.
+    pub loaded: Option<ClientCertificate>,
+}
+
+impl CertificateSettings {
+    pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Option<Self> {
+        let path = section.get("client_cert", "''", unless_empty(path(secrets.beside)));
+        let pem = secrets.get_text(|pem| private_key(&pem).map(|_| pem));
+        let key = section.get("client_key", "''", unless_empty(pem));
+
+        if section.are_sound(&["client_cert", "client_key"]) {
+            match (&path, &key) {
+                (Some(_), None) => section.missing(
+                    "client_key",
+                    "is missing; for example: client_key = \"file:client.key\"",
+                ),
+                (None, Some(_)) => section.missing(
+                    "client_cert",
+                    "is missing; for example: client_cert = \"client.pem\"",
+                ),
+                _ => {}
+            }
+        }
+
+        let path = path?;
+        let mut chain = None;
+        if secrets.reads_files() {
+            match read_chain(&path) {
+                Ok(read) => chain = Some(read),
+                Err(what) => section.problem("client_cert", format!("({}) {what}", path.display())),
+            }
+        }
+
+        let key = key.and_then(|pem| private_key(pem.reveal()).ok());
+        let mut loaded = None;
+        if let (Some(chain), Some(key)) = (chain, key) {
+            loaded = ClientCertificate::new(chain, key);
+            if loaded.is_none() {
+                section.problem(
+                    "client_key",
+                    "does not belong to the first certificate in client_cert",
+                );
+            }
+        }
+
+        Some(Self { path, loaded })
+    }
+}
+
+fn read_chain(path: &Path) -> Result<Chain, String> {
+    let bytes = File::open(path).and_then(|file| limits::SETTINGS_FILE.read(file));
+    Chain::parse(&bytes.map_err(|error| format!("cannot be read: {error}"))?)
+}
+
+/// What a successful handshake leaves open. Some servers, such as nginx, complete every handshake,
+/// and refuse a certificate only in the response to a request.
+pub(super) fn findings(
+    certificate: Option<&ClientCertificate>,
+    demand: Demand,
+    now_ms: i64,
+) -> Vec<Finding> {
+    let mut findings = Vec::new();
+
+    match demand {
+        Demand::Unanswered => findings.push(Finding::Warning(
+            "the server asks for a client certificate, and may reject every message without one. \
+             Set `client_cert` and `client_key`"
+                .into(),
+        )),
+        Demand::OtherIssuers => findings.push(Finding::Fault(
+            "the server will refuse the client certificate, because it takes only those of other issuers. \
+             Check `client_cert`, and that the file has the intermediate certificates"
+                .into(),
+        )),
+        Demand::NotAsked | Demand::Answered => {}
+    }
+
+    if let Some(ends_ms) = certificate.map(ClientCertificate::ends_ms)
+        && ends_ms - now_ms < WARNING_MS
+    {
+        findings.push(Finding::Warning(format!(
+            "the client certificate expires on {}. Renew both files, and run `onceward reload`",
+            day(ends_ms)
+        )));
+    }
+
+    findings
+}

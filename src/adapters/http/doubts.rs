@@ -1,0 +1,194 @@
+//! Settings of `type = "http"` that are valid, but do not do what they seem to. No text here quotes
+//! a secret or a URL.
+
+use super::HttpSettings;
+use super::auth::Scheme;
+use super::headers::Source;
+use super::matching::Verdict;
+use super::template::{Escaping, Recognised, Target, Template};
+use crate::base::text::pattern::{captures, is_match};
+
+pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
+    let mut doubts = Vec::new();
+    doubts.extend(dropped_defaults(settings));
+    doubts.extend(hidden_decline(settings));
+    doubts.extend(literal_braces(settings, url));
+    doubts.extend(other_charsets(settings));
+    doubts.extend(encoded_twice(settings));
+
+    if settings.certificate.is_some() && !url.starts_with("https://") {
+        doubts.push("`client_cert` is not used for messages, because `url` is not https".into());
+    }
+    doubts
+}
+
+/// A written `not_sent` replaces the default of `denied`, too.
+fn dropped_defaults(settings: &HttpSettings) -> Option<String> {
+    let all_rules @ [_, not_sent, ..] = settings.rules();
+    if settings.is_written(Verdict::Denied) || not_sent.is_empty() {
+        return None;
+    }
+
+    let is_listed = |status: &u16| {
+        let mut bare = all_rules.iter().flat_map(|rules| rules.bare_statuses());
+        bare.any(|bare| bare == *status)
+    };
+    let dropped = Vec::from_iter([401, 403, 429].into_iter().filter(|one| !is_listed(one)));
+    if dropped.is_empty() {
+        return None;
+    }
+
+    let list = |statuses: &[u16]| Vec::from_iter(statuses.iter().map(u16::to_string)).join(", ");
+    Some(format!(
+        "`not_sent` replaces the default rules, so the status {} now means an unknown outcome. Write both rules in full: {}",
+        list(&dropped),
+        both_rules(settings)
+    ))
+}
+
+/// `not_sent` with the defaults that it has dropped, and `denied`, as they can be pasted.
+fn both_rules(settings: &HttpSettings) -> String {
+    let [_, not_sent, rejected, accepted] = settings.rules();
+    let is_free = |status: &u16| !rejected.covers(*status) && !accepted.covers(*status);
+
+    let mut rules = not_sent.show_rules();
+    if is_free(&429) && !not_sent.bare_statuses().any(|bare| bare == 429) {
+        rules.push("{ status = [429] }".into());
+    }
+    let denied = [401, 403].iter().filter(|status| is_free(status));
+    let denied = Vec::from_iter(denied.map(u16::to_string)).join(", ");
+
+    format!(
+        "not_sent = [{}] and denied = {{ status = [{denied}] }}",
+        rules.join(", ")
+    )
+}
+
+/// Unlike a default, a written rule for every 403 comes before one that tests the body.
+fn hidden_decline(settings: &HttpSettings) -> Option<String> {
+    let [denied, not_sent, rejected, _] = settings.rules();
+    if !rejected.naming(403).testing_body().covers(403) {
+        return None;
+    }
+
+    let first = [denied, not_sent].into_iter().find(|rules| {
+        settings.is_written(rules.verdict) && rules.bare_statuses().any(|bare| bare == 403)
+    })?;
+    Some(format!(
+        "`{}` takes every 403, so the rule of `rejected` for 403 never applies, and a declined request is repeated. \
+         Remove 403 there, as in not_sent = {{ status = [429] }} and denied = {{ status = [401] }}, or remove both rules",
+        first.verdict.key()
+    ))
+}
+
+fn literal_braces(settings: &HttpSettings, url: &str) -> Vec<String> {
+    let mut texts = vec![("`url`".to_owned(), url, Target::Url)];
+    for (name, value) in &settings.headers {
+        if !matches!(settings.written_headers.source(name, value), Source::Secret) {
+            texts.push((format!("the header {name}"), value.reveal(), Target::Header));
+        }
+    }
+
+    let mut doubts = Vec::new();
+    for (place, text, target) in texts {
+        if let Ok(Recognised::Literal(why)) = Template::recognise(text, target, settings.scope()) {
+            doubts.push(format!(
+                "{place} is sent literally, with its braces, because it {why}"
+            ));
+        }
+
+        let pattern = captures!(
+            r"(?:^|[^{])\{\s*((?:message_id|dedup_key|recipient|kind|text|payload|secrets)(?:\.\w+)*)\s*\}",
+            text
+        );
+        if let Some(name) = pattern
+            .and_then(|found| found.get(1))
+            .map(|name| name.as_str())
+        {
+            doubts.push(format!(
+                "{place} has {{{name}}}, which is sent literally. Write {{{{ {name} }}}}"
+            ));
+        }
+    }
+
+    if settings
+        .lookup
+        .as_ref()
+        .is_some_and(|lookup| lookup.url.contains("{{"))
+    {
+        doubts.push(
+            "`lookup.url` has {{, which is sent literally. It is no template, and takes only {message_id}".into(),
+        );
+    }
+    doubts
+}
+
+fn other_charsets(settings: &HttpSettings) -> Vec<String> {
+    let login = settings.auth.iter().find_map(Scheme::login);
+    let declarations = [
+        ("`content_type`", Some(settings.content_type.as_str())),
+        (
+            "`auth.login.content_type`",
+            login.map(|login| login.content_type.as_str()),
+        ),
+        (
+            "the XML declaration in `body`",
+            settings.body.as_ref().map(Template::source),
+        ),
+    ];
+
+    let mut doubts = Vec::new();
+    for (place, text) in declarations {
+        let found = captures!(
+            r#"(?i)^(?:[\w.+/-]+\s*;.*\bcharset|\s*<\?xml[^>]*\bencoding)\s*=\s*["']?([\w.:-]+)"#,
+            text.unwrap_or_default()
+        );
+        if let Some(charset) = found
+            .and_then(|found| found.get(1))
+            .map(|name| name.as_str())
+            && !is_match!(r"(?i)^utf-?8$", charset)
+        {
+            doubts.push(format!(
+                "{place} names the charset {charset}, but the body is always UTF-8, so Korean text would arrive damaged. \
+                 Write UTF-8, and ask the vendor whether it takes that"
+            ));
+        }
+    }
+    doubts
+}
+
+fn encoded_twice(settings: &HttpSettings) -> Vec<String> {
+    let of_login = settings
+        .auth
+        .iter()
+        .filter_map(Scheme::login)
+        .flat_map(|login| &login.templates);
+
+    let mut doubts = Vec::new();
+    for template in settings.templates().chain(of_login) {
+        let is_form = template.target() == Target::Body(Escaping::Form);
+        let is_url = template.target() == Target::Url;
+
+        let source = template.source();
+        if is_form && is_match!(r"(\||filter)\s*urlencode\b", source) {
+            doubts.push(
+                "a form encodes each value itself, so `urlencode` encodes it twice. Remove that filter".into(),
+            );
+        } else if !is_url && is_match!(r"urlencode\s*\|\s*urlencode\b", source) {
+            doubts.push("a template applies `urlencode` twice. Remove one".into());
+        }
+
+        for (name, secret) in &settings.secrets {
+            if (is_form || is_url)
+                && is_match!(r"%(2[BbFf]|3[Dd])", secret.reveal())
+                && template.uses_secret(name)
+            {
+                doubts.push(format!(
+                    "the secret {name} seems to be percent-encoded already, and is encoded twice. Store its decoded form"
+                ));
+            }
+        }
+    }
+    doubts.dedup();
+    doubts
+}

@@ -1,0 +1,43 @@
+//! Routes that are valid, but probably never apply.
+
+use crate::base::text::pattern::is_match;
+use crate::config::{Route, Settings};
+use crate::operations::verdicts::{Grade, Verdicts};
+use crate::policy::route;
+
+pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings) {
+    for (index, route) in settings.routes.iter().enumerate() {
+        let doubts = [
+            hidden(route, &settings.routes[..index]),
+            foreign_syntax(&route.kind).map(str::to_owned),
+        ];
+        for text in doubts.into_iter().flatten() {
+            verdicts.add(Grade::Warning, &format!("route {}", route.kind), text);
+        }
+    }
+}
+
+/// An earlier pattern that matches this one's text, with its stars, matches all of its kinds.
+fn hidden(route: &Route, above: &[Route]) -> Option<String> {
+    let first = route::first_match(above, &route.kind)?;
+    Some(format!(
+        "never applies, because the earlier route {:?} matches first. Move it above that one",
+        first.kind
+    ))
+}
+
+fn foreign_syntax(kind: &str) -> Option<&'static str> {
+    if kind.contains([',', ';', '|', '\u{3001}', '\u{ff0c}']) {
+        return Some(
+            "probably never applies, because `kind` is one pattern, not a list. Write a route for each kind",
+        );
+    }
+
+    // `order.*` is the usual pattern for kinds such as `order.shipped`.
+    if is_match!(r"[%?\[\]{}\\]|^\^|\$$|\.\+|(^|[^a-z])\.\*", kind) {
+        return Some(
+            "probably never applies, because the only wildcard is *. Any other character stands for itself",
+        );
+    }
+    None
+}

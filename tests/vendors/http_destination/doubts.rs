@@ -1,0 +1,113 @@
+//! `check` warns of settings that load, but do not do what they seem to.
+
+use super::{edit_settings, write_secret};
+use crate::support::World;
+
+const FORM: &str = "content_type = 'application/x-www-form-urlencoded'";
+const DECLINE: &str = "rejected = { status = [403], json = '/code', equals = ['CARD'] }";
+
+/// The warnings of `check` about this subject.
+fn warnings(world: &World, subject: &str) -> Vec<String> {
+    let said = world.exits(0, &["check"]);
+    let lines = said
+        .lines()
+        .filter(|line| line.starts_with(&format!("warning  {subject}")));
+    Vec::from_iter(lines.map(str::to_owned))
+}
+
+#[test]
+fn each_doubtful_setting_gets_one_warning_and_a_sound_one_none() {
+    let world = World::new();
+    write_secret(&world, "encoded", "ab%2Bcd%3D%3D");
+
+    for (path, keys, expected) in [
+        (
+            "",
+            "not_sent = { status = [503] }",
+            "not_sent = [{ status = [503] }, { status = [429] }] and denied = { status = [401, 403] }",
+        ),
+        (
+            "",
+            "not_sent = [{ status = [503] }, { status = [429] }]\ndenied = { status = [401, 403] }",
+            "",
+        ),
+        ("", "not_sent = { status = [401, 403, 429, 503] }", ""),
+        ("", "not_sent = []", ""),
+        ("", DECLINE, ""),
+        (
+            "",
+            &format!("{DECLINE}\ndenied = {{ status = [401, 403] }}"),
+            "never applies",
+        ),
+        ("/{message_id}", "", "Write {{ message_id }}"),
+        ("/{{message_id}}", "", ""),
+        ("?m={{.text}}", "", "`url` is sent literally"),
+        (
+            "",
+            "headers.X-Title = '{{ text }}'",
+            "requires payload = \"neutral\"",
+        ),
+        (
+            "",
+            "content_type = 'application/x-www-form-urlencoded; charset=EUC-KR'",
+            "always UTF-8",
+        ),
+        ("", "content_type = 'text/plain; Charset=\"UTF-8\"'", ""),
+        (
+            "",
+            "content_type = 'text/xml'\nbody = '<?xml version=\"1.0\" encoding=\"euc-kr\"?>{{ kind }}'",
+            "always UTF-8",
+        ),
+        (
+            "",
+            &format!("{FORM}\nbody = 'm={{{{ kind | urlencode }}}}'"),
+            "twice",
+        ),
+        (
+            "",
+            "content_type = 'text/xml'\nbody = '{{ kind | urlencode }}'",
+            "",
+        ),
+        ("?k={{ secrets.k }}", "secrets.k = 'file:encoded'", "twice"),
+        ("?k={{ kind | urlencode }}", "", ""),
+    ] {
+        world.configure(&format!("accepted = {{ status = [200] }}\n{keys}"));
+        edit_settings(&world, "/send", &format!("/send{path}"));
+
+        match &warnings(&world, "settings of gateway")[..] {
+            [] => assert_eq!(expected, "", "{path} {keys}"),
+            [one] => assert!(!expected.is_empty() && one.contains(expected), "{one}"),
+            many => panic!("{many:?}"),
+        }
+    }
+}
+
+#[test]
+fn a_route_that_probably_never_applies_gets_a_warning() {
+    let world = World::new();
+    let doubtful = [
+        "PICKUP, VISIT",
+        "A|B",
+        "SALE_%",
+        "SALE_.*",
+        "DAY_?",
+        "ORDER_READY",
+        "ORDER_*_LATE",
+    ];
+    let sound = ["ORDER_*", "*_LATE", "order.*", "예약 안내"];
+
+    let routes = sound.iter().chain(&doubtful);
+    let routes = String::from_iter(
+        routes.map(|kind| format!("[[route]]\nkind = '{kind}'\ndestination = 'gateway'\n")),
+    );
+    edit_settings(&world, "[[route]]\n", &format!("{routes}[[route]]\n"));
+
+    let found = warnings(&world, "route ");
+    assert_eq!(found.len(), doubtful.len(), "{found:#?}");
+    for (warning, kind) in found.iter().zip(doubtful) {
+        assert!(
+            warning.contains(kind) && warning.contains("never applies"),
+            "{warning}"
+        );
+    }
+}

@@ -1,0 +1,117 @@
+//! `auth.bearer` and `auth.login`.
+
+use onceward_wire::Answer;
+
+use super::receiver::Receiver;
+use super::{wait_for_status, wait_until_closed, world_for, write_secret};
+use crate::support::wait;
+
+#[test]
+fn a_bearer_token_is_sent_and_its_file_has_no_other_word() {
+    let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
+    let world = world_for(&receiver.url, "auth.bearer = 'file:key'");
+    write_secret(&world, "key", "Bearer t0ken");
+    let said = world.exits(1, &["check"]);
+    assert!(
+        said.contains("the word Bearer") && !said.contains("t0ken"),
+        "{said}"
+    );
+
+    write_secret(&world, "key", "t0ken\n");
+    let id = world.insert("1");
+    let _agent = world.start();
+    wait_for_status(&world, &id, "SENT");
+    assert_eq!(
+        receiver.requests()[0].0.header("Authorization"),
+        Some("Bearer t0ken")
+    );
+}
+
+#[test]
+fn logins_of_each_shape_get_a_token_and_renew_a_revoked_one() {
+    for (keys, expected) in [
+        (
+            "basic = { user = 'shop', password = 'file:key' }",
+            "/token Basic c2hvcDpodW50ZXIyJis6PQ== application/json ",
+        ),
+        (
+            r#"body = '{"key": {{ secrets.key }}}'"#,
+            r#"/token - application/json {"key": "hunter2&+:="}"#,
+        ),
+        (
+            "body = 'grant=jwt&assertion={{ secrets.key }}'\ncontent_type = 'application/x-www-form-urlencoded'",
+            "/token - application/x-www-form-urlencoded grant=jwt&assertion=hunter2%26%2B%3A%3D",
+        ),
+    ] {
+        // Each token works for two messages.
+        let mut token = 0;
+        let mut uses = 0;
+        let receiver = Receiver::start(move |head, _| {
+            if head.path() == "/token" {
+                token += 1;
+                uses = 0;
+                return Answer::json(200, format!(r#"{{"data": {{"token": "t{token}"}}}}"#));
+            }
+            uses += 1;
+            let is_valid = head.header("Authorization") == Some(&format!("Bearer t{token}"));
+            Answer::json(if is_valid && uses <= 2 { 200 } else { 401 }, "{}")
+        });
+        let login = format!(
+            "url = '{}/token'\ntoken = '/data/token'\n{keys}",
+            receiver.origin()
+        );
+        let world = world_for(
+            &receiver.url,
+            &format!("threads = 1\nsecrets.key = 'file:key'\n[destination.auth.login]\n{login}"),
+        );
+        for number in 0..4 {
+            world.insert(&number.to_string());
+        }
+
+        let agent = world.start();
+        wait("all are sent", || world.count("SENT") == 4);
+        agent.stop();
+
+        let requests = receiver.requests();
+        let (head, body) = &requests[0];
+        let [authorization, content_type] =
+            ["Authorization", "Content-Type"].map(|name| head.header(name).unwrap_or("-"));
+        assert_eq!(
+            format!("{} {authorization} {content_type} {body}", head.target),
+            expected
+        );
+        assert_eq!(
+            requests.len(),
+            7,
+            "two logins, four messages and one refusal"
+        );
+    }
+}
+
+#[test]
+fn a_response_without_the_token_keeps_the_messages_and_names_only_its_fields() {
+    let receiver =
+        Receiver::start(|_, _| Answer::json(200, r#"{"result": {"accessToken": "t0ken"}}"#));
+    let login = format!("auth.login.url = '{}/token'", receiver.origin());
+    let world = world_for(&receiver.url, &login);
+    let id = world.insert("1");
+
+    let agent = world.start();
+    let reason = wait_until_closed(&world);
+    let said = world.exits(1, &["check", "gateway"]);
+
+    assert!(!agent.log().contains("t0ken"));
+    for text in [reason, said] {
+        assert!(
+            text.contains("/result/accessToken") && !text.contains("t0ken"),
+            "{text}"
+        );
+    }
+    assert_eq!(world.status(&id), "PENDING");
+    assert!(
+        receiver
+            .requests()
+            .iter()
+            .all(|(head, _)| head.path() == "/token")
+    );
+}

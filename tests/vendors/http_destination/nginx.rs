@@ -1,0 +1,108 @@
+//! A receiver behind a real nginx: one that demands a certificate, and one that rewrites paths.
+
+use std::process::Command;
+
+use onceward_wire::Answer;
+use serde_json::json;
+
+use super::receiver::{Daemon, Receiver};
+use super::templates::{HOSTILE_KEYS, HOSTILE_PATH, send_hostile_values};
+use super::{insert_json, wait_for_status, world_for};
+use crate::support::{World, ports};
+
+/// RSA keys, and a client certificate of X.509 version 1, as older OpenSSL issues them.
+const CERTIFICATES: &str = "
+    umask 077
+    for name in ca stranger; do
+      openssl req -x509 -newkey rsa:2048 -nodes -keyout $name.key -out $name.pem -subj /CN=$name
+    done
+    openssl req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.pem -subj /CN=server -addext subjectAltName=IP:127.0.0.1
+    openssl req -newkey rsa:2048 -nodes -keyout client.key -subj /CN=branch7 | openssl x509 -req -CA ca.pem -CAkey ca.key -days 90 -out client.pem";
+
+fn nginx(world: &World, address: std::net::SocketAddr, server: &str) -> Daemon {
+    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+        .map(|name| format!("{name}_temp_path {name};"))
+        .concat();
+    let process = "daemon off; master_process off; pid nginx.pid; error_log stderr; events {}";
+    world.write(
+        "nginx.conf",
+        &format!("{process} http {{ access_log off; {temporary} server {{ {server} }} }}"),
+    );
+
+    let mut command = Command::new("nginx");
+    command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]);
+    Daemon::start(command.arg(world.folder.path()), address)
+}
+
+#[test]
+#[ignore = "needs nginx and openssl"]
+fn korean_text_passes_an_nginx_that_demands_a_certificate() {
+    for protocol in ["TLSv1.2", "TLSv1.3"] {
+        let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
+        let address = ports::reserve();
+        let keys = |name: &str| {
+            format!(
+                "ca_file = 'server.pem'\nclient_cert = '{name}.pem'\nclient_key = 'file:{name}.key'"
+            )
+        };
+        let url = format!("https://{address}/send?text={{{{ payload.text }}}}");
+        let world = world_for(&url, &keys("client"));
+
+        let mut openssl = Command::new("sh");
+        openssl
+            .args(["-ec", CERTIFICATES])
+            .current_dir(&world.folder);
+        let made = openssl.output().unwrap();
+        assert!(made.status.success(), "{made:?}");
+        let server = format!(
+            "listen {address} ssl; ssl_protocols {protocol};
+             ssl_certificate server.pem; ssl_certificate_key server.key;
+             ssl_client_certificate ca.pem; ssl_verify_client on;
+             location / {{ proxy_set_header X-Client $ssl_client_s_dn; proxy_pass {}; }}",
+            receiver.origin()
+        );
+        let _nginx = nginx(&world, address, &server);
+
+        let id = insert_json(&world, "1", &json!({"text": "예약 1+1"}));
+        let agent = world.start();
+        wait_for_status(&world, &id, "SENT");
+        assert!(
+            !world
+                .exits(0, &["check", "gateway"])
+                .contains("certificate")
+        );
+        agent.stop();
+
+        let (head, body) = &receiver.requests()[0];
+        assert_eq!(head.header("X-Client"), Some("CN=branch7"));
+        assert_eq!(head.parameter("text").unwrap(), "예약 1+1");
+        assert_eq!(body, r#"{"text":"예약 1+1"}"#);
+
+        super::edit_settings(&world, &keys("client"), &keys("stranger"));
+        let said = world.exits(1, &["check", "gateway"]);
+        assert!(
+            said.contains("will refuse the client certificate"),
+            "{said}"
+        );
+
+        super::edit_settings(&world, &keys("stranger"), "ca_file = 'server.pem'");
+        let said = world.exits(0, &["check", "gateway"]);
+        assert!(said.contains("asks for a client certificate"), "{said}");
+    }
+}
+
+/// With a path in `proxy_pass`, nginx decodes and normalises the request's path.
+#[test]
+#[ignore = "needs nginx"]
+fn no_value_leaves_its_place_behind_an_nginx_that_rewrites_paths() {
+    let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
+    let address = ports::reserve();
+    let world = world_for(&format!("http://{address}/api{HOSTILE_PATH}"), HOSTILE_KEYS);
+
+    let server = format!(
+        "listen {address}; location /api/ {{ proxy_pass {}/; }}",
+        receiver.origin()
+    );
+    let _nginx = nginx(&world, address, &server);
+    send_hostile_values(&world, &receiver);
+}
