@@ -72,6 +72,11 @@ wait_until() {
 # start SANDBOX-OPTION...: the mock vendor on a free port, and the agent.
 start() {
   "$program" sandbox --listen 127.0.0.1:0 "$@" > vendor.log &
+  start_agent
+}
+
+# Starts the agent, once a vendor has written its address to vendor.log.
+start_agent() {
   wait_until grep --quiet --no-messages http: vendor.log
   vendor=$(grep --only-matching --max-count=1 'http://[0-9.]*:[0-9]*' vendor.log)
   sed -i "s|http://127.0.0.1:7790|$vendor|" onceward.toml

@@ -150,12 +150,27 @@ fn each_approved_payment_gets_its_points_once() {
         .next()
         .unwrap();
 
-    assert!(said.contains(&format!("PAYMENT:2 declined with code 2000, {trace}")));
-    assert_eq!(
-        ["requests: ", "requests: 2, accepted: 1", "Exit code 137"]
-            .map(|text| said.matches(text).count()),
-        [3, 1, 2]
+    assert!(said.contains(&format!(
+        "PAYMENT:2 declined with code CARD_DECLINED, {trace}"
+    )));
+    let mut requests = Vec::from_iter(
+        said.lines()
+            .filter_map(|line| Some(line.split_once(" POST ")?.1)),
     );
-    assert!(said.contains("has its points already") && said.ends_with("Points: 500\n"));
+    requests.sort_unstable();
+    assert_eq!(
+        requests,
+        [
+            "/payments card-0001 200 APPROVED",
+            "/payments card-0002 403 CARD_DECLINED",
+            "/payments card-0003 200 APPROVED",
+            "/payments card-0003 500 OOPS",
+            "/payments/pay-0003/refund - 200 REFUNDED",
+        ]
+    );
+    assert_eq!(said.matches("Exit code 137").count(), 2);
+    assert!(
+        said.contains("has its points already") && said.contains("Points: 500\n\n== The third")
+    );
     assert_eq!(said.matches("PAYMENT:1 approved, set aside").count(), 1);
 }
