@@ -8,9 +8,11 @@ pub(crate) const ERROR_OUTPUT: &str = "ERROR_OUTPUT";
 pub(crate) const DOUBTFUL_TEXT: &str = "DOUBTFUL_TEXT";
 pub(crate) const ROWS_LEFT_OUT: &str = "ROWS_LEFT_OUT";
 pub(crate) const ZONE_CHANGED: &str = "ZONE_CHANGED";
+/// A list's own warning, which raises a problem of its own.
+pub(crate) const MARKED_VOID: &str = "MARKED_VOID";
 
-/// The warnings that raise an alert. Customers get a wrong text or none, and no other alert reports
-/// that.
+/// The warnings that raise `JOB_OUTPUT_DAMAGED`. Customers get a wrong text or none, and no other
+/// alert reports that.
 pub(crate) const ALARMING: [&str; 2] = [DAMAGED_TEXT, MISREAD_ROWS];
 
 /// Explains a warning in one clause. It quotes none of the program's output, so it is safe for logs
@@ -32,6 +34,9 @@ pub(crate) fn explain(code: &str) -> String {
         ROWS_LEFT_OUT => "some upcoming rows get no message",
         ZONE_CHANGED => {
             "its time_zone has changed, so events that were already sent may have new keys. Its next messages are held for review. Cancel any that are duplicates"
+        }
+        MARKED_VOID => {
+            "a cell says that its row is cancelled, but no condition leaves that row out"
         }
         "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",

@@ -5,7 +5,7 @@ use crate::base::clock::{self, DAY_MS};
 use crate::base::text::format;
 use crate::model::job_warning;
 use crate::model::problem::ProblemKind::{
-    self, JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue,
+    self, JobCancelledMost, JobFailed, JobGap, JobMarkedVoid, JobOutputDamaged, JobOverdue,
 };
 use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
@@ -24,6 +24,10 @@ fn is_recent(at_ms: Option<i64>, now_ms: i64) -> bool {
     at_ms.is_some_and(|at_ms| (now_ms - at_ms).abs() < DAY_MS)
 }
 
+fn warned_in_last_success(job: &Job, code: &str) -> bool {
+    job.warnings().get(code) == Some(&job.since_ms)
+}
+
 /// The command for a problem of a job that the packaged units run.
 fn command_of_unit(kind: ProblemKind, name: &str) -> String {
     match kind {
@@ -39,6 +43,7 @@ impl Survey<'_> {
             let first = self.found.len();
             self.last_run(&job)?;
             self.damaged_output(&job);
+            self.void_rows(&job);
             self.recent_events(&job);
 
             if self.found.len() > first && self.has_file(&job) {
@@ -79,9 +84,8 @@ impl Survey<'_> {
     }
 
     fn damaged_output(&mut self, job: &Job) {
-        let warnings = job.warnings();
-        let in_last_success = |code: &&str| warnings.get(*code) == Some(&job.since_ms);
-        let Some(code) = job_warning::ALARMING.into_iter().find(in_last_success) else {
+        let is_current = |code: &&str| warned_in_last_success(job, code);
+        let Some(code) = job_warning::ALARMING.into_iter().find(is_current) else {
             return;
         };
 
@@ -90,6 +94,18 @@ impl Survey<'_> {
         self.add(JobOutputDamaged, Warning, name, headline)
             .because(job_warning::explain(code))
             .advise("Look at it with --dry-run, and correct the data, the query or the client's options");
+    }
+
+    fn void_rows(&mut self, job: &Job) {
+        if !warned_in_last_success(job, job_warning::MARKED_VOID) {
+            return;
+        }
+
+        let name = &job.name;
+        let headline = format!("Job {name:?} sends to rows that seem cancelled");
+        self.add(JobMarkedVoid, Warning, name, headline)
+            .because(job_warning::explain(job_warning::MARKED_VOID))
+            .advise("Find the rows with --dry-run, and leave them out of the query. If that column means something else, do not select it");
     }
 
     fn is_overdue(&self, job: &Job) -> rusqlite::Result<bool> {

@@ -229,6 +229,11 @@ impl Words {
                 "Job “{name}” may be sending garbled text",
                 "자동 작업 {name}의 메시지 내용이 깨져 있을 수 있습니다"
             )),
+            JobMarkedVoid => ask_admin(say!(
+                self,
+                "Job “{name}” sends messages about bookings or orders that seem cancelled",
+                "‘{name}’ 자동 작업이 취소된 것으로 보이는 예약이나 주문에도 메시지를 보냅니다"
+            )),
             InputUnused => ask_admin(self.unused_heading(count, &[])),
             SourceWarning if problem.reason_code == Some(ReasonCode::RowChanged) => {
                 ask_admin(say!(

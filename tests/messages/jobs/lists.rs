@@ -311,3 +311,28 @@ fn a_large_list_can_be_previewed_while_the_agent_runs() {
     let said = send(&world, 0, arguments, &["Name\tPhone\tTime\tNote\n", &rows]);
     assert!(said.contains("1200") || said.contains("1,200"), "{said}");
 }
+
+#[test]
+fn a_row_that_says_cancelled_is_a_problem_for_as_long_as_its_reminder_waits() {
+    let world = clinic();
+    let agent = world.start();
+    let job = format!("{JOB} --cancel-most -- cat");
+    let headings = HEADINGS.replace('\n', "\tNote\n");
+    let cancelled = KIM.replace('\n', "\tcancelled\n");
+
+    // The second run has nothing new to queue.
+    for _ in 0..2 {
+        send(&world, 0, &job, &[&headings, &cancelled]);
+        is(&world, "PENDING");
+        assert_eq!(problems(&world), "JOB_MARKED_VOID");
+    }
+    world.hurry("the alert", || {
+        agent
+            .log()
+            .contains("alert: Job \"visits\" sends to rows that seem cancelled")
+    });
+
+    send(&world, 0, &job, &[&headings]);
+    is(&world, "CANCELLED");
+    assert!(!problems(&world).contains("JOB_MARKED_VOID"));
+}
