@@ -11,6 +11,7 @@ use crate::adapters::Unfit;
 use crate::base::{clock, json};
 use crate::config::Settings;
 use crate::model::content;
+use crate::model::job_warning;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
@@ -91,6 +92,25 @@ pub(crate) struct Accepted {
     /// The routed and rendered message.
     pub(crate) outgoing: Message,
     pub(crate) remarks: Vec<String>,
+}
+
+impl Accepted {
+    /// The code of each remark, as a job's warning.
+    pub(crate) fn job_warnings(&self, settings: &Settings) -> Vec<&'static str> {
+        if self.remarks.is_empty() {
+            return Vec::new();
+        }
+
+        let about_audience = render::kakao::audience_warning(settings, &self.outgoing);
+        let code = |remark: &String| {
+            if about_audience.as_ref() == Some(remark) {
+                job_warning::PARTIAL_AUDIENCE
+            } else {
+                job_warning::DOUBTFUL_TEXT
+            }
+        };
+        self.remarks.iter().map(code).collect()
+    }
 }
 
 impl NewMessage {

@@ -9,7 +9,7 @@
 //! | A key whose text was wiped or erased | A duplicate. |
 //! | A known key and other content | It is HELD, unless its route keeps the first text. |
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use rusqlite::Connection;
 use serde::de::IgnoredAny;
@@ -48,7 +48,8 @@ pub(super) struct Review {
     pub(super) has_expiring_key: bool,
     /// The numbers of the lines whose text seems damaged.
     pub(super) damaged: Vec<u64>,
-    has_doubtful_text: bool,
+    /// The warnings about new messages.
+    warnings: BTreeSet<&'static str>,
     has_json: bool,
 }
 
@@ -116,7 +117,9 @@ impl Review {
             ..Findings::default()
         };
         findings.warn_if(!self.damaged.is_empty(), job_warning::DAMAGED_TEXT);
-        findings.warn_if(self.has_doubtful_text, job_warning::DOUBTFUL_TEXT);
+        findings
+            .warnings
+            .extend(self.warnings.iter().map(ToString::to_string));
         findings.warn_if(self.invalid > 0, job_warning::INVALID_INPUT);
         findings
     }
@@ -174,7 +177,8 @@ impl Reviewer<'_> {
             (Err(_), Some(_)) => self.review.known += 1,
             (Ok(message), None) => match message.accept(self.settings, self.now_ms) {
                 Ok(accepted) => {
-                    self.review.has_doubtful_text |= !accepted.remarks.is_empty();
+                    let warnings = accepted.job_warnings(self.settings);
+                    self.review.warnings.extend(warnings);
                     self.new_key(accepted.message);
                 }
                 Err(error) => self.invalid(line, key, error),

@@ -6,6 +6,7 @@ pub(crate) const NEVER_PRINTED: &str = "NEVER_PRINTED";
 pub(crate) const INVALID_INPUT: &str = "INVALID_INPUT";
 pub(crate) const ERROR_OUTPUT: &str = "ERROR_OUTPUT";
 pub(crate) const DOUBTFUL_TEXT: &str = "DOUBTFUL_TEXT";
+pub(crate) const PARTIAL_AUDIENCE: &str = "PARTIAL_AUDIENCE";
 pub(crate) const ROWS_LEFT_OUT: &str = "ROWS_LEFT_OUT";
 pub(crate) const ZONE_CHANGED: &str = "ZONE_CHANGED";
 /// A list's own warning, which raises a problem of its own.
@@ -31,6 +32,9 @@ pub(crate) fn explain(code: &str) -> String {
         INVALID_INPUT => "some lines or rows are invalid, and are not sent",
         ERROR_OUTPUT => "the program wrote to standard error",
         DOUBTFUL_TEXT => "a text has characters or parts that may not arrive as intended",
+        PARTIAL_AUDIENCE => {
+            "a brand message reaches only its audience, and the other recipients get the advertisement as a text message"
+        }
         ROWS_LEFT_OUT => "some upcoming rows get no message",
         ZONE_CHANGED => {
             "its time_zone has changed, so events that were already sent may have new keys. Its next messages are held for review. Cancel any that are duplicates"

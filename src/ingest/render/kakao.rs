@@ -53,7 +53,7 @@ pub(crate) fn notes(settings: &Settings, input: &Message) -> Vec<Remark> {
 }
 
 /// The warning of [`partial_audience`] for a rendered message.
-pub(super) fn audience_warning(settings: &Settings, outgoing: &Message) -> Option<String> {
+pub(crate) fn audience_warning(settings: &Settings, outgoing: &Message) -> Option<String> {
     if outgoing.class != Class::Advertising || !super::is_neutral(settings, outgoing) {
         return None;
     }

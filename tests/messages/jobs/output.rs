@@ -192,3 +192,27 @@ fn the_invalid_lines_are_those_of_the_last_run() {
     run(&world, 0, &[]);
     assert_eq!(keys(), "");
 }
+
+#[test]
+fn a_brand_message_warns_of_its_audience_and_only_a_rare_character_of_its_text() {
+    let world = World::with(
+        "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'shop'
+         password = 'file:password'\nfrom = '0212345678'\nkakao_channel = 'CHANNEL'
+         advertising = { name = 'Shop', opt_out_number = '080-123-4567' }",
+    );
+    let _agent = world.start();
+    let to_biz = |key, payload| {
+        let mut line = line_with(key, "payload", payload);
+        line["destination"] = "biz".into();
+        line
+    };
+
+    let text = "Our sale begins today.";
+    let sale = to_biz("a", json!({"text": text, "brand": {"text": text}}));
+    run(&world, 0, &[sale]);
+    assert_eq!(warnings(&world), "PARTIAL_AUDIENCE");
+    assert!(!world.exits(0, &["status"]).contains("characters"));
+
+    run(&world, 0, &[to_biz("b", json!({"text": "똠얌꿍"}))]);
+    assert_eq!(warnings(&world), "DOUBTFUL_TEXT PARTIAL_AUDIENCE");
+}
