@@ -44,7 +44,12 @@ pub(crate) fn explain(code: &str) -> String {
         }
         "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",
-        "NIGHT" => "some messages are due at night",
+        "EARLY_APPOINTMENT" => {
+            "some appointments are read as between 01:00 and 06:59. The query may print them in another time zone, such as UTC, or without PM"
+        }
+        "NIGHT" => {
+            "some messages are due at night. The query may print its times in another time zone, such as UTC"
+        }
         _ => {
             return format!(
                 "its list raised the warning {code}. A dry run explains it if there are still rows to queue"
