@@ -267,3 +267,25 @@ fn leaving_out_lists_is_no_filter_that_replaces_a_confirmation() {
     world.exits(64, &["cancel", "--all", "--no-lists"]);
     assert_eq!(world.count("CANCELLED"), 0);
 }
+
+#[test]
+fn the_advice_on_a_missing_period_omits_nothing_that_status_lists() {
+    let world = World::new();
+    std::fs::remove_file(world.path("state-witness/witness")).unwrap();
+    world.exits(0, &["adopt"]);
+    let _agent = world.start();
+
+    let status = world.command(&["status"]).unwrapped();
+    let check = world.command(&["check"]).unwrapped();
+    for step in [
+        "opt-outs",
+        "uploads",
+        "cancellations",
+        "erasures",
+        "--accounted",
+    ] {
+        assert!(status.contains(step), "{step}: {status}");
+        assert!(check.contains(step), "{step}: {check}");
+    }
+    assert!(check.contains("steps in `onceward status`"), "{check}");
+}

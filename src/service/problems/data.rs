@@ -238,7 +238,7 @@ impl Survey<'_> {
             .because(format!("the restore has lost the period {words}"))
             .since(Some(period.until_ms))
             .advise(
-                "Repeat the uploads of that period, and let each job run once. Then run `onceward adopt --accounted`",
+                "Repeat that period's opt-outs, uploads and job runs, and only then its cancellations and erasures. Follow the steps in `onceward status`, which end with `onceward adopt --accounted`",
             );
         Ok(())
     }
