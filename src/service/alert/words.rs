@@ -54,7 +54,7 @@ impl Alert {
             text += &cause(group, &group_name(settings, trouble));
         }
         if group.code == Some(ReasonCode::OtherContent) {
-            text += " If the original has not gone, `release --replace` sends this one instead.";
+            text += " Compare both versions. If the held one is right and the original has not gone, `release --replace` sends it instead.";
         }
         if trouble.status == Status::Error {
             text += " Nothing is sent again without proof that it did not arrive.";

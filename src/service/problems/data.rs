@@ -17,7 +17,7 @@ use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{self, Record, SourceState};
 
 /// The advice for held messages among which is a key conflict.
-const REPLACE: &str = "Use `onceward release --replace` for a correction, and otherwise `release` or `cancel`. See `onceward queue --trouble`";
+const REPLACE: &str = "Compare the versions with `onceward show ID`. If the held one is right, use `onceward release --replace ID`, and otherwise `cancel ID`. See `onceward queue --trouble`";
 
 impl Survey<'_> {
     pub(super) fn sources(&mut self, sources: &[SourceState]) {
@@ -39,7 +39,7 @@ impl Survey<'_> {
                 (Some(ReasonCode::RowsMissed), true) => (
                     RowsMissed,
                     format!("Rows of the source {name} may not have been sent"),
-                    "Insert any that are still needed again, under the same keys. To dismiss this, repeat `onceward source add --follow`".into(),
+                    "Let the application insert any that are still needed again, under the same keys. Do not use `enqueue`, whose keys belong to outbox.db. To dismiss this, repeat `onceward source add --follow`".into(),
                 ),
                 (Some(ReasonCode::RowChanged), true) => (
                     SourceWarning,
@@ -94,7 +94,7 @@ impl Survey<'_> {
 
         self.add(InputUnused, Warning, "", format!("{at_least}{headline}"))
             .since(Some(oldest.at_ms))
-            .advise("Correct the input and repeat it, or dismiss it with `onceward handled --unused`. See `onceward queue --trouble`")
+            .advise("Correct the input where it came from and repeat it, or dismiss it with `onceward handled --unused`. See `onceward queue --trouble`")
             .count = Some(count);
         Ok(())
     }
@@ -111,7 +111,7 @@ impl Survey<'_> {
                 Held,
                 "is on hold",
                 "are on hold",
-                "Use `onceward release` or `cancel`. See `onceward queue --trouble`",
+                "Decide for each cause, and use `onceward release ID` or `cancel ID`. To lift only the holds of `hold`, use `onceward release --operator-hold`. See `onceward queue --trouble`",
             ),
             (
                 Parked,
