@@ -75,6 +75,9 @@ mod ingest;
 // All SQL: the inbox and the outboxes.
 mod store;
 
+// What shop staff are told about problems and reasons, in English and Korean.
+mod wording;
+
 // The relay, the dispatcher and the worker.
 mod engine;
 

@@ -7,6 +7,7 @@ pub mod euckr;
 pub(crate) mod format;
 pub(crate) mod identifier;
 pub(crate) mod invisible;
+pub(crate) mod language;
 pub(crate) mod limits;
 pub(crate) mod lines;
 pub(crate) mod normalize;

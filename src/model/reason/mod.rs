@@ -4,7 +4,7 @@
 //! Write a reason with `ReasonCode::with`, and read one with `Reason::parse`. A waiting message's
 //! reason is a list, which `Holds` reads and writes.
 //!
-//! A new code needs a translation in `src/web/page/reasons.rs` and a row in
+//! A new code needs a translation in `src/wording/reasons.rs` and a row in
 //! `docs/reference/reason-codes.md`. The compiler checks the first, and a test the second.
 //!
 //! # Invariants

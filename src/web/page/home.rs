@@ -17,6 +17,7 @@ use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::{Action, Filter, Queue, Refusal};
 use crate::store::inbox::Load;
 use crate::store::inbox::queries::usage::Results;
+use crate::wording::messages::{self, Trouble};
 
 /// Maximum messages read per state.
 const SCAN_LIMIT: u32 = 200;
@@ -31,6 +32,8 @@ struct Cause {
     icon: &'static str,
     state: String,
     reason: String,
+    /// What to do, unless the messages' deadlines or the settings decide otherwise.
+    advice: &'static str,
     count: usize,
     /// The count for display, such as `200+`.
     shown: String,
@@ -185,8 +188,10 @@ impl Visit<'_> {
         let mut causes: Vec<Cause> = Vec::new();
         for message in page.messages {
             let mut reason = full_stop(&words.reason(message.reason.as_deref()));
+            let mut code = message.reason_code;
             let is_known = causes.iter().any(|cause| cause.reason == reason);
             if !is_known && causes.len() >= CAUSES_MAX {
+                code = None;
                 reason = words
                     .say("There are other reasons.", "기타 사유입니다.")
                     .into();
@@ -201,6 +206,7 @@ impl Visit<'_> {
                     icon,
                     state: state.to_lowercase(),
                     reason,
+                    advice: messages::advice(words.language(), Trouble::of(status), code),
                     count: 0,
                     shown: String::new(),
                     can_go: false,

@@ -3,6 +3,7 @@
 
 use super::words::{Words, say};
 use crate::base::clock;
+pub(crate) use crate::base::text::language::Language;
 use crate::base::text::pattern::captures;
 use crate::base::text::spreadsheet::{BYTE_ORDER_MARK, Cell, lines};
 use crate::config::Settings;
@@ -50,13 +51,6 @@ const USAGE_HEADINGS: [(&str, &str); 13] = [
     ("Delivery rate", "도착률"),
     ("List", "명단"),
 ];
-
-#[derive(Clone, Copy, Default, PartialEq, clap::ValueEnum)]
-pub(crate) enum Language {
-    #[default]
-    En,
-    Ko,
-}
 
 pub(crate) struct Spreadsheet {
     words: Words,

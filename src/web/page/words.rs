@@ -4,6 +4,8 @@
 use jiff::tz::TimeZone;
 use minijinja::value::Object;
 
+use crate::base::text::language::Language;
+pub(super) use crate::base::text::language::say;
 use crate::lists::{DEFAULT_KIND, SingleMessage};
 use crate::model::condition::DestinationCondition;
 use crate::model::fingerprint::original_key;
@@ -14,18 +16,6 @@ use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::status::Overview;
 use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
-
-/// Formats the English or the Korean text.
-macro_rules! say {
-    ($words:expr, $english:literal, $korean:literal) => {
-        if $words.ko {
-            format!($korean)
-        } else {
-            format!($english)
-        }
-    };
-}
-pub(super) use say;
 
 /// Ends a text with one full stop, unless it ends with `?` or `!`.
 pub fn full_stop(text: &str) -> String {
@@ -64,7 +54,15 @@ impl Object for Words {}
 
 impl Words {
     pub fn say<'a>(&self, english: &'a str, korean: &'a str) -> &'a str {
-        if self.ko { korean } else { english }
+        self.language().say(english, korean)
+    }
+
+    pub(super) fn is_korean(&self) -> bool {
+        self.ko
+    }
+
+    pub(super) fn language(&self) -> Language {
+        if self.ko { Language::Ko } else { Language::En }
     }
 
     /// Distinguishes a message from others to the same customer. Most keys begin with the kind.

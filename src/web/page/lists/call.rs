@@ -8,7 +8,6 @@ use jiff::civil::DateTime;
 use minijinja::context;
 use minijinja::value::Value;
 
-use super::removals;
 use crate::lists::SingleMessage;
 use crate::model::message::Class;
 use crate::model::reason::Reason;
@@ -20,6 +19,7 @@ use crate::store::inbox::lists::removal::Removal;
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::web::page::Visit;
 use crate::web::page::words::say;
+use crate::wording::removals;
 
 const BOOKINGS_SHOWN: usize = 20;
 

@@ -9,7 +9,6 @@ mod compose;
 mod form;
 mod preview;
 mod progress;
-pub(super) mod removals;
 mod send;
 mod send_now;
 mod statuses;

@@ -3,11 +3,11 @@
 use crate::store::inbox::lists::removal::Removal;
 
 #[rustfmt::skip]
-pub(in crate::web::page) fn explain(removal: Removal) -> (&'static str, &'static str) {
+pub(crate) fn explain(removal: Removal) -> (&'static str, &'static str) {
     match removal {
         Removal::Unknown => ("An update of the list cancelled it", "명단을 고치면서 취소했습니다"),
         Removal::Deleted => ("It is no longer in the list", "명단에서 빠졌습니다"),
-        Removal::Unmatched => ("Its row is gone, but a new row has the same number or name. Check whether the appointment has moved", "명단에서 빠졌지만 번호나 이름이 같은 새 행이 있습니다. 예약이 바뀐 것인지 확인하세요"),
+        Removal::Unmatched => ("Its row is gone, but a new row has the same number or name. Check whether the appointment has moved", "명단에서 빠졌지만 번호나 이름이 같은 새 행이 있습니다. 예약이 바뀐 것인지 확인해 주세요"),
         Removal::Struck => ("Its row was struck through", "명단에서 취소선을 그은 행입니다"),
         Removal::Status => ("Its status changed to one that this list does not send", "보내지 않기로 한 상태로 바뀌었습니다"),
         Removal::Condition => ("Its row has a value that this list does not send", "보내지 않기로 한 값이 있는 행입니다"),

@@ -1,0 +1,121 @@
+//! What staff can do about messages that need attention.
+
+use crate::base::text::language::Language;
+use crate::model::lifecycle::Status;
+use crate::model::problem::ProblemKind;
+use crate::model::reason::ReasonCode;
+
+/// The ways in which a message can need attention because of its status.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Trouble {
+    Unknown,
+    Held,
+    Parked,
+    Rejected,
+    Undelivered,
+    Expired,
+}
+
+impl Trouble {
+    /// For a message that is in trouble. A SENT one is so only if it was not delivered.
+    pub(crate) fn of(status: Status) -> Self {
+        match status {
+            Status::Error => Self::Unknown,
+            Status::Held => Self::Held,
+            Status::Parked => Self::Parked,
+            Status::Failed => Self::Rejected,
+            Status::Expired => Self::Expired,
+            _ => Self::Undelivered,
+        }
+    }
+
+    pub(crate) fn kind(self) -> ProblemKind {
+        match self {
+            Self::Unknown => ProblemKind::UnknownOutcome,
+            Self::Held => ProblemKind::Held,
+            Self::Parked => ProblemKind::Parked,
+            Self::Rejected => ProblemKind::Rejected,
+            Self::Undelivered => ProblemKind::Undelivered,
+            Self::Expired => ProblemKind::Expired,
+        }
+    }
+}
+
+/// The label of the messages with a problem of this kind.
+pub(crate) fn heading(language: Language, kind: ProblemKind) -> &'static str {
+    match kind {
+        ProblemKind::UnknownOutcome => language.say("Outcome unknown", "결과 미확인"),
+        ProblemKind::Held => language.say("On hold", "확인 대기"),
+        ProblemKind::Parked => language.say("Parked", "발송 보류"),
+        ProblemKind::ToCall => language.say("Customer to call", "전화로 알릴 고객"),
+        ProblemKind::Rejected => language.say("Rejected", "거절"),
+        ProblemKind::Undelivered => language.say("Not delivered", "미도착"),
+        ProblemKind::Expired => language.say("Expired", "기한 지남"),
+        ProblemKind::InputUnused => language.say("Could not be queued", "접수하지 못한 요청"),
+        _ => language.say("No delivery result", "도착 결과 없음"),
+    }
+}
+
+/// What to do, in whole sentences. `cause` is the reason that all these messages have, if any.
+#[rustfmt::skip]
+pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonCode>) -> &'static str {
+    use ReasonCode::*;
+    use Trouble::{Expired, Held, Parked, Rejected, Undelivered, Unknown};
+
+    let (english, korean) = match (trouble, cause) {
+        (Unknown, _) => (
+            "Ask the vendor whether it was sent, then record the answer.",
+            "업체에 발송 여부를 확인한 뒤 ‘답변 기록’을 눌러 주세요.",
+        ),
+        (Held, Some(OtherContent)) => (
+            "Choose “Compare” to see which is right. If the new one is, and the original has not reached the customer, choose “Send this one instead”. If it is not needed, choose “Do not send”.",
+            "‘원본과 비교’를 눌러 어느 쪽이 맞는지 확인해 주세요. 새 메시지가 맞고 원본이 전달되지 않았다면 ‘이 메시지로 대신 보내기’를, 새 메시지가 필요 없다면 ‘보내지 않기’를 눌러 주세요.",
+        ),
+        (Held, Some(Adopted | Reassigned | MayBeSent)) => (
+            "Ask your administrator before you send it.",
+            "보내기 전에 서버 담당자에게 문의해 주세요.",
+        ),
+        (Held, _) => (
+            "Decide whether to send it.",
+            "보낼지 결정한 뒤 ‘보내기’ 또는 ‘보내지 않기’를 눌러 주세요.",
+        ),
+        // A message from anywhere else would not be recognised as the correction.
+        (Parked, Some(InvalidRecipient)) => (
+            "Correct the number in the application or list that it came from, and clear this message with “Do not send”.",
+            "메시지를 요청한 프로그램이나 명단에서 번호를 고치고, 이 메시지는 ‘보내지 않기’로 정리해 주세요.",
+        ),
+        (Rejected | Undelivered, Some(InvalidRecipient)) => (
+            "Correct the number in the application or list that it came from. If you tell the customer another way, mark it as handled.",
+            "메시지를 요청한 프로그램이나 명단에서 번호를 고쳐 주세요. 고객에게 따로 알렸다면 ‘처리 완료’를 눌러 주세요.",
+        ),
+        (Parked, _) => (
+            "Contact your administrator. Choose “Send” once the cause is fixed, or “Do not send” if it is not needed.",
+            "서버 담당자에게 알려 주세요. 원인이 해결되면 ‘보내기’를, 보낼 필요가 없다면 ‘보내지 않기’를 눌러 주세요.",
+        ),
+        (Rejected | Undelivered, None) => (
+            "Open the message to see why, and what you can do. If you tell the customer another way, mark it as handled.",
+            "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요.",
+        ),
+        (Rejected | Undelivered, Some(RecipientBlocked)) => (
+            "Tell the customer another way only if they must know. Then mark it as handled.",
+            "꼭 필요한 안내일 때만 고객에게 따로 알리고, ‘처리 완료’를 눌러 주세요.",
+        ),
+        (Rejected | Undelivered, Some(AccountLimit | InvalidSender | NoBalance | TemplateMismatch | UnknownTemplate)) => (
+            "Contact your administrator. Choose “Send again” once the cause is fixed, or “Handled” if you tell the customer another way.",
+            "서버 담당자에게 알려 주세요. 원인이 해결되면 ‘다시 보내기’를, 고객에게 따로 알렸다면 ‘처리 완료’를 눌러 주세요.",
+        ),
+        (Rejected | Undelivered, Some(_)) => (
+            "Tell the customer another way, then mark it as handled. If this continues, contact your administrator.",
+            "고객에게 따로 알린 뒤 ‘처리 완료’를 눌러 주세요. 같은 일이 반복되면 서버 담당자에게 알려 주세요.",
+        ),
+        (Expired, None) => (
+            "It was too late to send. Tell the customer another way, then mark it as handled.",
+            "기한이 지나 보내지 못했습니다. 고객에게 따로 알린 뒤 ‘처리 완료’를 눌러 주세요.",
+        ),
+        (Expired, Some(_)) => (
+            "Tell the customer another way, then mark it as handled.",
+            "고객에게 따로 알린 뒤 ‘처리 완료’를 눌러 주세요.",
+        ),
+    };
+    language.say(english, korean)
+}

@@ -1,0 +1,524 @@
+//! Explains each kind of problem. A problem's own text is for administrators.
+
+use super::messages::{self, Trouble};
+use super::reasons;
+use crate::base::text::language::{Language, say};
+use crate::model::condition::Scope;
+use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::model::reason::ReasonCode;
+
+pub(crate) struct Explanation {
+    /// What has happened, without a full stop.
+    pub(crate) title: String,
+    /// What staff can do, or that it needs the administrator, in whole sentences.
+    pub(crate) advice: String,
+}
+
+pub(crate) fn tell_administrator(language: Language) -> &'static str {
+    language.say(
+        "Contact your administrator.",
+        "서버 담당자에게 알려 주세요.",
+    )
+}
+
+pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
+    use ProblemKind::*;
+    let name = &problem.subject;
+    let count = problem.count.unwrap_or(0);
+    let plural = if count == 1 { "" } else { "s" };
+    let fallback = problem.fallback.as_deref().unwrap_or_default();
+
+    let cause = cause(language, problem);
+    let tell = tell_administrator(language);
+    let ask_admin = |title: String| (title, format!("{cause}{tell}"));
+    let advise = |trouble, title| (title, messages::advice(language, trouble, None).to_owned());
+
+    let (title, advice) = match problem.kind {
+        Stopping => ask_admin(say!(
+            language,
+            "Onceward is shutting down",
+            "발송 프로그램이 종료되는 중입니다"
+        )),
+        NeedsAdopt => (
+            say!(
+                language,
+                "This data was restored or copied",
+                "서버의 데이터가 복원되었거나 복사되었습니다"
+            ),
+            say!(
+                language,
+                "Your administrator has to finish the restore on the server.",
+                "서버 담당자가 복원 절차를 마쳐야 발송할 수 있습니다."
+            ),
+        ),
+        NotRunning => ask_admin(say!(
+            language,
+            "Onceward is not running",
+            "발송 프로그램이 동작하지 않습니다"
+        )),
+        InboxUnwritable => ask_admin(say!(
+            language,
+            "The server cannot write to its database",
+            "서버의 데이터베이스에 쓸 수 없습니다"
+        )),
+        OutboxMoved => ask_admin(say!(
+            language,
+            "The opt-out file was moved or replaced",
+            "수신 거부 목록 파일이 옮겨졌거나 바뀌었습니다"
+        )),
+        DiskFull => ask_admin(say!(
+            language,
+            "The server's disk is full",
+            "서버의 디스크가 가득 찼습니다"
+        )),
+        ThreadFailed => ask_admin(say!(
+            language,
+            "Part of Onceward has failed",
+            "발송 프로그램의 일부에 오류가 났습니다"
+        )),
+        Paused if Scope::parse(name) == Scope::All => (
+            say!(language, "Sending was stopped", "발송을 중지한 상태입니다"),
+            say!(
+                language,
+                "Messages wait until you start sending again.",
+                "발송을 시작할 때까지 메시지가 대기합니다."
+            ),
+        ),
+        Paused => (
+            say!(
+                language,
+                "{name} was stopped",
+                "{name} 채널을 중지한 상태입니다"
+            ),
+            say!(
+                language,
+                "Its messages wait until you start it again.",
+                "이 채널을 시작할 때까지 메시지가 대기합니다."
+            ),
+        ),
+        AccountTrouble if problem.reason_code == Some(ReasonCode::NoBalance) => (
+            say!(
+                language,
+                "{name} is out of credit",
+                "{name} 잔액이 부족합니다"
+            ),
+            say!(
+                language,
+                "Top up the account. Waiting messages are then sent automatically.",
+                "잔액을 충전해 주세요. 충전하면 대기 중인 메시지가 자동으로 발송됩니다."
+            ),
+        ),
+        AccountTrouble => ask_admin(say!(
+            language,
+            "The vendor is rejecting the {name} account",
+            "업체가 {name} 계정의 발송을 거부하고 있습니다"
+        )),
+        DestinationDown => outage(language, problem),
+        Throttled => (
+            say!(
+                language,
+                "{name} is limiting the sending rate",
+                "{name} 채널의 발송 속도를 조절하고 있습니다"
+            ),
+            say!(
+                language,
+                "Sending resumes automatically.",
+                "잠시 후 자동으로 다시 발송합니다."
+            ),
+        ),
+        KindsWait => ask_admin(say!(
+            language,
+            "Some kinds of messages for {name} are delayed",
+            "{name} 채널에서 일부 종류의 메시지가 지연되고 있습니다"
+        )),
+        FailingOver => (
+            say!(
+                language,
+                "Messages for {name} are being sent through {fallback} where possible",
+                "{name} 채널의 메시지 중 전환할 수 있는 것은 {fallback} 채널로 보내고 있습니다"
+            ),
+            say!(
+                language,
+                "{name} takes over again when it recovers.",
+                "{name} 채널이 복구되면 자동으로 돌아갑니다."
+            ),
+        ),
+        Late => (
+            say!(
+                language,
+                "Messages for {name} are late",
+                "{name} 채널의 발송이 늦어지고 있습니다"
+            ),
+            say!(
+                language,
+                "The list says what each is waiting for.",
+                "‘메시지 보기’를 눌러 대기 사유를 확인해 주세요."
+            ),
+        ),
+        SourceDrift if problem.severity != Severity::Critical => ask_admin(say!(
+            language,
+            "{name} needs repair",
+            "{name} 데이터베이스에 문제가 있습니다"
+        )),
+        SourceDrift | SourceUnusable => ask_admin(say!(
+            language,
+            "{name} cannot be read",
+            "{name}에서 메시지를 가져올 수 없습니다"
+        )),
+        RowsMissed => ask_admin(say!(
+            language,
+            "Some messages from {name} may not have been sent",
+            "{name}의 일부 메시지가 발송되지 않았을 수 있습니다"
+        )),
+        JobFailed => ask_admin(say!(
+            language,
+            "Job “{name}” failed",
+            "‘{name}’ 자동 작업이 실패했습니다"
+        )),
+        JobOverdue => ask_admin(say!(
+            language,
+            "Job “{name}” is overdue",
+            "‘{name}’ 자동 작업이 실행되지 않고 있습니다"
+        )),
+        JobGap => ask_admin(say!(
+            language,
+            "Job “{name}” did not run for a long time, and may have missed messages",
+            "‘{name}’ 자동 작업이 오래 멈춰 있어 빠진 메시지가 있을 수 있습니다"
+        )),
+        JobCancelledMost => ask_admin(say!(
+            language,
+            "Job “{name}” cancelled most of its waiting messages",
+            "‘{name}’ 자동 작업이 대기 중인 메시지 대부분을 취소했습니다"
+        )),
+        JobOutputDamaged => ask_admin(say!(
+            language,
+            "Job “{name}” may be sending garbled text",
+            "‘{name}’ 자동 작업의 메시지 내용이 깨져 있을 수 있습니다"
+        )),
+        JobMarkedVoid => ask_admin(say!(
+            language,
+            "Job “{name}” sends messages about bookings or orders that seem cancelled",
+            "‘{name}’ 자동 작업이 취소된 것으로 보이는 예약이나 주문에도 메시지를 보냅니다"
+        )),
+        InputUnused => (
+            say!(
+                language,
+                "{count} request{plural} could not be queued or applied",
+                "접수하거나 반영하지 못한 요청이 {count}건 있습니다"
+            ),
+            say!(
+                language,
+                "Contact your administrator, and mark it as handled once it is settled.",
+                "서버 담당자에게 알리고, 조치가 끝나면 ‘처리 완료’를 눌러 주세요."
+            ),
+        ),
+        SourceWarning if problem.reason_code == Some(ReasonCode::RowChanged) => ask_admin(say!(
+            language,
+            "The message table in {name} has changed",
+            "{name}의 메시지 테이블 구조가 바뀌었습니다"
+        )),
+        SourceWarning => ask_admin(say!(
+            language,
+            "Messages are waiting in {name}",
+            "{name}에 아직 접수되지 않은 메시지가 있습니다"
+        )),
+        OptOutsInvalid => (
+            say!(
+                language,
+                "Some opt-outs are not being applied",
+                "적용되지 않는 수신 거부가 있습니다"
+            ),
+            say!(
+                language,
+                "These customers can still get messages. {tell}",
+                "해당 고객에게 메시지가 발송될 수 있습니다. {tell}"
+            ),
+        ),
+        UnknownOutcome => advise(
+            Trouble::Unknown,
+            say!(
+                language,
+                "{count} with an unknown outcome",
+                "결과 미확인 {count}건"
+            ),
+        ),
+        Held => advise(
+            Trouble::Held,
+            say!(language, "{count} on hold", "확인 대기 {count}건"),
+        ),
+        Parked => advise(
+            Trouble::Parked,
+            say!(language, "{count} parked", "발송 보류 {count}건"),
+        ),
+        Rejected => advise(
+            Trouble::Rejected,
+            say!(
+                language,
+                "{count} message{plural} rejected in the last 7 days",
+                "최근 7일 거절 {count}건"
+            ),
+        ),
+        Undelivered => advise(
+            Trouble::Undelivered,
+            say!(
+                language,
+                "{count} message{plural} not delivered in the last 7 days",
+                "최근 7일 미도착 {count}건"
+            ),
+        ),
+        Expired => advise(
+            Trouble::Expired,
+            say!(
+                language,
+                "{count} message{plural} expired in the last 7 days",
+                "최근 7일 기한 지남 {count}건"
+            ),
+        ),
+        ToCall => (
+            say!(
+                language,
+                "{count} customer{plural} to call",
+                "전화로 알릴 고객 {count}건"
+            ),
+            say!(
+                language,
+                "The list has changed, and they may have the earlier message. Call them, then mark it as handled.",
+                "명단이 바뀌었는데 이전 안내를 받았을 수 있습니다. 전화로 알린 뒤 ‘처리 완료’를 눌러 주세요."
+            ),
+        ),
+        BalanceLow => (
+            say!(
+                language,
+                "The {name} balance is low",
+                "{name} 잔액이 얼마 남지 않았습니다"
+            ),
+            say!(
+                language,
+                "Top up the account.",
+                "발송이 멈추기 전에 충전해 주세요."
+            ),
+        ),
+        BalanceUnknown => ask_admin(say!(
+            language,
+            "The {name} balance is unknown",
+            "{name} 잔액을 확인할 수 없습니다"
+        )),
+        ReportsFailing => ask_admin(say!(
+            language,
+            "Delivery reports from {name} are missing",
+            "{name} 채널의 도착 결과를 받지 못하고 있습니다"
+        )),
+        NoResult => (
+            say!(
+                language,
+                "{count} without a delivery result from {name} for over a day",
+                "{name} 채널에서 하루 넘게 도착 결과가 오지 않은 메시지가 {count}건 있습니다"
+            ),
+            say!(
+                language,
+                "The customer may have it. Ask the vendor or the customer, then mark it as handled.",
+                "고객이 받았을 수도 있습니다. 업체나 고객에게 확인한 뒤 ‘처리 완료’를 눌러 주세요."
+            ),
+        ),
+        VendorOptOutsFailing => ask_admin(say!(
+            language,
+            "Opt-outs cannot be fetched from {name}",
+            "{name} 채널의 수신 거부 목록을 가져올 수 없습니다"
+        )),
+        AlertHookFailing => ask_admin(say!(
+            language,
+            "Alerts are not being delivered",
+            "장애 알림이 전달되지 않는 곳이 있습니다"
+        )),
+        EventWebhookFailing => ask_admin(say!(
+            language,
+            "Results are not reaching your application",
+            "발송 결과가 연동 프로그램에 전달되지 않고 있습니다"
+        )),
+        DiskLow => ask_admin(say!(
+            language,
+            "The server's disk is nearly full",
+            "서버의 디스크 공간이 부족합니다"
+        )),
+        Crashed => ask_admin(say!(
+            language,
+            "Onceward stopped unexpectedly and has restarted",
+            "발송 프로그램이 비정상 종료된 후 다시 시작되었습니다"
+        )),
+        WalBlocked => ask_admin(say!(
+            language,
+            "Another program is keeping the database open",
+            "다른 프로그램이 데이터베이스를 계속 열어 두고 있습니다"
+        )),
+        ClockUntrusted => ask_admin(say!(
+            language,
+            "The server's clock may be wrong",
+            "서버 시각이 정확하지 않을 수 있습니다"
+        )),
+        SandboxVendor => (
+            say!(
+                language,
+                "{name} is in test mode",
+                "{name} 채널은 테스트 모드입니다"
+            ),
+            say!(
+                language,
+                "Its messages do not reach customers.",
+                "이 채널의 메시지는 고객에게 전달되지 않습니다."
+            ),
+        ),
+        HtmlResponses => ask_admin(say!(
+            language,
+            "Messages for {name} may not be reaching the vendor: a web page answered instead",
+            "발송 업체 대신 웹 페이지가 응답해, {name} 채널의 메시지가 전달되지 않았을 수 있습니다"
+        )),
+        SettingsInvalid => ask_admin(say!(
+            language,
+            "The server's settings file has an error",
+            "서버의 설정 파일에 오류가 있습니다"
+        )),
+        OutageEnded => (
+            say!(
+                language,
+                "Sending was interrupted, and has resumed",
+                "발송이 중단되었다가 재개되었습니다"
+            ),
+            say!(
+                language,
+                "Some messages were delayed or have expired.",
+                "일부 메시지가 늦어졌거나 발송 기한이 지났습니다."
+            ),
+        ),
+        BackupMissing => ask_admin(say!(
+            language,
+            "There is no recent backup",
+            "최근 백업이 없습니다"
+        )),
+        PeriodMissing => ask_admin(say!(
+            language,
+            "Lists and automatic jobs are put on hold, because the data was restored",
+            "데이터 복원 절차가 끝나지 않아 명단과 자동 작업의 새 메시지가 확인 대기로 등록되고 있습니다"
+        )),
+        OffsiteFailing | OffsiteOverdue => ask_admin(say!(
+            language,
+            "The off-site backup needs attention",
+            "외부 백업에 문제가 있습니다"
+        )),
+        FallbackIncomplete => ask_admin(say!(
+            language,
+            "Advertising cannot switch to the second vendor",
+            "광고 메시지는 예비 채널로 전환할 수 없습니다"
+        )),
+        ErasureIncomplete => ask_admin(say!(
+            language,
+            "Traces of deleted messages may remain on the server",
+            "삭제한 메시지의 흔적이 서버에 남아 있을 수 있습니다"
+        )),
+    };
+    Explanation { title, advice }
+}
+
+/// The problem's reason as a sentence with a trailing space, or nothing.
+fn cause(language: Language, problem: &Problem) -> String {
+    match problem.reason_code {
+        // The title has said as much.
+        None | Some(ReasonCode::Other | ReasonCode::RowsMissed | ReasonCode::RowChanged) => {
+            String::new()
+        }
+        Some(code) => format!("{}. ", reasons::explain_code(language, code)),
+    }
+}
+
+/// The title and the advice for a destination that is down.
+fn outage(language: Language, problem: &Problem) -> (String, String) {
+    let name = &problem.subject;
+    let cause = cause(language, problem);
+    let unreachable = say!(
+        language,
+        "{name} cannot be reached",
+        "{name} 채널에 연결할 수 없습니다"
+    );
+
+    match problem.reason_code {
+        None | Some(ReasonCode::Unreachable) => (
+            unreachable,
+            say!(
+                language,
+                "Waiting messages are kept, and are sent as soon as it can be reached. If this continues, contact your administrator.",
+                "대기 중인 메시지는 보관되며, 연결되면 자동으로 발송됩니다. 계속되면 서버 담당자에게 알려 주세요."
+            ),
+        ),
+        // Waiting mends neither a certificate nor the settings.
+        Some(ReasonCode::TlsFailed | ReasonCode::Misconfigured) => (
+            unreachable,
+            say!(
+                language,
+                "{cause}Waiting messages are kept. Contact your administrator.",
+                "{cause}대기 중인 메시지는 보관됩니다. 서버 담당자에게 알려 주세요."
+            ),
+        ),
+        Some(_) => (
+            say!(
+                language,
+                "Sending through {name} is interrupted",
+                "{name} 채널의 발송이 중단되었습니다"
+            ),
+            say!(
+                language,
+                "{cause}Waiting messages are kept, and are sent as soon as it recovers. If this continues, contact your administrator.",
+                "{cause}대기 중인 메시지는 보관되며, 복구되면 자동으로 발송됩니다. 계속되면 서버 담당자에게 알려 주세요."
+            ),
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SCREENS: [&str; 2] = [
+        include_str!("../web/page/home.html"),
+        include_str!("../web/page/story.html"),
+    ];
+
+    fn problem(kind: ProblemKind, reason_code: Option<ReasonCode>) -> Problem {
+        Problem {
+            kind,
+            subject: "0".into(),
+            severity: Severity::Warning,
+            since_ms: 0,
+            count: Some(2),
+            reason_code,
+            headline: String::new(),
+            detail: String::new(),
+            action: String::new(),
+            command: String::new(),
+            fallback: Some("1".into()),
+        }
+    }
+
+    #[test]
+    fn korean_has_no_english_and_names_only_buttons_of_the_page() {
+        use Trouble::*;
+        let mut texts = Vec::new();
+        for code in ReasonCode::ALL.iter().copied().map(Some).chain([None]) {
+            for kind in ProblemKind::ALL {
+                let Explanation { title, advice } = explain(Language::Ko, &problem(*kind, code));
+                texts.push(format!("{title}. {advice}"));
+            }
+            for trouble in [Unknown, Held, Parked, Rejected, Undelivered, Expired] {
+                texts.push(messages::advice(Language::Ko, trouble, code).to_owned());
+            }
+        }
+
+        for text in texts {
+            assert!(!text.contains(|c: char| c.is_ascii_alphabetic()), "{text}");
+
+            let quoted = text.split(['‘', '’']).skip(1).step_by(2);
+            for button in quoted.filter(|name| *name != "0") {
+                let label = format!("\"{button}\")");
+                assert!(SCREENS.iter().any(|html| html.contains(&label)), "{text}");
+            }
+        }
+    }
+}
