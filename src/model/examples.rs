@@ -31,6 +31,11 @@ impl Examples {
         self.ids.first().map(String::as_str)
     }
 
+    /// The kinds that may be shown, and whether there are others.
+    pub(crate) fn kinds(&self) -> (&[String], bool) {
+        (&self.kinds, self.has_other_kinds)
+    }
+
     /// The same kinds, without the ids.
     pub(crate) fn without_ids(&self) -> Self {
         Self {

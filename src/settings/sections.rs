@@ -17,6 +17,7 @@ use super::values::{
     duration, list, path, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
 };
 use crate::base::clock::zone_named;
+use crate::base::text::language::Language;
 use crate::model::recipient::Region;
 
 /// `[agent]`
@@ -336,6 +337,8 @@ pub struct AlertSettings {
     pub command: Vec<String>,
     /// The timeout of `command`.
     pub command_timeout: Duration,
+    /// The language of the alerts to `webhook` and `command`.
+    pub(crate) language: Language,
     /// Minimum interval between alerts about the same problem.
     pub interval: Duration,
     /// Alert when a vendor permanently rejects a message.
@@ -362,6 +365,11 @@ impl AlertSettings {
             }
             Ok(words)
         };
+        let language = text("\"en\" or \"ko\"", |name| match name {
+            "en" => Some(Language::En),
+            "ko" => Some(Language::Ko),
+            _ => None,
+        });
         let secret_url = || unless_empty(secrets.get(|text| url(text).map(drop)));
         let (proxy, proxy_password) = proxy::read(&section, secrets);
 
@@ -374,6 +382,7 @@ impl AlertSettings {
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
             command: section.get("command", "[]", command),
             command_timeout: section.get("command_timeout", "'30s'", duration("1s", "5m")),
+            language: section.get("language", "'en'", language),
             interval: section.get("interval", "'15m'", duration("1s", "7d")),
             failed: section.get("failed", "true", yes_or_no),
             backlog_age: section.get("backlog_age", "'30m'", duration("1s", "30d")),

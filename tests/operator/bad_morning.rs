@@ -289,3 +289,34 @@ fn the_advice_on_a_missing_period_omits_nothing_that_status_lists() {
     }
     assert!(check.contains("steps in `onceward status`"), "{check}");
 }
+
+#[test]
+fn alerts_agree_in_number_and_give_one_instruction() {
+    let world = World::new();
+    with_hook(&world, "");
+    world.faults(&["status=400"]);
+    std::fs::create_dir(world.path("jobs")).unwrap();
+    world.write("jobs/shipped.sql", "");
+    let _agent = world.start();
+
+    insert_text(&world, "a", "Hi");
+    insert_text(&world, "b", "Hi");
+    wait("both are rejected", || world.count("FAILED") == 2);
+    refuse(&world, "SHIPPED:2");
+    let job = "enqueue --job shipped --overdue 15m -- false";
+    world.exits(1, &Vec::from_iter(job.split(' ')));
+    world.write("works", "");
+    world.hurry("all three alerts", || {
+        ["rejected", "could not be queued", "journalctl"]
+            .iter()
+            .all(|part| alerts(&world).contains(part))
+    });
+
+    world.exits(0, &["handled", "--unused"]);
+    world.skip(Duration::from_secs(60));
+    world.hurry("the end", || alerts(&world).contains("Resolved"));
+    let text = alerts(&world);
+    assert!(text.contains("were rejected. They will not be"), "{text}");
+    assert!(!text.contains("--dry-run"), "{text}");
+    assert!(text.contains("input no longer needs attention"), "{text}");
+}

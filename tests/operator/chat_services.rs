@@ -13,12 +13,32 @@ use crate::support::{World, manual};
 const TOKEN: &str = "hunter2";
 
 /// Returns the status, the response, and the message that people in the chat would see.
-fn serve(target: &str, body: &Value) -> (u16, String, Option<String>) {
+fn serve(target: &str, head: &[String], body: &Value) -> (u16, String, Option<String>) {
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let text = body["text"].as_str().map(str::to_owned);
     let refuse = |status, response: &str| (status, response.to_owned(), None);
 
-    if path.starts_with("/services/") {
+    if path == "/services/KEY" {
+        let response = r#"{"header": {"isSuccessful": true, "resultCode": 0}}"#;
+        (200, response.into(), text)
+    } else if path.starts_with("/services/deleted/") {
+        let header = format!(r#"{{"isSuccessful": false, "resultMessage": "no {target}"}}"#);
+        refuse(200, &format!(r#"{{"header": {header}}}"#))
+    } else if path == "/bots/hook/KEY" {
+        (200, String::new(), text)
+    } else if path == "/unlike-dooray" {
+        let response =
+            r#"{"ok": false, "isSuccessful": false, "header": {"isSuccessful": "false"}}"#;
+        (200, response.into(), text)
+    } else if path == "/jandi" {
+        let accept = "Accept: application/vnd.tosslab.jandi-v2+json";
+        match body["body"].as_str() {
+            Some(text) if head.iter().any(|line| line == accept) => {
+                (200, String::new(), Some(text.into()))
+            }
+            _ => refuse(400, ""),
+        }
+    } else if path.starts_with("/services/") {
         (200, "ok".into(), text)
     } else if path.starts_with("/api/webhooks/") {
         if !path.ends_with("/slack") {
@@ -77,7 +97,7 @@ fn answer(mut stream: TcpStream, chat: &Sender<String>) {
     reader.read_exact(&mut body).unwrap();
 
     let target = head[0].split(' ').nth(1).unwrap();
-    let (status, response, shown) = serve(target, &serde_json::from_slice(&body).unwrap());
+    let (status, response, shown) = serve(target, &head, &serde_json::from_slice(&body).unwrap());
     if let Some(text) = shown {
         let _ = chat.send(text);
     }
@@ -128,6 +148,15 @@ fn a_test_alert_arrives_or_check_says_why_not() {
         ),
         (in_manual("api.telegram.org"), true, 0, "test alert sent"),
         (in_manual("ntfy.sh"), true, 0, "test alert sent"),
+        (in_manual("kakaowork.com"), true, 0, "test alert sent"),
+        (in_manual("hook.dooray.com"), true, 0, "test alert sent"),
+        (
+            format!("/services/deleted/{TOKEN}"),
+            false,
+            1,
+            "isSuccessful is false",
+        ),
+        ("/unlike-dooray".into(), true, 0, "test alert sent"),
         (format!("/api/webhooks/1/{TOKEN}"), false, 1, "Add /slack"),
         (
             format!("/bot{TOKEN}/sendMessage"),
@@ -195,4 +224,58 @@ fn more_alerts_than_discord_takes_in_one_post_all_arrive() {
         posts.concat().matches("\" failed").count() == JOBS
     });
     assert!(posts.len() > 1);
+}
+
+#[test]
+fn doorays_refusal_is_logged_and_not_retried() {
+    let (address, messages) = start_mock();
+    let world = World::with("[alert]\nwebhook = 'file:hook'\nlanguage = 'ko'\ndisk_free = '0'");
+    set_url(
+        &world,
+        &format!("http://{address}/services/deleted/{TOKEN}"),
+    );
+    let agent = world.start();
+
+    world.insert_with("parked", &[("destination", "'nowhere'")]);
+    world.hurry("the log has the alert and the failure", || {
+        let log = agent.log();
+        log.contains("not retried: 1 message is parked") && log.contains("webhook is failing")
+    });
+    assert!(!agent.log().contains(TOKEN));
+
+    set_url(&world, &format!("http://{address}/services/KEY"));
+    world.exits(0, &["reload"]);
+    let mut posts = String::new();
+    world.hurry("the chat learns that it has missed one", || {
+        posts.extend(messages.try_iter());
+        posts.contains("알림 1건이 이 대화방에 전달되지 않았습니다")
+    });
+    assert!(!posts.contains("발송 보류"), "{posts}");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn the_manuals_script_posts_to_jandi() {
+    let page = std::fs::read_to_string(manual::path("docs/administrators/alerts.md")).unwrap();
+    let (_, section) = page.split_once("### JANDI").unwrap();
+    let script = section.split("```").nth(1).unwrap();
+
+    let (address, messages) = start_mock();
+    let world = World::new();
+    world.write("jandi", script.strip_prefix("text\n").unwrap());
+    std::fs::set_permissions(world.path("jandi"), PermissionsExt::from_mode(0o755)).unwrap();
+    let command = [world.path("jandi"), world.path("hook")];
+    world.configure(&format!("[alert]\nlanguage = 'ko'\ncommand = {command:?}"));
+    let _agent = world.start();
+
+    set_url(&world, &format!("http://{address}/jandi\n"));
+    world.exits(0, &["check", "--alerts"]);
+    assert!(
+        messages
+            .try_iter()
+            .any(|text| text.starts_with("테스트 알림입니다"))
+    );
+
+    set_url(&world, &format!("http://{address}/{TOKEN}"));
+    world.exits(1, &["check", "--alerts"]);
 }

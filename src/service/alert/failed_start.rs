@@ -8,6 +8,7 @@ use crossbeam_channel::bounded;
 
 use super::POLL_EVERY;
 use super::hook::Hook;
+use super::korean;
 use super::memory::REPEAT_EVERY;
 use super::words::Alert;
 use crate::base::{clock, systemd, user};
@@ -55,13 +56,11 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
 
     let text = last_start::working_settings(state_dir, &current.file);
     let alert = AlertSettings::from_text(path, text.as_deref().unwrap_or(current.text.as_str()));
-    let news = Alert {
-        text: format!(
-            "{HEADLINE}, so nothing is sent: {}.",
-            why.trim_end_matches('.')
-        ),
-        command: "onceward check".into(),
-    };
+    let english = format!(
+        "{HEADLINE}, so nothing is sent: {}.",
+        why.trim_end_matches('.')
+    );
+    let news = Alert::for_administrator(english, korean::failed_start(), "onceward check");
     if systemd::extending_timeout("reporting a failed start", || tell(&alert, &news)) {
         let _ = record(Some(now_ms));
     }
@@ -93,16 +92,18 @@ fn tell(alert: &AlertSettings, news: &Alert) -> bool {
     let mut is_told = false;
     loop {
         // Without an agent there is no page to link to.
-        hooks.retain(|hook| match hook.tell(&[news], None, &stop) {
-            Ok(_) => {
-                is_told = true;
-                false
-            }
-            Err(error) => {
-                log::warn!("[alert] {}: {}", hook.name(), error.reason);
-                !error.is_permanent
-            }
-        });
+        hooks.retain(
+            |hook| match hook.tell(&[news], None, alert.language, &stop) {
+                Ok(_) => {
+                    is_told = true;
+                    false
+                }
+                Err(error) => {
+                    log::warn!("[alert] {}: {}", hook.name(), error.reason);
+                    !error.is_permanent
+                }
+            },
+        );
         if hooks.is_empty() || clock::mono() >= end {
             return is_told;
         }

@@ -11,6 +11,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use super::refusal;
 use super::words::{self, Alert};
 use crate::base::clock;
+use crate::base::text::language::Language;
 use crate::config::{AlertSettings, Secret};
 use crate::model::reason;
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
@@ -27,6 +28,8 @@ const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 /// The most characters of alerts in one post. Discord takes 2,000, which must include the ending.
 const POST_CHARS_MAX: usize = 1_600;
+/// The same for Korean, whose characters have three bytes. It keeps a post under 4,096 bytes.
+const KOREAN_POST_CHARS_MAX: usize = 1_100;
 
 /// What a hook's acceptance proves.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -106,12 +109,21 @@ impl Hook {
     }
 
     /// How many of these alerts go into one delivery. At least the first does.
-    pub fn how_many_fit<'a>(&self, alerts: impl Iterator<Item = &'a Alert>) -> usize {
+    pub fn how_many_fit<'a>(
+        &self,
+        alerts: impl Iterator<Item = &'a Alert>,
+        language: Language,
+    ) -> usize {
+        let chars_max = match language {
+            Language::En => POST_CHARS_MAX,
+            Language::Ko => KOREAN_POST_CHARS_MAX,
+        };
+
         let mut count = 0;
         let mut chars = 0;
         for alert in alerts {
-            chars += alert.line().chars().count() + 1;
-            if matches!(self, Self::Webhook(..)) && count > 0 && chars > POST_CHARS_MAX {
+            chars += language.say(&alert.line(), &alert.korean).chars().count() + 1;
+            if matches!(self, Self::Webhook(..)) && count > 0 && chars > chars_max {
                 break;
             }
             count += 1;
@@ -120,11 +132,12 @@ impl Hook {
     }
 
     /// Delivers alerts together. `page` is the page's public address, and `stop` shortens a
-    /// command's timeout.
+    /// command's timeout. The log ignores `language`.
     pub(crate) fn tell(
         &self,
         alerts: &[&Alert],
         page: Option<&str>,
+        language: Language,
         stop: &Receiver<()>,
     ) -> Result<Receipt, DeliveryError> {
         match self {
@@ -134,9 +147,13 @@ impl Hook {
                 }
                 Ok(Receipt::Delivered)
             }
-            Self::Webhook(client, url) => post(client, url.reveal(), &words::message(alerts, page)),
+            Self::Webhook(client, url) => post(
+                client,
+                url.reveal(),
+                &words::message(alerts, page, language),
+            ),
             Self::Command(command, timeout) => {
-                let text = words::message(alerts, page);
+                let text = words::message(alerts, page, language);
                 run(command, *timeout, &text, stop).map_err(DeliveryError::transient)?;
                 Ok(Receipt::Delivered)
             }
@@ -172,6 +189,15 @@ fn post(client: &Client, url: &str, text: &str) -> Result<Receipt, DeliveryError
     let headers = [("Content-Type", "application/json")];
 
     match client.post_once(url, &headers, body.as_bytes()).0 {
+        Exchange::Answered(answer)
+            if answer.status == 200 && refusal::is_by_dooray(&answer.body) =>
+        {
+            Err(DeliveryError {
+                reason: refusal::BY_DOORAY.to_owned(),
+                is_permanent: true,
+                retry_after: None,
+            })
+        }
         Exchange::Answered(answer) if answer.status == 202 => Ok(Receipt::Queued),
         Exchange::Answered(answer) if (200..300).contains(&answer.status) => Ok(Receipt::Delivered),
         Exchange::Answered(answer) => Err(DeliveryError::from_response(&answer)),

@@ -7,13 +7,17 @@
 //! **An alert is true when it is sent.** The history keeps no text of a pending alert about
 //! messages, only the change number from which to count them. They are counted when the alert is
 //! due.
+//!
+//! **The history does not depend on `[alert] language`.** Its names are English, and each text that
+//! it keeps has both languages. Changing the language therefore neither repeats nor loses an alert.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::words::Alert;
+use super::korean;
+use super::words::{Alert, Next};
 use crate::base::clock::ms;
 
 /// Delay before "Resolved", because a problem can briefly disappear after a restart.
@@ -31,6 +35,8 @@ pub struct Lasting {
     pub alert: Alert,
     /// What follows "Resolved:" when it has ended.
     pub resolved: String,
+    /// The whole Korean alert about its end.
+    pub korean_resolved: String,
     /// How long the problem must last to be reported.
     pub after: Duration,
 }
@@ -53,6 +59,9 @@ pub struct Memory {
     /// Summaries of outages that are not delivered yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     summaries: Vec<String>,
+    /// Their Korean texts, by position. Those that a release before 0.7.0 added have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    korean_summaries: Vec<String>,
     /// The command for the last of them.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     summary_command: String,
@@ -75,6 +84,9 @@ struct Known {
     /// names.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     resolved: String,
+    /// The whole Korean alert about its end. Empty in a history from before 0.7.0.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    korean_resolved: String,
     /// Whether the problem was reported as ongoing, and not yet as resolved.
     lasts: bool,
 }
@@ -86,6 +98,7 @@ pub struct News {
     pub alert: Alert,
     /// Set for a problem that lasts: what to say when it ends.
     resolved: Option<String>,
+    korean_resolved: String,
 }
 
 /// A group of messages whose alert is due, if any of them is still in trouble.
@@ -104,22 +117,37 @@ impl News {
             name,
             alert,
             resolved: None,
+            korean_resolved: String::new(),
         }
     }
 
-    fn of(problem: &Lasting, prefix: &str) -> Self {
-        let mut alert = problem.alert.clone();
-        alert.text.insert_str(0, prefix);
-
+    fn of(problem: &Lasting) -> Self {
         Self {
             name: problem.name.clone(),
-            alert,
+            alert: problem.alert.clone(),
             resolved: Some(problem.resolved.clone()),
+            korean_resolved: problem.korean_resolved.clone(),
         }
+    }
+
+    fn repeating(problem: &Lasting) -> Self {
+        let mut news = Self::of(problem);
+        news.alert.text.insert_str(0, "Not resolved: ");
+        news.alert.korean.insert_str(0, korean::NOT_RESOLVED);
+        news
     }
 }
 
 impl Known {
+    fn resolution(&self) -> Alert {
+        let korean = if self.korean_resolved.is_empty() {
+            korean::resolved_before_upgrade(&self.resolved)
+        } else {
+            self.korean_resolved.clone()
+        };
+        Alert::remark(format!("Resolved: {}.", self.resolved), korean)
+    }
+
     /// Whether the last alert of this name is at least `interval` ago.
     fn is_quiet(&self, interval: Duration, now_ms: i64) -> bool {
         self.told_ms
@@ -163,10 +191,11 @@ impl Memory {
     }
 
     /// Records a problem that was reported while no agent ran, so that its end is reported too.
-    pub fn add_reported(&mut self, name: &str) {
+    pub fn add_reported(&mut self, name: &str, korean_title: &str) {
         let known = self.known.entry(name.to_owned()).or_default();
         known.lasts = true;
         known.resolved = name.to_owned();
+        known.korean_resolved = korean::resolved(korean_title);
     }
 
     /// Adds the summary of an outage. If that outage's summary is still pending, it is replaced.
@@ -179,6 +208,31 @@ impl Memory {
         if let Some(last) = self.summaries.last_mut() {
             *last = alert.text;
             self.summary_command = alert.command;
+
+            self.korean_summaries
+                .resize(self.summaries.len() - 1, String::new());
+            self.korean_summaries.push(alert.korean);
+        }
+    }
+
+    fn summary(&self, index: usize) -> Alert {
+        let text = self.summaries[index].clone();
+        let korean = match self.korean_summaries.get(index) {
+            Some(korean) if !korean.is_empty() => korean.clone(),
+            _ => korean::outage_before_upgrade(&text),
+        };
+
+        let command = self.summary_command.clone();
+        let next = if command.is_empty() {
+            Next::Nothing
+        } else {
+            Next::Page
+        };
+        Alert {
+            text,
+            korean,
+            command,
+            next,
         }
     }
 
@@ -197,12 +251,8 @@ impl Memory {
 
         // Summaries of outages.
         if is_quiet(self.known.get(OUTAGE)) {
-            for text in &self.summaries {
-                let alert = Alert {
-                    text: text.clone(),
-                    command: self.summary_command.clone(),
-                };
-                news.push(News::event(OUTAGE.into(), alert));
+            for index in 0..self.summaries.len() {
+                news.push(News::event(OUTAGE.into(), self.summary(index)));
             }
         }
 
@@ -213,6 +263,13 @@ impl Memory {
 
         // Problems that have begun or still last, the most urgent first.
         for problem in lasting {
+            if let Some(known) = self.known.get_mut(&problem.name)
+                && known.lasts
+                && known.korean_resolved.is_empty()
+            {
+                known.korean_resolved = problem.korean_resolved.clone();
+            }
+
             let known = self.known.get(&problem.name);
             if news.iter().any(|one| one.name == problem.name) {
                 continue;
@@ -221,14 +278,14 @@ impl Memory {
             if let Some(known) = known.filter(|known| known.lasts) {
                 self.differs.remove(&problem.name);
                 if known.told_ms.is_some() && known.is_quiet(REPEAT_EVERY.max(interval), now_ms) {
-                    news.push(News::of(problem, "Not resolved: "));
+                    news.push(News::repeating(problem));
                 }
                 continue;
             }
 
             let since = *self.differs.entry(problem.name.clone()).or_insert(now);
             if now.saturating_duration_since(since) >= problem.after && is_quiet(known) {
-                news.push(News::of(problem, ""));
+                news.push(News::of(problem));
             }
         }
 
@@ -241,8 +298,7 @@ impl Memory {
 
             let since = *self.differs.entry(name.clone()).or_insert(now);
             if now.saturating_duration_since(since) >= RESOLVED_AFTER {
-                let alert = Alert::remark(format!("Resolved: {}.", known.resolved));
-                news.push(News::event(name.clone(), alert));
+                news.push(News::event(name.clone(), known.resolution()));
             }
         }
 
@@ -256,6 +312,8 @@ impl Memory {
     pub fn heard(&mut self, news: &[News], interval: Duration, now_ms: i64) {
         let summaries = news.iter().filter(|one| one.name == OUTAGE).count();
         self.summaries.drain(..summaries.min(self.summaries.len()));
+        self.korean_summaries
+            .drain(..summaries.min(self.korean_summaries.len()));
 
         for one in news {
             let known = self.known.entry(one.name.clone()).or_default();
@@ -264,6 +322,7 @@ impl Memory {
                 told_ms: if is_over { known.told_ms } else { Some(now_ms) },
                 lasts: one.resolved.is_some(),
                 resolved: one.resolved.clone().unwrap_or_default(),
+                korean_resolved: one.korean_resolved.clone(),
                 ..Known::default()
             };
             self.differs.remove(&one.name);
@@ -286,8 +345,9 @@ mod tests {
         let mut memory = Memory::default();
         let closed = [Lasting {
             name: "gateway is down".into(),
-            alert: Alert::remark("gateway is closed: no connection"),
+            alert: Alert::remark("gateway is closed: no connection", ""),
             resolved: "the outage is over".into(),
+            korean_resolved: String::new(),
             after: Duration::from_secs(30),
         }];
         let mut untold = 0;
@@ -332,7 +392,7 @@ mod tests {
 
             let count = crate::base::text::format::count(untold, "message", "messages");
             let groups = memory.due_groups(interval, now_ms).into_iter();
-            let alert = Alert::remark(format!("ERROR: {count}"));
+            let alert = Alert::remark(format!("ERROR: {count}"), "");
             let mut news =
                 Vec::from_iter(groups.map(|group| News::event(group.name, alert.clone())));
             if works && !news.is_empty() {
@@ -353,5 +413,38 @@ mod tests {
                 ..serde_json::from_str(&text).expect("the same")
             };
         }
+    }
+
+    #[test]
+    fn a_history_without_korean_loses_no_alert_and_repeats_none() {
+        let stored = r#"{"seen": 0, "summaries": ["An outage has ended."], "last_outage_ms": 1, "known": {
+            "ended": {"told_ms": 0, "untold": 0, "lasts": true, "resolved": "it is over"},
+            "lasts": {"told_ms": 0, "untold": 0, "lasts": true, "resolved": "it has lasted"}}}"#;
+        let mut memory: Memory = serde_json::from_str(stored).expect("a history");
+        memory.add_summary(2, Alert::remark("Another has ended.", "두 번째 중단"));
+        let lasting = [Lasting {
+            name: "lasts".into(),
+            alert: Alert::remark("It lasts.", "계속"),
+            resolved: "it has lasted".into(),
+            korean_resolved: "끝".into(),
+            after: Duration::ZERO,
+        }];
+
+        let begin = Instant::now();
+        let mut said = Vec::new();
+        for (minute, lasting) in [(0, &lasting[..]), (1, &[]), (2, &[]), (3, &[])] {
+            let now = begin + Duration::from_secs(60 * minute);
+            let news = memory.news(lasting, RESOLVED_AFTER, now, 0);
+            memory.heard(&news, RESOLVED_AFTER, 0);
+            said.extend(news.into_iter().map(|one| one.alert.korean));
+        }
+
+        let expected = [
+            &korean::outage_before_upgrade("An outage has ended."),
+            "두 번째 중단",
+            &korean::resolved_before_upgrade("it is over"),
+            "끝",
+        ];
+        assert_eq!(said, expected);
     }
 }

@@ -16,6 +16,7 @@
 mod failed_start;
 mod heartbeat;
 mod hook;
+mod korean;
 mod memory;
 mod ongoing;
 mod refusal;
@@ -39,11 +40,14 @@ use crate::base::{channel, clock};
 use crate::config::{AlertSettings, Settings};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
 use crate::model::problem::{Problem, ProblemKind};
+use crate::model::reason::ReasonCode;
 use crate::service::last_start::Failure;
 use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
+use crate::store::inbox::problems::outages::Summary;
 use crate::store::inbox::{self, Explained};
 
 const POLL_EVERY: Duration = Duration::from_secs(5);
@@ -200,11 +204,13 @@ impl Notifier {
         );
         current.push(Lasting {
             name: UNREADABLE.into(),
-            alert: Alert {
-                text: format!("{UNREADABLE}: {error}."),
-                command: "onceward check".into(),
-            },
+            alert: Alert::for_administrator(
+                format!("{UNREADABLE}: {error}."),
+                korean::unreadable(),
+                "onceward check",
+            ),
             resolved: UNREADABLE.into(),
+            korean_resolved: korean::resolved(korean::UNREADABLE),
             after: Duration::ZERO,
         });
 
@@ -229,7 +235,8 @@ impl Notifier {
         });
 
         if self.follows_failed_start {
-            self.memory.add_reported(failed_start::HEADLINE);
+            self.memory
+                .add_reported(failed_start::HEADLINE, korean::FAILED_START);
         }
         Ok(())
     }
@@ -254,12 +261,16 @@ impl Notifier {
 
         let problems = Survey::new(&self.settings, inbox, Some(&self.dispatcher))
             .all(&inbox::sources(inbox)?)?;
-        if let Some(summary) = problems
+        if let Some(ended) = problems
             .iter()
             .find(|one| one.kind == ProblemKind::OutageEnded)
+            && let Some(summary) = Summary::recent(inbox, clock::wall_ms())?
         {
-            self.memory
-                .add_summary(summary.since_ms, Alert::of_problem(summary));
+            let alert = Alert {
+                korean: korean::outage(ended, &summary, &self.settings.agent.timezone),
+                ..Alert::of_problem(ended)
+            };
+            self.memory.add_summary(ended.since_ms, alert);
         }
 
         // A hook is not told of its own failure.
@@ -316,7 +327,8 @@ impl Notifier {
                 self.memory.withdraw(&due.name);
             }
             for group in matches {
-                let alert = Alert::of_messages(&self.settings, group);
+                let alert =
+                    Alert::of_messages(&self.settings, group, reported_cause(&inbox, group));
                 news.push(News::event(due.name.clone(), alert));
             }
         }
@@ -362,14 +374,17 @@ impl Notifier {
         }
 
         // The rest stays pending for the next round.
-        news.truncate(self.hook.how_many_fit(news.iter().map(|one| &one.alert)));
+        let language = self.settings.alert.language;
+        let fitting = self
+            .hook
+            .how_many_fit(news.iter().map(|one| &one.alert), language);
+        news.truncate(fitting);
 
-        let missed = Alert {
-            text: format!(
-                "Earlier alerts that this webhook rejected: {rejected}. They are in the log."
-            ),
-            command: "journalctl -u onceward".into(),
-        };
+        let missed = Alert::for_administrator(
+            format!("Earlier alerts that this webhook rejected: {rejected}. They are in the log."),
+            korean::missed(rejected),
+            "journalctl -u onceward",
+        );
         let mut alerts = Vec::from_iter(news.iter().map(|one| &one.alert));
         if rejected > 0 {
             alerts.push(&missed);
@@ -381,7 +396,10 @@ impl Notifier {
             .public_url
             .as_ref()
             .map(ToString::to_string);
-        match self.hook.tell(&alerts, page.as_deref(), &self.stop) {
+        match self
+            .hook
+            .tell(&alerts, page.as_deref(), language, &self.stop)
+        {
             Ok(_) => {
                 self.memory.heard(&news, interval, now_ms);
                 self.memory.failure = None;
@@ -443,6 +461,21 @@ impl Notifier {
     }
 }
 
+/// Why a group's only message was not delivered, according to its last report of that.
+fn reported_cause(inbox: &Connection, group: &Explained) -> Option<ReasonCode> {
+    let has_failed = matches!(group.trouble.status, Status::Sent | Status::Failed);
+    if !has_failed || group.trouble.count != 1 {
+        return None;
+    }
+
+    let id = MessageId::new(group.examples.first_id()?);
+    let reports = inbox::reports(inbox, &id).ok()?;
+    let report = reports
+        .iter()
+        .rfind(|report| report.delivery.as_deref() == Some("UNDELIVERED"))?;
+    report.reason_code
+}
+
 /// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A
 /// restored or copied state leaves the heartbeat alone, because a call would hide the death of the
 /// original.
@@ -459,9 +492,9 @@ pub(crate) fn test_hooks(
     mut found: impl FnMut(&str, Result<Receipt, String>),
 ) -> Result<(), String> {
     let (_stop, stopped) = bounded(0);
-    let alert = Alert::remark("This is a test alert. No action is needed.");
+    let alert = Alert::remark("This is a test alert. No action is needed.", korean::TEST);
     for hook in Hook::all(&settings.alert)? {
-        let result = hook.tell(&[&alert], None, &stopped);
+        let result = hook.tell(&[&alert], None, settings.alert.language, &stopped);
         found(hook.name(), result.map_err(|error| error.reason));
     }
 

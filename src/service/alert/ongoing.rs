@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::POLL_EVERY;
+use super::korean;
 use super::memory::{Lasting, REPEAT_EVERY};
 use super::words::Alert;
 use crate::base::clock;
@@ -59,10 +60,12 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         {
             let mut alert = Alert::of_problem(problem);
             alert.text = format!("{}, the oldest for over a day.", problem.headline);
+            alert.korean = korean::reminder(problem);
             return Some(Lasting {
                 name: format!("{} for over a day", problem.kind.as_str()),
                 alert,
                 resolved: "the messages that waited for over a day have been dealt with".into(),
+                korean_resolved: korean::reminder_resolved(problem.kind),
                 after: Duration::ZERO,
             });
         }
@@ -85,7 +88,10 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
             format!("account of {subject}"),
             format!("the trouble with the account of {subject} is over"),
         ),
-        InputUnused => ("unused input".into(), "no refused input is left".into()),
+        InputUnused => (
+            "unused input".into(),
+            "refused input no longer needs attention".into(),
+        ),
         _ => (problem.headline.clone(), problem.headline.clone()),
     };
 
@@ -93,6 +99,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         name,
         alert: Alert::of_problem(problem),
         resolved,
+        korean_resolved: korean::problem_resolved(problem),
         after,
     })
 }

@@ -56,6 +56,15 @@ const KNOWN: &[(&str, &str)] = &[
     ("topic invalid", "Add the topic to the end of an ntfy URL"),
 ];
 
+pub(super) const BY_DOORAY: &str = "the webhook returned status 200, but refused the alert (isSuccessful is false). Check the URL. The webhook may have been deleted";
+
+/// Whether the body of a response with status 200 is Dooray's refusal. No other such body counts as
+/// one, because a wrong guess would report a working webhook as failing.
+pub(super) fn is_by_dooray(body: &[u8]) -> bool {
+    serde_json::from_slice::<serde_json::Value>(body)
+        .is_ok_and(|json| json["header"]["isSuccessful"] == false)
+}
+
 /// The status, with the service's reason if it is a known one, and a remedy if there is any.
 pub(super) fn explain(status: u16, body: &[u8]) -> String {
     let body = String::from_utf8_lossy(body);

@@ -1,27 +1,57 @@
 //! What an alert says: first what has happened, and last the one command or link that helps.
+//!
+//! An alert has both languages, and a hook chooses one when it delivers. `korean.rs` composes the
+//! Korean text.
 
+use super::korean;
 use crate::base::text::format;
+use crate::base::text::language::Language;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
-use crate::model::problem::Problem;
+use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::{Explained, NewTrouble};
 
 /// The text of one alert.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Alert {
-    /// What has happened, in sentences.
+    /// What has happened, in English sentences.
     pub text: String,
-    /// The command that helps. Empty if nothing needs to be done.
+    /// What has happened, and what staff can do, in Korean sentences.
+    pub korean: String,
+    /// The command that helps. Empty if there is none.
     pub command: String,
+    pub next: Next,
+}
+
+/// Where the reader of an alert goes next.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Next {
+    Nothing,
+    /// The page shows the trouble.
+    Page,
+    /// Only the command does.
+    Command,
 }
 
 impl Alert {
     /// An alert that needs no action.
-    pub(super) fn remark(text: impl Into<String>) -> Self {
+    pub(super) fn remark(text: impl Into<String>, korean: impl Into<String>) -> Self {
         Self {
             text: text.into(),
+            korean: korean.into(),
             command: String::new(),
+            next: Next::Nothing,
+        }
+    }
+
+    /// An alert about something that the page cannot show.
+    pub(super) fn for_administrator(text: String, korean: String, command: &str) -> Self {
+        Self {
+            text,
+            korean,
+            command: command.to_owned(),
+            next: Next::Command,
         }
     }
 
@@ -38,15 +68,22 @@ impl Alert {
             }
         }
 
+        let is_over = problem.kind == ProblemKind::OutageEnded && problem.command.is_empty();
         Self {
             text,
+            korean: korean::problem(problem),
             command: problem.command.clone(),
+            next: if is_over { Next::Nothing } else { Next::Page },
         }
     }
 
     /// The alert about a group of messages. A reason's own detail can quote the application, so
-    /// only its code is explained.
-    pub(super) fn of_messages(settings: &Settings, group: &Explained) -> Self {
+    /// only its code is explained. `reported` is the cause that a delivery report gives.
+    pub(super) fn of_messages(
+        settings: &Settings,
+        group: &Explained,
+        reported: Option<ReasonCode>,
+    ) -> Self {
         let trouble = &group.trouble;
         let mut text = what_happened(settings, trouble);
 
@@ -70,7 +107,12 @@ impl Alert {
                 listing(trouble.status)
             }
         };
-        Self { text, command }
+        Self {
+            text,
+            korean: korean::group(group, known_destination(settings, trouble), reported),
+            command,
+            next: Next::Page,
+        }
     }
 
     /// The alert that an earlier release has left pending. Its messages cannot be counted again.
@@ -78,11 +120,13 @@ impl Alert {
         let amount = format::count(count, "message", "messages");
         Self {
             text: format!("{amount} got into trouble before the upgrade ({name})."),
+            korean: korean::old_group(count),
             command: "onceward queue --trouble".into(),
+            next: Next::Page,
         }
     }
 
-    /// The alert and its command, as one line.
+    /// The alert and its command, as one English line.
     pub(super) fn line(&self) -> String {
         if self.command.is_empty() {
             self.text.clone()
@@ -94,11 +138,14 @@ impl Alert {
 
 /// The message that a webhook or a command gets for these alerts. `page` is the page's public
 /// address.
-pub(super) fn message(alerts: &[&Alert], page: Option<&str>) -> String {
+pub(super) fn message(alerts: &[&Alert], page: Option<&str>, language: Language) -> String {
     let uname = rustix::system::uname();
     let host = uname.nodename().to_string_lossy();
-    let needs_action = alerts.iter().any(|alert| !alert.command.is_empty());
+    if language.is_korean() {
+        return korean::message(alerts, page, &host);
+    }
 
+    let needs_action = alerts.iter().any(|alert| alert.next != Next::Nothing);
     if let Some(page) = page
         && needs_action
     {
@@ -106,7 +153,7 @@ pub(super) fn message(alerts: &[&Alert], page: Option<&str>) -> String {
         return format!("{}\nOnceward on {host}: {page}/\n", texts.join("\n"));
     }
     if let [alert] = alerts
-        && needs_action
+        && !alert.command.is_empty()
     {
         return format!("{}\nOn {host}, run `{}`\n", alert.text, alert.command);
     }
@@ -191,7 +238,10 @@ fn cause(group: &Explained, name: &str) -> String {
             format!("The settings {lack} {}", names.join(", "))
         }
         // The first sentence has said that already.
-        Some(ReasonCode::VendorRejected) => "It will not be retried".to_owned(),
+        Some(ReasonCode::VendorRejected) if group.trouble.count == 1 => {
+            "It will not be retried".to_owned()
+        }
+        Some(ReasonCode::VendorRejected) => "They will not be retried".to_owned(),
         Some(code) => code.meaning().trim_end_matches('.').to_owned(),
     };
 

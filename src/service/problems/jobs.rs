@@ -67,11 +67,14 @@ impl Survey<'_> {
 
         if let Some(why) = &job.failure {
             let headline = format!("Job {name:?} failed");
+            let how = if self.has_file(job) {
+                format!("`{}`", command_of_unit(JobFailed, name))
+            } else {
+                "the job's command again with --dry-run".to_owned()
+            };
             self.add(JobFailed, Warning, name, headline)
                 .because(why)
-                .advise(format!(
-                    "To see the error, run the job's command again with --dry-run. {retire}"
-                ));
+                .advise(format!("To see the error, run {how}. {retire}"));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
             let headline = format!("Job {name:?} is overdue");

@@ -2,8 +2,8 @@
 //! publishes.
 //!
 //! A `Survey` runs one detector after another, and sorts what they find. `check`, the alerts and
-//! the page render that list with exhaustive matches, and the agent copies it into `inbox.db` for
-//! SQL (`recorder.rs`).
+//! the catalogue for staff (`src/wording/`) render that list with exhaustive matches, and the agent
+//! copies it into `inbox.db` for SQL (`recorder.rs`).
 //!
 //! To add a problem, add a [`ProblemKind`] and detect it here. The compiler then asks how each view
 //! renders it, and `tests/operator/one_answer` fails until it has a scenario that causes it and a

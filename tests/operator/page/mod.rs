@@ -6,6 +6,7 @@ mod console;
 mod desk;
 mod handled;
 mod html;
+mod korean_alerts;
 mod layout;
 mod lists;
 mod logins;

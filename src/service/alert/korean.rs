@@ -1,0 +1,220 @@
+//! Composes Korean alerts from the page's sentences (`crate::wording`). They are for shop staff, so
+//! they have no codes or English details. The administrator finds those in the log.
+
+use jiff::tz::TimeZone;
+
+use super::words::{Alert, Next};
+use crate::base::clock;
+use crate::base::text::language::Language::Ko;
+use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::Explained;
+use crate::store::inbox::problems::outages::Summary;
+use crate::wording::messages::{self, Trouble};
+use crate::wording::problems::{self, Explanation};
+use crate::wording::{reasons, rejections};
+
+pub(super) const TEST: &str = "테스트 알림입니다. 따로 조치할 일은 없습니다.";
+pub(super) const NOT_RESOLVED: &str = "[미해결] ";
+pub(super) const FAILED_START: &str = "발송 프로그램을 시작할 수 없습니다";
+pub(super) const UNREADABLE: &str = "서버의 데이터베이스를 읽을 수 없습니다";
+
+const URGENT: &str = "[긴급] ";
+const NOTHING_IS_SENT: &str = "지금은 메시지가 발송되지 않습니다.";
+/// Lists every problem with its own command.
+const OVERVIEW: &str = "onceward status";
+
+pub(super) fn problem(problem: &Problem) -> String {
+    let Explanation { title, advice } = problems::explain(Ko, problem);
+    let badge = if problem.severity == Severity::Critical {
+        URGENT
+    } else {
+        ""
+    };
+
+    if problem.kind.suspends() {
+        format!("{badge}{title}. {NOTHING_IS_SENT} {advice}")
+    } else {
+        format!("{badge}{title}. {advice}")
+    }
+}
+
+/// The end of a problem. Some only cease to be shown, so it does not claim more than that.
+pub(super) fn resolved(title: &str) -> String {
+    format!("[해결] “{title}” 경고가 해제되었습니다.")
+}
+
+/// The end of a problem of which an earlier release has stored only English words.
+pub(super) fn resolved_before_upgrade(english: &str) -> String {
+    format!("[해결] 업그레이드 전에 보낸 경고가 해제되었습니다({english}).")
+}
+
+/// The summary of an outage that an earlier release has left pending.
+pub(super) fn outage_before_upgrade(english: &str) -> String {
+    format!("업그레이드 전에 발송이 중단되었다가 재개되었습니다. 당시 기록: {english}")
+}
+
+pub(super) fn problem_resolved(problem: &Problem) -> String {
+    resolved(&problems::explain(Ko, problem).title)
+}
+
+pub(super) fn failed_start() -> String {
+    let tell = problems::tell_administrator(Ko);
+    format!("{URGENT}{FAILED_START}. {NOTHING_IS_SENT} {tell}")
+}
+
+pub(super) fn unreadable() -> String {
+    format!("{URGENT}{UNREADABLE}. {}", problems::tell_administrator(Ko))
+}
+
+pub(super) fn missed(count: usize) -> String {
+    let tell = problems::tell_administrator(Ko);
+    format!(
+        "앞서 보낸 알림 {count}건이 이 대화방에 전달되지 않았습니다. 내용은 서버 로그에 남아 있으니 {tell}"
+    )
+}
+
+/// Recalls messages that have waited for a decision for over a day.
+pub(super) fn reminder(problem: &Problem) -> String {
+    let Explanation { title, advice } = problems::explain(Ko, problem);
+    format!("{title}: 하루가 넘도록 처리되지 않은 메시지가 있습니다. {advice}")
+}
+
+pub(super) fn reminder_resolved(kind: ProblemKind) -> String {
+    let heading = messages::heading(Ko, kind);
+    format!("[해결] {heading}: 하루 넘게 남아 있던 메시지가 모두 처리되었습니다.")
+}
+
+pub(super) fn old_group(count: u32) -> String {
+    format!(
+        "업그레이드 전에 메시지 {count}건에 문제가 생겼습니다. ‘확인 필요’에 남아 있는 메시지를 처리해 주세요."
+    )
+}
+
+/// `destination` is `None` if the settings lack it. `reported` is the cause that a delivery report
+/// gives for all of these messages.
+pub(super) fn group(
+    group: &Explained,
+    destination: Option<&str>,
+    reported: Option<ReasonCode>,
+) -> String {
+    let trouble = Trouble::of(group.trouble.status);
+    let heading = messages::heading(Ko, trouble.kind());
+    let mut text = format!("{heading} {}건", group.trouble.count);
+
+    let mut facts = Vec::from_iter(destination.map(|name| format!("{name} 채널")));
+    let (kinds, has_others) = group.examples.kinds();
+    if !kinds.is_empty() {
+        let others = if has_others { " 등" } else { "" };
+        facts.push(format!("종류 {}{others}", kinds.join("·")));
+    }
+    if !facts.is_empty() {
+        text += &format!("({})", facts.join(", "));
+    }
+    text += ": ";
+
+    let code = reported.or(group.code);
+    let cause = code.and_then(|code| cause(group, code));
+    if let Some(cause) = &cause {
+        text += &format!("{cause}. ");
+    }
+    if trouble == Trouble::Unknown {
+        text += "고객이 받았을 수도 있어, 확인될 때까지 다시 보내지 않습니다. ";
+    }
+    text + messages::advice(Ko, trouble, code.filter(|_| cause.is_some()))
+}
+
+/// Why these messages are in trouble. `None` if the code does not say.
+fn cause(group: &Explained, code: ReasonCode) -> Option<String> {
+    use ReasonCode::{Lookup, NoTemplate, Other, Report, Settle, VendorRejected};
+    match code {
+        Lookup | Other | Report | Settle => None,
+        VendorRejected => rejections::explain(Ko, &group.trouble.cause),
+        NoTemplate if group.missing_templates.len() == 1 => {
+            let name = group.missing_templates.first()?;
+            Some(reasons::no_template(Ko, name))
+        }
+        _ => Some(reasons::explain_code(Ko, code).to_owned()),
+    }
+}
+
+pub(super) fn outage(problem: &Problem, summary: &Summary, zone: &TimeZone) -> String {
+    let began = clock::local(summary.outage.began_ms, zone);
+    let ended = clock::local(summary.ended_ms(), zone);
+    let with_day = "%-m월 %-d일 %H:%M";
+    let end_form = if began.date() == ended.date() {
+        "%H:%M"
+    } else {
+        with_day
+    };
+    let from = began.strftime(with_day);
+    let until = ended.strftime(end_form);
+
+    let names = Vec::from_iter(summary.outage.destinations.iter().map(String::as_str));
+    let whose = if summary.outage.was_agent_down || names.is_empty() {
+        String::new()
+    } else {
+        format!("{} 채널의 ", names.join(", "))
+    };
+    let title = problems::explain(Ko, problem).title;
+
+    let counts = summary.counts;
+    let heading = |kind| messages::heading(Ko, kind);
+    let mut figures = Vec::new();
+    for (label, count) in [
+        ("지연 발송", counts.sent_late),
+        (heading(ProblemKind::Expired), counts.expired),
+        (heading(ProblemKind::Held), counts.held),
+        (heading(ProblemKind::UnknownOutcome), counts.unknown),
+        ("대기", counts.waiting),
+    ] {
+        if count > 0 {
+            figures.push(format!("{label} {count}건"));
+        }
+    }
+
+    let mut text = format!("{from}부터 {until}까지 {whose}{title}.");
+    if !figures.is_empty() {
+        text += &format!(" 영향을 받은 메시지: {}.", figures.join(", "));
+    }
+
+    let has_trouble = counts.expired + counts.held + counts.unknown > 0;
+    if has_trouble {
+        text += " ‘확인 필요’에 있는 메시지를 처리해 주세요.";
+    }
+    if counts.waiting > 0 {
+        text += " 아직 대기 중인 메시지는 목록에서 사유를 확인해 주세요.";
+    } else if !has_trouble {
+        text += " 따로 조치할 일은 없습니다.";
+    }
+    text
+}
+
+/// One post. However many alerts it has, it ends with the link or with a single command.
+pub(super) fn message(alerts: &[&Alert], page: Option<&str>, host: &str) -> String {
+    // Staff get the same sentence for problems that differ only for the administrator.
+    let mut texts = Vec::from_iter(alerts.iter().map(|alert| alert.korean.as_str()));
+    texts.dedup();
+
+    let open = Vec::from_iter(alerts.iter().filter(|alert| alert.next != Next::Nothing));
+    let Some(first) = open.first() else {
+        return format!("{}\n\n보낸 곳: Onceward({host})\n", texts.join("\n\n"));
+    };
+
+    let is_shared = open.iter().all(|alert| alert.command == first.command);
+    let command = if is_shared && !first.command.is_empty() {
+        &first.command
+    } else {
+        OVERVIEW
+    };
+    let is_on_page = open.iter().any(|alert| alert.next == Next::Page);
+
+    let ending = match (is_on_page, page) {
+        (true, Some(page)) => format!("Onceward({host}) 화면 열기: {page}/"),
+        (true, None) => format!(
+            "자세한 내용은 Onceward({host}) 화면에서 확인해 주세요.\n서버 담당자용 명령: `{command}`"
+        ),
+        (false, _) => format!("서버 담당자용 명령({host}): `{command}`"),
+    };
+    format!("{}\n\n{ending}\n", texts.join("\n\n"))
+}
