@@ -16,6 +16,7 @@ const TEMPLATE_CHARS_MAX: usize = 64;
 const BUTTONS_MAX: usize = 5;
 const BUTTON_CHARS_MAX: usize = 14;
 const BUTTON_TYPES: [&str; 8] = ["WL", "AL", "BK", "MD", "BC", "BT", "BF", ADD_CHANNEL];
+const ADD_CHANNEL_NAME: &str = "채널 추가";
 const FORM_BUTTON_NAMES: [&str; 3] = ["톡에서 예약하기", "톡에서 설문하기", "톡에서 응모하기"];
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
@@ -133,8 +134,10 @@ impl Brand {
             let chars = button.name.chars().count();
             check_size("a button's name", chars, "characters", BUTTON_CHARS_MAX)?;
             button.validate()?;
-            if button.kind == "BF" {
-                button.require_name(&FORM_BUTTON_NAMES)?;
+            match button.kind {
+                ADD_CHANNEL => button.require_name(&[ADD_CHANNEL_NAME])?,
+                "BF" => button.require_name(&FORM_BUTTON_NAMES)?,
+                _ => {}
             }
         }
         Ok(())

@@ -15,7 +15,6 @@ const QUICK_REPLY_CHARS_MAX: usize = 14;
 const URL_CHARS_MAX: usize = 1_000;
 const WEB_LINK: &str = "WL";
 pub(super) const ADD_CHANNEL: &str = "AC";
-const ADD_CHANNEL_NAME: &str = "채널 추가";
 const QUICK_REPLY_TYPES: [&str; 6] = ["WL", "AL", "BK", "BC", "BT", "BF"];
 const LINK_FIELDS: &[&str] = &["url", "scheme_android", "scheme_ios", "url_pc"];
 const FORM_ID: &str = "biz_form_id";
@@ -109,9 +108,6 @@ impl Button {
 
     pub(super) fn validate(&self) -> Result<(), ContentError> {
         self.link.validate()?;
-        if self.kind == ADD_CHANNEL {
-            self.require_name(&[ADD_CHANNEL_NAME])?;
-        }
 
         let name_chars = self.name.chars().count();
         check_size("a button's name", name_chars, "characters", NAME_CHARS_MAX)

@@ -281,6 +281,17 @@ fn buttons_that_kakao_would_refuse_are_named() {
 }
 
 #[test]
+fn an_alimtalk_is_sent_whatever_its_channel_button_is_named() {
+    let shop = Shop::new(SETTINGS);
+    let _agent = shop.world.start();
+    let buttons = json!([{"type": "AC", "name": "채널추가"}]);
+    let payload = json!({"alimtalk": {"template": "t", "text": "영수증", "buttons": buttons}});
+
+    let body = shop.sent(&shop.insert("receipt", &payload, &[]));
+    assert_eq!(body["content"]["at"]["button"], buttons);
+}
+
+#[test]
 fn a_character_that_only_the_fallback_lacks_is_named_with_its_remedy() {
     let shop = Shop::new(SETTINGS);
     let mut payload = json!({"text": "#{name}님", "alimtalk": {"template": "t", "text": "#{name}님"}, "variables": {"name": "고객🌸"}});
