@@ -74,6 +74,44 @@ fn a_renamed_column_holds_only_the_rows_that_use_it() {
 }
 
 #[test]
+fn a_time_that_appears_later_holds_only_a_row_that_is_over_a_day_ahead() {
+    side_by_side(["expires_at_ms", "not_before_ms"], |column| {
+        let shop = Shop::followed("WAL");
+        let agent = shop.start();
+        shop.sql(&format!("ALTER TABLE onceward_log DROP {column}"));
+        shop.order("a");
+        shop.expect("a=SENT");
+        agent.stop();
+
+        shop.sql("ALTER TABLE onceward_log ADD updated_at");
+        for (key, value) in [
+            ("b", "unixepoch() * 1000"),
+            ("c", "datetime('now', '+14 hours')"),
+            ("d", "unixepoch('now', '+25 hours')"),
+            ("e", "datetime('now', '+25 hours')"),
+        ] {
+            shop.sql(&insert(key, &[("updated_at", value)]));
+        }
+        let _agent = shop.start();
+        shop.expect("a=SENT b=SENT c=SENT d=HELD e=HELD");
+    });
+}
+
+#[test]
+fn a_later_column_still_stands_for_a_lost_class_or_a_second_lost_time() {
+    let shop = Shop::followed("WAL");
+    let _agent = shop.start();
+    shop.sql("ALTER TABLE onceward_log DROP class; ALTER TABLE onceward_log DROP expires_at_ms");
+    shop.order("a");
+    shop.expect("a=SENT");
+
+    shop.sql("ALTER TABLE onceward_log ADD category; ALTER TABLE onceward_log RENAME not_before_ms TO send_at");
+    shop.sql(&insert("b", &[("category", "'advertising'")]));
+    shop.sql(&insert("c", &[("send_at", "unixepoch('now', '+1 hour')")]));
+    shop.expect("a=SENT b=HELD c=HELD");
+}
+
+#[test]
 fn a_repeated_row_is_no_request_after_action_was_renamed() {
     let shop = Shop::followed("WAL");
     let _agent = shop.start();

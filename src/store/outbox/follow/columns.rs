@@ -4,8 +4,11 @@
 //! Only a row can tell the two apart: it is held if a new column has a value that fits a lost one.
 //! `source add` accepts the table as it is, which ends the comparison.
 //!
-//! If such a row may be a request whose column `action` was renamed, the waiting message with its
-//! key is held too.
+//! Many tables gain a time such as `updated_at`. A renamed column appears at once, so one that
+//! appears after messages were read without a lost time holds a row only if it is far ahead.
+//!
+//! If a row may be a request whose column `action` was renamed, the waiting message with its key is
+//! held too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,8 +16,9 @@ use rusqlite::types::Value;
 use serde::{Deserialize, Serialize};
 
 use super::row::text;
-use super::values::{COLUMNS, is_time};
+use super::values::{COLUMNS, approximate_time_ms, is_time};
 use super::{LogRow, Page, TABLE};
+use crate::base::clock::DAY_MS;
 use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
 
@@ -26,6 +30,7 @@ const DECISIVE: [&str; 5] = [
     "class",
     "destination",
 ];
+const TIMES: [&str; 2] = ["not_before_ms", "expires_at_ms"];
 
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -38,6 +43,9 @@ pub(super) struct ColumnHistory {
     /// Those of our columns that the table has had, and has lost. Release 0.5.0 also listed those
     /// that a row had filled.
     needed: BTreeSet<String>,
+    /// For each lost time, the table's columns when the first new message was read without it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    read_without: BTreeMap<String, Vec<String>>,
     /// Whether a row was held since the table lost a column.
     pub(super) has_held_rows: bool,
 }
@@ -54,6 +62,8 @@ impl ColumnHistory {
 
         self.needed = self.lost(columns).map(str::to_owned).collect();
         self.has_held_rows &= !self.needed.is_empty();
+        self.read_without
+            .retain(|lost, _| self.needed.contains(lost));
         self.current.clone_from(columns);
 
         self.added_after.retain(|name, _| columns.contains(name));
@@ -69,6 +79,16 @@ impl ColumnHistory {
         }
     }
 
+    /// Records that a new message was read with the current columns.
+    pub(super) fn note_message(&mut self) {
+        for lost in TIMES {
+            if self.needed.contains(lost) && !self.read_without.contains_key(lost) {
+                self.read_without
+                    .insert(lost.to_owned(), self.current.clone());
+            }
+        }
+    }
+
     /// Accepts the table's current columns. Returns whether it had lost one.
     pub(super) fn accept(&mut self, columns: &[String]) -> bool {
         let has_lost = self.lost(columns).next().is_some();
@@ -78,6 +98,7 @@ impl ColumnHistory {
         }
 
         self.needed.clear();
+        self.read_without.clear();
         self.has_held_rows = false;
         has_lost
     }
@@ -115,16 +136,32 @@ impl ColumnHistory {
 
     /// The reason to hold a new message, if a column that we ignore seems to say whether, when or
     /// where it goes.
-    pub(super) fn hold(&self, row: &LogRow, destinations: &[&str]) -> Option<String> {
+    pub(super) fn hold(&self, row: &LogRow, destinations: &[&str], now_ms: i64) -> Option<String> {
+        // The row's own time counts too, because the agent's clock may be behind.
+        let tomorrow_ms = now_ms.max(row.plausible_created_ms().unwrap_or(0)) + DAY_MS;
+
         for (successor, value) in &row.successors {
-            let mut lost_columns = self.lost(&self.current);
-            if let Some(lost) = lost_columns.find(|lost| fits(lost, value, destinations)) {
+            let may_replace = |lost: &&str| {
+                if self.has_appeared_later(successor, lost) {
+                    approximate_time_ms(value).is_some_and(|ms| ms > tomorrow_ms)
+                } else {
+                    fits(lost, value, destinations)
+                }
+            };
+            if let Some(lost) = self.lost(&self.current).find(may_replace) {
                 return Some(ReasonCode::RowChanged.with(format_args!(
                     "the column {lost} of {TABLE} may have been renamed to {successor:?}, whose value is ignored. A release sends the message without it"
                 )));
             }
         }
         None
+    }
+
+    /// Whether `successor` appeared only after a message was read without the time `lost`.
+    fn has_appeared_later(&self, successor: &String, lost: &str) -> bool {
+        self.read_without
+            .get(lost)
+            .is_some_and(|columns| !columns.contains(successor))
     }
 
     /// A warning that names the lost and the new columns, if the table has both.

@@ -407,8 +407,11 @@ impl<'a> Copier<'a> {
     }
 
     fn hold_for_lost_column(&mut self, row: &LogRow) -> Option<String> {
-        let hold = self.cursor.columns.hold(row, &self.rules.destinations);
-        self.cursor.columns.has_held_rows |= hold.is_some();
+        let columns = &mut self.cursor.columns;
+        columns.note_message();
+
+        let hold = columns.hold(row, &self.rules.destinations, self.now_ms);
+        columns.has_held_rows |= hold.is_some();
         hold
     }
 

@@ -231,6 +231,20 @@ pub(super) fn is_time(value: &Value) -> bool {
     }
 }
 
+/// The time in a value that [`is_time`] accepts. A text without an offset counts as the start of
+/// its minute or day in UTC.
+pub(super) fn approximate_time_ms(value: &Value) -> Option<i64> {
+    match creation_time(value.clone()) {
+        Value::Integer(ms) => VALID_TIMES.contains(&ms).then_some(ms),
+        Value::Text(text) => {
+            let parts = captures!(r"^\s*(2\d{3}-\d\d-\d\d)(?:[T ](\d\d:\d\d))?", &text)?;
+            let time_of_day = parts.get(2).map_or("00:00", |time| time.as_str());
+            with_offset(&format!("{}T{time_of_day}Z", &parts[1]))
+        }
+        _ => None,
+    }
+}
+
 /// Converts a send time or a deadline to milliseconds. Ten digits count as seconds only if the
 /// row's creation time is in seconds too, because they could also be a duration in milliseconds.
 fn optional_time(value: Value, counts_seconds: bool) -> Value {
