@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::offsite;
 use super::print::outln;
+use super::reach::load_despite_mistakes;
 use crate::base::user;
-use crate::config::Settings;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::{backup, moving, restore, rotation};
@@ -54,7 +54,7 @@ pub struct RestoreArgs {
 
 /// Runs `backup`. It bypasses the agent, so that root can save the backup anywhere.
 pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
-    let (settings, _) = Settings::load_despite_mistakes(settings)?;
+    let (settings, _) = load_despite_mistakes(settings)?;
     let state_dir = &settings.agent.state_dir;
     let zone = &settings.agent.timezone;
 
@@ -95,7 +95,7 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
 pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
-            let (settings, _) = Settings::load_despite_mistakes(settings)?;
+            let (settings, _) = load_despite_mistakes(settings)?;
             let restored = restore::run(&settings.agent.state_dir, folder)?;
             outln!("{}", restored.in_words(&settings.agent.timezone));
             settings

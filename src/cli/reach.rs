@@ -39,11 +39,7 @@ pub struct Context {
 impl Context {
     /// Reads the settings file.
     pub fn load(path: &Path) -> Result<Self, Refusal> {
-        let (settings, mistakes) = Settings::load_despite_mistakes(path)?;
-        if let Some(mistakes) = &mistakes {
-            errln!("{mistakes}\nContinuing with the valid settings.\n");
-        }
-
+        let (settings, mistakes) = load_despite_mistakes(path)?;
         Ok(Self {
             mistakes,
             ..Self::new(settings)?
@@ -103,6 +99,26 @@ impl Context {
         agent.stop();
         answer
     }
+}
+
+/// Loads the settings, and warns of the errors that a command can tolerate.
+pub(super) fn load_despite_mistakes(
+    path: &Path,
+) -> Result<(Settings, Option<SettingsError>), Refusal> {
+    let (settings, mistakes) = Settings::load_despite_mistakes(path).map_err(|error| {
+        let is_wrong = matches!(error, SettingsError::Wrong(..));
+        let mut refusal = Refusal::from(error);
+        if is_wrong {
+            refusal.text += "\nCommands need valid [agent] and [listen] sections. A running agent keeps sending. \
+                             To stop it, run `sudo systemctl stop onceward`";
+        }
+        refusal
+    })?;
+
+    if let Some(mistakes) = &mistakes {
+        errln!("{mistakes}\nContinuing with the valid settings.\n");
+    }
+    Ok((settings, mistakes))
 }
 
 /// Waits until the outboxes are ingested, so that an action finds their messages.

@@ -5,6 +5,7 @@
 //! values (`src/settings/reader.rs`). The ways to load differ in which secrets they read, and in
 //! which problems they tolerate.
 
+mod intact;
 mod references;
 mod reread;
 mod route;
@@ -148,28 +149,29 @@ impl Settings {
         problems.is_empty()
     }
 
-    /// Like [`Settings::load`], but uses defaults for invalid keys outside `[agent]` and
-    /// `[listen]`, so that emergency commands work despite a typo.
+    /// Like [`Settings::load`], but tolerates errors outside `[agent]` and `[listen]`, so that
+    /// emergency commands work despite a typo. An invalid key has its default, and a section with a
+    /// syntax error is left out.
     pub fn load_despite_mistakes(
         path: &Path,
     ) -> Result<(Self, Option<SettingsError>), SettingsError> {
-        let (settings, problems) = read(path, &text(path)?, Reading::Nothing);
+        let text = text(path)?;
+        let (settings, problems) = read(path, &text, Reading::Nothing);
         if problems.is_empty() {
             return Ok((settings, None));
         }
 
-        // A syntax error has no place, and may be in any section.
-        let vital = ["[agent]", "[listen]"];
-        let is_vital = |place: &str| {
-            place.is_empty() || vital.iter().any(|section| place.starts_with(section))
+        let is_vital = |problem: &Problem| {
+            ["[agent]", "[listen]"]
+                .iter()
+                .any(|section| problem.place.starts_with(section))
         };
-        let is_usable = !problems.iter().any(|problem| is_vital(&problem.place));
-
         let mistakes = SettingsError::Wrong(path.to_owned(), problems);
-        if is_usable {
-            Ok((settings, Some(mistakes)))
-        } else {
-            Err(mistakes)
+        match read_intact(path, &text, Reading::Nothing) {
+            Some((settings, problems)) if !problems.iter().any(is_vital) => {
+                Ok((settings, Some(mistakes)))
+            }
+            _ => Err(mistakes),
         }
     }
 
@@ -228,6 +230,18 @@ fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem
         ..settings
     };
     (settings, problems)
+}
+
+/// Like [`read`], without the sections that have a syntax error. `None` if that may include
+/// `[agent]` or `[listen]`.
+fn read_intact(path: &Path, text: &str, reading: Reading<'_>) -> Option<(Settings, Vec<Problem>)> {
+    if DeTable::parse(text).is_ok() {
+        return Some(read(path, text, reading));
+    }
+
+    let (mut settings, problems) = read(path, &intact::sections(text)?, reading);
+    settings.text = SourceText::new(text);
+    Some((settings, problems))
 }
 
 fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {

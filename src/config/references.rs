@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::path::Path;
 
-use super::{Reference, Settings, read};
+use super::{Reference, Settings, intact, read};
 use crate::settings::postgres_url::PostgresUrl;
 use crate::settings::secret::Reading;
 
@@ -12,13 +12,23 @@ impl Settings {
     /// opened, so they need not exist. A relative path is joined to the folder of
     /// [`Settings::file`], and may contain `..` or links.
     pub(crate) fn references(&self) -> Vec<Reference> {
+        let text = self.text.as_str();
+        let mut found = self.references_in(text);
+
+        // A syntax error can hide the sections below it from the parser.
+        if let Some(intact) = intact::sections(text) {
+            found.extend(self.references_in(&intact));
+        }
+
+        found.sort();
+        found.dedup();
+        found
+    }
+
+    fn references_in(&self, text: &str) -> Vec<Reference> {
         // Every secret passes through one parser, so a new key cannot be missed.
         let secrets = RefCell::default();
-        let (settings, _) = read(
-            &self.file,
-            self.text.as_str(),
-            Reading::References(&secrets),
-        );
+        let (settings, _) = read(&self.file, text, Reading::References(&secrets));
         let mut found = secrets.take();
 
         let mut certificates = vec![settings.alert.ca_file];
@@ -46,9 +56,6 @@ impl Settings {
         if let Some(program) = settings.alert.command.first() {
             found.push(Reference::Program(program.into()));
         }
-
-        found.sort();
-        found.dedup();
         found
     }
 }
@@ -126,5 +133,10 @@ mod tests {
                 .references(),
             expected
         );
+
+        let unclosed = format!("[[template]]\ntext = \"\"\"Hello\n{text}");
+        std::fs::write(at("onceward.toml"), unclosed).expect("written");
+        let (settings, _) = Settings::load_despite_mistakes(&at("onceward.toml")).expect("usable");
+        assert_eq!(settings.references(), expected);
     }
 }

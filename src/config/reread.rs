@@ -5,7 +5,9 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{AlertSettings, Problem, Settings, SettingsError, SourceSettings, read, text};
+use super::{
+    AlertSettings, Problem, Settings, SettingsError, SourceSettings, read, read_intact, text,
+};
 use crate::settings::secret::Reading;
 
 /// The text that the settings were read from. Comparisons ignore it, because a new comment changes
@@ -39,7 +41,10 @@ impl Settings {
     /// Whatever is valid in a settings file that may be invalid or missing, without secrets. All
     /// other keys have their defaults.
     pub(crate) fn salvage(path: &Path) -> Self {
-        read(path, &text(path).unwrap_or_default(), Reading::Nothing).0
+        let text = text(path).unwrap_or_default();
+        let (settings, _) = read_intact(path, &text, Reading::Nothing)
+            .unwrap_or_else(|| read(path, &text, Reading::Nothing));
+        settings
     }
 
     /// Whether the file has been edited since these settings were read from it.

@@ -359,7 +359,9 @@ fn in_an_emergency_a_mistake_elsewhere_does_not_matter() {
         ("rate = 5", true),
         ("[agent]\nstate_dir = 5", false),
         ("[listen]\nsockt = '/x'", false),
-        ("[relay", false),
+        ("[relay", true),
+        ("[agent]\nstate_dir = '/x", false),
+        ("[relay\n[agent]\nstate_dir = 5", false),
     ] {
         std::fs::write(&path, format!("{GATEWAY}{added}")).expect("written");
         let loaded = Settings::load_despite_mistakes(&path);

@@ -1,6 +1,7 @@
 //! A branch that nobody watches: long outages, links that half work, heartbeats, failed starts and
 //! reloads.
 
+mod broken_settings;
 mod head_office;
 mod late;
 mod links;
