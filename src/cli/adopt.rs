@@ -1,10 +1,12 @@
 //! `adopt`: lets a restored, copied or moved agent send again.
 
+use std::io::{self, IsTerminal};
+
 use super::input;
 use super::print::{errln, outln};
 use super::reach::Context;
 use crate::operations::{Kind, Refusal};
-use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved};
+use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdopt};
 
 #[derive(clap::Args)]
 pub struct AdoptArgs {
@@ -16,8 +18,8 @@ pub struct AdoptArgs {
     /// lists and jobs are then no longer held
     #[arg(long, conflicts_with = "moved")]
     accounted: bool,
-    /// Confirm --accounted
-    #[arg(long, requires = "accounted")]
+    /// Do not ask. This confirms --accounted, or that the steps before `adopt` are complete
+    #[arg(long)]
     yes: bool,
 }
 
@@ -29,6 +31,7 @@ pub fn run(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
     let adopted = if args.moved {
         context.ask(&AdoptMoved {})?
     } else {
+        confirm_earlier_steps(context, args.yes)?;
         context.ask(&Adopt {})?
     };
 
@@ -41,6 +44,21 @@ pub fn run(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
         Ok(())
     } else {
         Err(Refusal::new(Kind::TryAgain, ""))
+    }
+}
+
+/// Lists the steps that must come first, and asks whether to continue. A script is never asked.
+fn confirm_earlier_steps(context: &Context, yes: bool) -> Result<(), Refusal> {
+    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+        return Ok(());
+    }
+
+    match context.ask(&StepsBeforeAdopt {}) {
+        Ok(Some(steps)) => input::confirm(&steps, yes),
+        Ok(None) => Ok(()),
+        // The running agent is older than this command.
+        Err(refusal) if refusal.kind == Kind::NotFound => Ok(()),
+        Err(refusal) => Err(refusal),
     }
 }
 

@@ -18,7 +18,7 @@ use crate::operations::{
     Request, Reschedule, Resend, Resume, RevokeLogins, Settle, SettleFromList, Show,
     SwitchAllServers, TryAlerts, WhyStopped,
 };
-use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved};
+use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdopt};
 use crate::usage::MonthlyReport;
 
 /// Registers the requests that the local API accepts by name.
@@ -45,7 +45,7 @@ requests! {
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers FollowSource
-    AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
+    StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused Replace WhyStopped
     EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob

@@ -16,12 +16,15 @@ mod accounting;
 mod mirrors;
 mod moved;
 mod outboxes;
+mod preparation;
 
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::accounting::AccountForPeriod;
 pub(crate) use self::moved::AdoptMoved;
 use self::outboxes::take_all;
+pub(super) use self::preparation::STEPS_BEFORE_ADOPT;
+pub(crate) use self::preparation::StepsBeforeAdopt;
 use crate::engine::dispatcher::Event;
 use crate::lists::with_two_secrets;
 use crate::operations::health::adopt_review::Review;

@@ -3,6 +3,7 @@
 use jiff::tz::TimeZone;
 
 use crate::operations::text::words;
+use crate::recovery::adopt::STEPS_BEFORE_ADOPT;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 
 /// What a restore has kept of the replaced files, and what it could not read.
@@ -74,10 +75,8 @@ impl Restored {
 
         lines.push(match missing {
             Some(period) => format!(
-                "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 4.\n  \
-                 1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
-                 2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
-                 3. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after step 4.\n  \
+                "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 4.\n\
+                 {STEPS_BEFORE_ADOPT}\n  \
                  4. Start the agent, for example with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps: first lists and jobs, and then cancellations and erasures.",
                 period.in_words(zone)
             ),

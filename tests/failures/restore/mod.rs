@@ -7,6 +7,7 @@ mod events;
 mod merge;
 mod moving;
 mod outboxes;
+mod question;
 mod replica;
 
 use rusqlite::Connection;

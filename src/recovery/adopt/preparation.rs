@@ -1,0 +1,45 @@
+//! The steps that must come before `adopt` if a period is missing. `restore` prints them, and
+//! `adopt` repeats them on a terminal, so a refusal only has to say "run `onceward adopt` first".
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::operations::sources::unreadable;
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox;
+use crate::store::inbox::recovery::missing::MissingPeriod;
+
+pub(in crate::recovery) const STEPS_BEFORE_ADOPT: &str = "  \
+    1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
+    2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
+    3. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after `adopt`.";
+
+/// Asks what must be done before `adopt`. It adopts nothing.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct StepsBeforeAdopt {}
+
+impl Request for StepsBeforeAdopt {
+    const NAME: &'static str = "steps_before_adopt";
+    /// Only the start of an agent detects a copy.
+    const ACTS: bool = true;
+    /// The text for the operator. `None` unless sending waits for `adopt` and a period is missing.
+    type Answer = Option<String>;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Option<String>, Refusal> {
+        let reader = operator.read()?;
+        if inbox::needs_adopt(&reader)?.is_none() {
+            return Ok(None);
+        }
+        let Some(period) = MissingPeriod::after_adopt(&reader, clock::wall_ms())? else {
+            return Ok(None);
+        };
+
+        let mut lines = unreadable::steps_for_all(&reader)?;
+        lines.push(format!(
+            "The period {} is missing. `adopt` resumes sending, so complete these steps first:\n{STEPS_BEFORE_ADOPT}",
+            period.in_words(&operator.settings.agent.timezone)
+        ));
+        Ok(Some(lines.join("\n")))
+    }
+}
