@@ -10,14 +10,18 @@
 //!   `outbox.db` only shows the result. A job stops being new only in the last turn of a run, so
 //!   after an interrupted first run, the next one holds its messages too.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::review::{InvalidLine, Review};
 use super::run::{Run, digest_of};
 use super::{JobRun, Session, Succeeded};
+use crate::base::text::limits;
+use crate::base::text::lines::Lines;
 use crate::base::{clock, disk, kill};
 use crate::config::Settings;
-use crate::ingest::{render, route};
+use crate::ingest::{json, render, route};
 use crate::model::job_warning;
 use crate::model::message::Message;
 use crate::model::unused::UnusedInput;
@@ -65,6 +69,9 @@ pub(crate) struct LinesReport {
     /// The numbers of the first lines whose text seems damaged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) damaged_lines: Vec<u64>,
+    /// In a dry run: the keys of those lines, by their numbers.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) damaged_keys: BTreeMap<u64, String>,
     /// In a dry run: the messages that a run would store.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) previews: Vec<LinePreview>,
@@ -117,6 +124,7 @@ impl Request for PreviewJob {
                 error.text += &format!(" (key {key})");
             }
         }
+        report.damaged_keys = keys_of_lines(&self.output.0, &report.damaged_lines);
 
         for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
             let JobLine {
@@ -137,6 +145,23 @@ impl Request for PreviewJob {
 
         Ok(findings.preview(job.as_ref(), report))
     }
+}
+
+/// The keys of the output's lines with these numbers.
+fn keys_of_lines(output: &[u8], numbers: &[u64]) -> BTreeMap<u64, String> {
+    let mut keys = BTreeMap::new();
+    let Ok(lines) = Lines::new(output, limits::UPLOAD) else {
+        return keys;
+    };
+
+    for line in lines.map_while(Result::ok) {
+        if numbers.contains(&line.number)
+            && let Some(Ok(message)) = json::line(&line)
+        {
+            keys.insert(line.number, message.dedup_key);
+        }
+    }
+    keys
 }
 
 fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesReport, Refusal> {
@@ -219,6 +244,7 @@ fn report(
             .take(DAMAGED_SHOWN_MAX)
             .copied()
             .collect(),
+        damaged_keys: BTreeMap::new(),
         previews: Vec::new(),
     })
 }

@@ -299,7 +299,10 @@ fn print_lines(report: &LinesReport) {
         errln!("{error}");
     }
     for number in &report.damaged_lines {
-        errln!("line {number}: the text looks damaged");
+        match report.damaged_keys.get(number) {
+            Some(key) => errln!("line {number}: the text looks damaged (key {key})"),
+            None => errln!("line {number}: the text looks damaged"),
+        }
     }
 
     let summary = enqueue::summary(

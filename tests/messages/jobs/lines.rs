@@ -253,3 +253,20 @@ fn a_run_of_known_lines_causes_no_upload() {
             .contains("Nothing has changed")
     );
 }
+
+#[test]
+fn only_a_dry_run_names_the_key_of_a_damaged_line() {
+    let world = World::new();
+    let _agent = established(&world);
+    let payload = serde_json::json!({"text": "Shipped.\\nTracking: 1"});
+    let lines = [line("a"), line_with("ORDER:7", "payload", payload)];
+    assert!(!run(&world, 0, &lines).contains("ORDER:7"));
+
+    let file = output(&world, &lines);
+    let dry_run = ["enqueue", "--job", "shipped", "--dry-run", "--", "cat"];
+    let said = world.exits(0, &[&dry_run[..], &[&file]].concat());
+    assert!(
+        said.contains("line 2: the text looks damaged (key ORDER:7)"),
+        "{said}"
+    );
+}
