@@ -24,8 +24,10 @@ FROM openemr_postcalendar_events AS appointment
 JOIN patient_data AS patient ON patient.pid = appointment.pc_pid
 -- The row of a series has only its first date, which may have been moved or deleted.
 WHERE appointment.pc_recurrtype = 0
-  -- Cancelled, and cancelled within 24 hours.
-  AND appointment.pc_apptstatus NOT IN ('x', '%')
+  -- An all-day event has no time to remind of.
+  AND appointment.pc_alldayevent = 0
+  -- Cancelled, cancelled within 24 hours, and a request from the portal that is not confirmed yet.
+  AND appointment.pc_apptstatus NOT IN ('x', '%', '^')
   AND appointment.pc_eventDate >= CURDATE()
   -- The patient's consent to texts. When it is withdrawn, the next run cancels the reminder.
   AND patient.hipaa_allowsms = 'YES'

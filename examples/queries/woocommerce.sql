@@ -11,6 +11,8 @@ time_zone = "UTC" # the columns that end in _gmt are in UTC, wherever the shop i
 */
 
 SELECT JSON_OBJECT(
+  -- A restored shop uses its ids again, so the key has the order's date. IF STAFF EDIT THAT DATE within three days of the order's
+  -- completion, the customer gets the text again. Do not change the key: that would repeat three days of orders.
   'dedup_key', CONCAT('COMPLETED:', orders.id, ':', DATE_FORMAT(orders.date_created_gmt, '%Y%m%d%H%i%s')),
   'kind', 'COMPLETED',
   'recipient', address.phone,

@@ -1,6 +1,8 @@
 /*
 # Youngcart 5: a text for each order that has shipped. The account needs SELECT on g5_shop_order.
 # Copy this file to /etc/onceward/jobs/shipped.sql, and enter your database. See docs/administrators/other-software.md.
+# IF THIS FILE REPLACES AN EARLIER VERSION, first run `sudo onceward source remove --job shipped`. This query also finds old orders that
+# have only od_tel, and they are then held for review.
 # It was tested on small tables of our own that have Youngcart's column names, not on Youngcart itself.
 type = "mysql"
 port = 3306
@@ -14,13 +16,14 @@ SELECT JSON_OBJECT(
   'dedup_key', CONCAT('SHIPPED:', od_id),
   'kind', 'SHIPPED',
   -- This is the buyer. The addressee has od_b_hp and od_b_name.
-  'recipient', od_hp,
+  'recipient', IF(od_hp <> '', od_hp, od_tel),
   -- A tracking number that is entered after the text was queued makes a second version, which is held.
   'payload', JSON_OBJECT('text', CONCAT(
     od_name, '님, 주문하신 상품을 발송했습니다.',
     IF(od_invoice = '', '', CONCAT('\n', od_delivery_company, ' ', od_invoice)))))
 FROM g5_shop_order
-WHERE od_hp <> ''
+-- The order form requires only od_tel, so some buyers enter their mobile number there.
+WHERE (od_hp <> '' OR od_tel LIKE '01%')
   AND (
     od_status IN ('배송', '완료') AND od_invoice_time > NOW() - INTERVAL 3 DAY
     -- An order that is shipped from its detail page gets no od_invoice_time, so its own time sets the period.

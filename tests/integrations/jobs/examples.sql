@@ -1,4 +1,4 @@
--- The columns that examples/queries reads, with made-up rows. Only the numbers that end in 0001 and 0002 may get a text.
+-- The columns that examples/queries reads, with made-up rows. Only the numbers that end in 0001, 0002 and 0007 may get a text.
 CREATE USER onceward_job@'127.0.0.1' IDENTIFIED BY 'A-LONG-PASSWORD';
 GRANT SELECT ON shop.* TO onceward_job@'127.0.0.1';
 SET sql_mode = '', time_zone = '+09:00';
@@ -13,6 +13,9 @@ INSERT INTO g5_shop_order VALUES
   (4, '취소됨', '010-2000-0004', '취소', '우체국', 'A4', NOW(), NOW()),
   (5, '오래됨', '010-2000-0005', '완료', '우체국', 'A5', NOW() - INTERVAL 9 DAY, NOW() - INTERVAL 8 DAY),
   (6, '번호 없음', '', '배송', '우체국', 'A6', NOW(), NOW());
+ALTER TABLE g5_shop_order ADD od_tel VARCHAR(20) NOT NULL DEFAULT '02-2000-0008';
+UPDATE g5_shop_order SET od_tel = '010-2000-0009' WHERE od_id = 1;
+INSERT INTO g5_shop_order VALUES (7, '박구름', '', '배송', '', '', NOW(), NOW(), '010-2000-0007');
 
 CREATE TABLE wp_wc_orders (id BIGINT, type TEXT, status TEXT, date_created_gmt DATETIME);
 CREATE TABLE wp_wc_order_operational_data (order_id BIGINT, date_completed_gmt DATETIME);
@@ -42,3 +45,5 @@ INSERT INTO patient_data VALUES
 INSERT INTO openemr_postcalendar_events VALUES
   ('1', '2100-01-09', '10:30', '-', 0), ('3', '2100-01-09', '11:00', 'x', 0), ('3', '2100-01-09', '12:00', '%', 0),
   ('3', '2100-01-09', '13:00', '-', 1), ('4', '2100-01-09', '14:00', '-', 0), ('', '2100-01-09', '15:00', '-', 0);
+ALTER TABLE openemr_postcalendar_events ADD pc_alldayevent INT NOT NULL DEFAULT 0;
+INSERT INTO openemr_postcalendar_events VALUES ('3', '2100-01-10', '16:00', '^', 0, 0), ('3', '2100-01-11', '00:00', '-', 0, 1);
