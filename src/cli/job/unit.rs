@@ -9,6 +9,7 @@ use crate::config::DEFAULT_PATH;
 use crate::operations::{Kind, Refusal};
 
 const TEMPLATE_FOLDERS: [&str; 2] = ["/usr/lib/systemd/system", "/etc/systemd/system"];
+const MANAGERS: [&str; 2] = ["/usr/lib/systemd/systemd", "/lib/systemd/systemd"];
 /// The beginnings of the keys that say what runs, how often, and where its output goes.
 const REPLACED_KEYS: [&str; 5] = ["Type", "Exec", "Restart", "Standard", "Syslog"];
 
@@ -44,8 +45,11 @@ pub(super) fn run_like(job: &str, arguments: &[&str]) -> Result<(), Refusal> {
     let mut run = Command::new("systemd-run");
     run.args(["--quiet", "--pipe", "--wait", "--collect"])
         .stdin(Stdio::null());
+    let known = known_keys();
     for line in properties(&String::from_utf8_lossy(&unit.stdout), job) {
-        run.arg(format!("--property={line}"));
+        if known.as_ref().is_none_or(|known| is_among(&line, known)) {
+            run.arg(format!("--property={line}"));
+        }
     }
     run.arg(std::env::current_exe().map_err(failed)?)
         .args(arguments);
@@ -61,6 +65,25 @@ pub(super) fn run_like(job: &str, arguments: &[&str]) -> Result<(), Refusal> {
         }
         _ => Err(Refusal::new(Kind::No, "")),
     }
+}
+
+/// The keys that the installed systemd accepts in `[Service]`, each with its type. A unit may have
+/// others, but `systemd-run` refuses them. `None` if systemd does not list its keys.
+fn known_keys() -> Option<Vec<String>> {
+    let manager = MANAGERS.iter().find(|path| Path::new(path).exists())?;
+    let list = Command::new(manager)
+        .arg("--dump-configuration-items")
+        .output()
+        .ok()?;
+
+    let keys = Vec::from_iter(properties(&String::from_utf8_lossy(&list.stdout), ""));
+    (list.status.success() && !keys.is_empty()).then_some(keys)
+}
+
+/// Whether one of `others` has the key of this line.
+fn is_among(line: &str, others: &[String]) -> bool {
+    let key = line.split_inclusive('=').next().unwrap_or_default();
+    others.iter().any(|other| other.starts_with(key))
 }
 
 /// The settings in the `[Service]` sections of a unit and its drop-ins.
@@ -93,5 +116,20 @@ mod tests {
                     # /a.d/b.conf\n[Service]\nUser = b\nLoadCredential=password:/etc/%i\n";
         let expected = ["User=a", "User=b", "LoadCredential=password:/etc/shipped"];
         assert_eq!(Vec::from_iter(properties(unit, "shipped")), expected);
+    }
+
+    #[test]
+    #[ignore = "needs systemd 248 or later"]
+    fn only_a_key_that_systemd_lacks_is_left_out() {
+        let mut known = known_keys().expect("systemd lists its keys");
+        let unit = include_str!("../../../systemd/onceward-job@.service");
+        let left_out = |known: &[String]| {
+            Vec::from_iter(properties(unit, "shipped").filter(|line| !is_among(line, known)))
+        };
+        assert_eq!(left_out(&known), [""; 0]);
+
+        // As in systemd 247.
+        known.retain(|key| !key.starts_with("PrivateIPC="));
+        assert_eq!(left_out(&known), ["PrivateIPC=yes"]);
     }
 }
