@@ -773,17 +773,19 @@ CREATE TABLE job (
   started_uptime_ms INTEGER NOT NULL DEFAULT 0,
   has_printed     INTEGER NOT NULL DEFAULT 0, -- 1: some run had a line, or a row below its headings
   warnings        TEXT NOT NULL DEFAULT '{}', -- JSON: for each code, the last success that had this warning
-  time_zone       TEXT                        -- of the database session in which `onceward job` last selected messages
+  time_zone       TEXT,                       -- of the database session in which `onceward job` last selected messages
+  has_strict_quoting INTEGER NOT NULL DEFAULT 0  -- 1: its query has run in sqlite3 without strings in double quotes
 ) STRICT;
 
 -- ==== 10. Metadata ===============================================================================================================
 
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '25');
+INSERT INTO meta (key, value) VALUES ('schema', '26');
 
 -- ==== 11. Views of the agent =====================================================================================================
 -- The views named v_* are the stable SQL interface, described in docs/operators/sql.md. All views must work in a stock sqlite3 3.37.
+-- Each computed number has a CAST, which gives it an affinity. It then also equals the text '1', as tools such as Datasette pass it.
 
 -- One row: whether the agent is running, and why sending is suspended.
 CREATE VIEW v_agent AS
@@ -801,7 +803,7 @@ SELECT (SELECT value FROM meta WHERE key = 'agent') AS agent, state, strftime('%
 
 -- One row per problem, with what to do about it.
 CREATE VIEW v_problem AS
-SELECT 'NOT_RUNNING' AS kind, '' AS subject, 'critical' AS severity, seen_at AS since, NULL AS count,
+SELECT 'NOT_RUNNING' AS kind, '' AS subject, 'critical' AS severity, seen_at AS since, CAST(NULL AS INTEGER) AS count,
        iif(state = 'STOPPED', 'The agent is not running', 'The agent has crashed, hangs, or cannot write')
          || '. The other rows may be out of date' AS what,
        'Run `onceward status`' AS to_do
@@ -869,6 +871,27 @@ SELECT id, problem, updated_at_ms
                       AND copy.dedup_key > ended.dedup_key || '#' AND copy.dedup_key < ended.dedup_key || '$'  -- for the index
                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED'));
 
+-- Not part of the interface. The messages that did not arrive and that somebody has given up, each with the version of its key that goes
+-- instead: the newest released correction, or else the one that its cancellation names. A failure that nobody has handled is not
+-- replaced, because a reused key can belong to another customer. `origin` is the message itself, or the one that it is a copy of.
+CREATE VIEW replacement AS
+SELECT inbox.id, coalesce(
+         (SELECT newer.message_id FROM inbox AS origin CROSS JOIN inbox AS newer INDEXED BY inbox_derived
+           WHERE origin.source = inbox.source
+             AND origin.dedup_key = iif(inbox.role = 'COPY', replace(inbox.parent, '#resend', ''), inbox.dedup_key)
+             AND newer.source = origin.source AND newer.parent = coalesce(origin.parent, origin.dedup_key) AND newer.id > origin.id
+             AND newer.role IN ('CONFLICT', 'SHARED_CONFLICT') AND newer.status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR')
+             AND newer.role IS NOT NULL AND newer.dedup_key > coalesce(origin.parent, origin.dedup_key) || '#'  -- for the index
+             AND newer.dedup_key < coalesce(origin.parent, origin.dedup_key) || '$'
+           ORDER BY newer.delivery IS 'DELIVERED' DESC, newer.id DESC),
+         (SELECT named.message_id FROM inbox AS named
+           WHERE inbox.reason GLOB 'CANCEL: replaced by *' AND named.message_id = substr(inbox.reason, 21))) AS replaced_by
+  FROM inbox
+ WHERE delivery IS NOT 'DELIVERED' AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)
+   AND (status IN ('CANCELLED', 'SKIPPED')
+        OR (status IN ('FAILED', 'EXPIRED') OR delivery = 'UNDELIVERED')
+           AND EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED'));
+
 -- ==== 13. Views of messages ======================================================================================================
 -- Times are in UTC, and days in the configured time zone.
 
@@ -876,10 +899,10 @@ SELECT id, problem, updated_at_ms
 -- A message that was handed back to a shared outbox belongs to another agent, so its tombstone is in no view.
 CREATE VIEW v_record AS
 SELECT id, message_id, source, dedup_key, kind, destination, phone, status, delivery,
-       EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS in_doubt,
-       EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key AND copy.role = 'COPY'
-                  AND copy.dedup_key > inbox.dedup_key || '#' AND copy.dedup_key < inbox.dedup_key || '$'
-                  AND copy.status NOT IN ('CANCELLED', 'SKIPPED')) AS resent,
+       CAST(EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS INTEGER) AS in_doubt,
+       CAST(EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key AND copy.role = 'COPY'
+                       AND copy.dedup_key > inbox.dedup_key || '#' AND copy.dedup_key < inbox.dedup_key || '$'
+                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED')) AS INTEGER) AS resent,
        (SELECT waits_for FROM wait_reason WHERE wait_reason.id = inbox.id) AS waits_for,
        iif(delivery = 'UNDELIVERED' AND status = 'SENT',
            (SELECT text FROM report WHERE report.message_id = inbox.message_id AND report.delivery = 'UNDELIVERED' ORDER BY report.id DESC),
@@ -888,7 +911,8 @@ SELECT id, message_id, source, dedup_key, kind, destination, phone, status, deli
        iif(status = 'PENDING', strftime('%Y-%m-%dT%H:%M:%SZ', due_ms / 1000, 'unixepoch'), NULL) AS due_at,
        strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixepoch') AS changed_at,
        (SELECT iif(updated_at_ms < ends_ms, day, NULL) FROM calendar
-         WHERE starts_ms <= updated_at_ms ORDER BY starts_ms DESC LIMIT 1) AS day
+         WHERE starts_ms <= updated_at_ms ORDER BY starts_ms DESC LIMIT 1) AS day,
+       (SELECT replaced_by FROM replacement WHERE replacement.id = inbox.id) AS replaced_by
   FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE';
 
 -- The messages that wait, are in flight, or are in ERROR.
@@ -908,14 +932,15 @@ SELECT calendar.day, strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixe
        message_id, source, dedup_key, kind, destination, phone, status, delivery,
        (SELECT in_doubt FROM v_record WHERE v_record.id = inbox.id) AS in_doubt,
        (SELECT resent FROM v_record WHERE v_record.id = inbox.id) AS resent,
-       (SELECT reason FROM v_record WHERE v_record.id = inbox.id) AS reason
+       (SELECT reason FROM v_record WHERE v_record.id = inbox.id) AS reason,
+       (SELECT replaced_by FROM replacement WHERE replacement.id = inbox.id) AS replaced_by
   FROM calendar CROSS JOIN ended_message AS inbox ON updated_at_ms >= starts_ms AND updated_at_ms < ends_ms
  WHERE status IN ('SENT', 'FAILED', 'ERROR', 'SKIPPED', 'EXPIRED', 'CANCELLED')
    AND role IS NOT 'TOMBSTONE';
 
 -- One row per step of a message. Order them by `position`.
 CREATE VIEW v_history AS
-SELECT message_id, source, dedup_key, at_ms * 10 + rank AS position,
+SELECT message_id, source, dedup_key, CAST(at_ms * 10 + rank AS INTEGER) AS position,
        strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS at, step, detail
   FROM (SELECT message_id, source, dedup_key, created_at_ms AS at_ms, 0 AS rank, 'INSERTED' AS step, kind AS detail
           FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE'
@@ -941,17 +966,22 @@ SELECT message_id, source, dedup_key, at_ms * 10 + rank AS position,
 -- Counts the rows of v_result. `tally` would not follow a change of time zone, or count messages that a restore has recovered.
 CREATE VIEW v_day AS
 SELECT day,
-       (SELECT count(*) FROM ended_message WHERE status = 'SENT' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS sent,
-       (SELECT count(*) FROM ended_message WHERE status = 'SENT' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1
-                                             AND delivery = 'DELIVERED') AS delivered,
-       (SELECT count(*) FROM ended_message WHERE status = 'SENT' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1
-                                             AND delivery = 'UNDELIVERED') AS undelivered,
-       (SELECT count(*) FROM ended_message WHERE status = 'FAILED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS failed,
-       (SELECT count(*) FROM ended_message WHERE status = 'ERROR' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS unknown,
-       (SELECT count(*) FROM ended_message WHERE status = 'SKIPPED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS skipped,
-       (SELECT count(*) FROM ended_message WHERE status = 'EXPIRED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS expired,
-       (SELECT count(*) FROM ended_message WHERE status = 'CANCELLED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1
-                                             AND role IS NOT 'TOMBSTONE') AS cancelled
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'SENT' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS sent,
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'SENT' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1 AND delivery = 'DELIVERED') AS delivered,
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'SENT' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1 AND delivery = 'UNDELIVERED') AS undelivered,
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'FAILED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS failed,
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'ERROR' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS unknown,
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'SKIPPED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS skipped,
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'EXPIRED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS expired,
+       (SELECT CAST(count(*) AS INTEGER) FROM ended_message
+         WHERE status = 'CANCELLED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1 AND role IS NOT 'TOMBSTONE') AS cancelled
   FROM calendar WHERE starts_ms <= (SELECT now_ms FROM v_agent);
 
 -- ==== 14. Views of features ======================================================================================================
@@ -979,7 +1009,7 @@ SELECT key AS phone, recipient, nullif(destination, '') AS destination, nullif(c
 -- The messages of each list, counted by status and delivery.
 -- A row of the list counts once: as its delivered version, or else as its latest copy that has not ended unsent.
 CREATE VIEW v_batch AS
-SELECT substr(batch.key, 7) AS batch, latest.status, latest.delivery, count(*) AS messages
+SELECT substr(batch.key, 7) AS batch, latest.status, latest.delivery, CAST(count(*) AS INTEGER) AS messages
   FROM meta AS batch
  CROSS JOIN inbox AS first ON first.source IN known_source AND first.dedup_key > batch.key || ':' AND first.dedup_key < batch.key || ';'
  CROSS JOIN inbox AS latest ON latest.id = (
@@ -1000,7 +1030,7 @@ SELECT id, message_id, source, dedup_key, kind, destination,
        status, delivery, attempts, reason,
        datetime(created_at_ms / 1000, 'unixepoch', 'localtime') AS created,
        datetime(updated_at_ms / 1000, 'unixepoch', 'localtime') AS since,
-       EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS in_doubt
+       CAST(EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS INTEGER) AS in_doubt
   FROM inbox;
 
 -- Queued and in-flight messages, and what each is waiting for.

@@ -34,7 +34,7 @@ mod shared_outbox;
 mod too_new;
 
 /// The current format version of each store. Release 0.1.0 wrote version 1.
-const INBOX_VERSION: u32 = 25;
+const INBOX_VERSION: u32 = 26;
 const OUTBOX_VERSION: u32 = 7;
 #[cfg(feature = "postgres")]
 const POSTGRES_VERSION: u32 = 5;

@@ -1,6 +1,7 @@
 //! Every view gives the same answer to "what is wrong?" and "why does this message wait?".
 
 mod problems;
+mod replaced;
 mod sql;
 mod unused;
 mod waiting;

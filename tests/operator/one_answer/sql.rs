@@ -6,12 +6,12 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Output};
 
 use super::{SOLAPI, Scene, TEXT, documented, in_an_hour, slowly};
-use crate::support::{World, manual, programs};
+use crate::support::{World, manual, programs, rows_as_text};
 
 const PAGE: &str = "docs/operators/sql.md";
 const DAY_MS: i64 = 86_400_000;
 
-fn cookbook() -> Vec<String> {
+pub(super) fn cookbook() -> Vec<String> {
     let page = std::fs::read_to_string(manual::path(PAGE)).expect("the page");
     page.split("```")
         .filter_map(|block| block.strip_prefix("sql\n"))
@@ -206,6 +206,9 @@ fn no_query_of_the_cookbook_scans_the_history() {
             "first",
             "copy",
             "latest",
+            "origin",
+            "newer",
+            "named",
             "attempt",
             "report",
             "request",
@@ -220,6 +223,51 @@ fn no_query_of_the_cookbook_scans_the_history() {
             };
             assert_eq!(plan.lines().find(is_scan), None, "{query}{plan}");
         }
+    }
+}
+
+/// Tools such as Datasette pass a filter's value as text.
+#[test]
+fn every_number_in_a_view_can_be_selected_as_text() {
+    let scene = two_days().after(&["pause"]);
+    scene.world.exits(
+        0,
+        &["enqueue", "--job", "j", "--overdue", "1h", "--", "true"],
+    );
+    let inbox = scene.world.open("inbox");
+    inbox.execute_batch("BEGIN").expect("a snapshot");
+    let ask = |sql: &str| rows_as_text(&inbox, sql).expect(sql);
+
+    let mut numbers = Vec::new();
+    for view in ask("SELECT name FROM sqlite_schema WHERE name GLOB 'v_*'").lines() {
+        assert_ne!(ask(&format!("SELECT count(*) FROM {view}")), "0", "{view}");
+
+        for column in ask(&format!("SELECT name FROM pragma_table_info('{view}')")).lines() {
+            let is_number = format!("typeof({column}) IN ('integer', 'real')");
+            let value = ask(&format!(
+                "SELECT max({column}) FROM {view} WHERE {is_number}"
+            ));
+            if value.is_empty() {
+                continue;
+            }
+
+            // `now_ms` changes between queries, so this is no test for equality.
+            let count = |value: &str| {
+                ask(&format!(
+                    "SELECT count(*) FROM {view} WHERE {column} >= {value}"
+                ))
+            };
+            assert_eq!(
+                count(&format!("'{value}'")),
+                count(&value),
+                "{view}.{column}"
+            );
+            numbers.push(format!("{view}.{column}"));
+        }
+    }
+
+    for expected in ["v_problem.count", "v_result.in_doubt", "v_batch.messages"] {
+        assert!(numbers.iter().any(|name| name == expected), "{numbers:?}");
     }
 }
 

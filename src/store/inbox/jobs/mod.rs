@@ -23,6 +23,8 @@ const COLUMNS_SINCE_25: &str =
     "started_boot_id, started_uptime_ms, has_printed, warnings, time_zone";
 /// Stand-ins for those columns in an earlier format, because read-only commands do not migrate.
 const COLUMNS_BEFORE_25: &str = "'' AS started_boot_id, 0 AS started_uptime_ms, 1 AS has_printed, '{}' AS warnings, NULL AS time_zone";
+const COLUMNS_SINCE_26: &str = "has_strict_quoting";
+const COLUMNS_BEFORE_26: &str = "0 AS has_strict_quoting";
 
 const WARNINGS_KEPT_MS: i64 = 86_400_000;
 
@@ -51,6 +53,7 @@ pub(crate) struct Job {
     pub(crate) has_printed: bool,
     warnings: String,
     pub(crate) time_zone: Option<String>,
+    pub(crate) has_strict_quoting: bool,
 }
 
 impl Job {
@@ -133,19 +136,21 @@ pub(crate) fn all(inbox: &Connection) -> Result<Vec<Job>> {
         return Ok(Vec::new());
     }
 
-    let is_current = inbox.column_exists(None, "job", "warnings")?;
-    let newer_columns = if is_current {
-        COLUMNS_SINCE_25
+    let newer_columns = if inbox.column_exists(None, "job", "has_strict_quoting")? {
+        [COLUMNS_SINCE_25, COLUMNS_SINCE_26]
+    } else if inbox.column_exists(None, "job", "warnings")? {
+        [COLUMNS_SINCE_25, COLUMNS_BEFORE_26]
     } else {
-        COLUMNS_BEFORE_25
+        [COLUMNS_BEFORE_25, COLUMNS_BEFORE_26]
     };
+    let newer_columns = newer_columns.join(", ");
     inbox
         .prepare_cached(&format!("SELECT {COLUMNS}, {newer_columns} FROM job ORDER BY name"))?
         .query_map([], |row| {
             from_row!(row => Job {
                 name, command, overdue_ms, is_new, failure, since_ms, boot_id, uptime_ms, agent, last_new_ms, oldest_key_ms,
                 gap_from_ms, gap_until_ms, cancelled_at_ms, started_boot_id, started_uptime_ms, has_printed, warnings,
-                time_zone
+                time_zone, has_strict_quoting
             })
         })?
         .collect()
@@ -216,11 +221,10 @@ pub(crate) fn held_without_job(inbox: &Connection) -> Result<u32> {
 
 impl Turn<'_> {
     pub(crate) fn store_job(&self, job: &Job) -> Result<()> {
-        const VALUES: &str =
-            "?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19";
+        const VALUES: &str = "?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20";
         self.prepare_cached(&format!(
-            "INSERT INTO job ({COLUMNS}, {COLUMNS_SINCE_25}) VALUES ({VALUES})
-             ON CONFLICT DO UPDATE SET ({COLUMNS}, {COLUMNS_SINCE_25}) = ({VALUES})"
+            "INSERT INTO job ({COLUMNS}, {COLUMNS_SINCE_25}, {COLUMNS_SINCE_26}) VALUES ({VALUES})
+             ON CONFLICT DO UPDATE SET ({COLUMNS}, {COLUMNS_SINCE_25}, {COLUMNS_SINCE_26}) = ({VALUES})"
         ))?
         .execute(params![
             job.name,
@@ -242,6 +246,7 @@ impl Turn<'_> {
             job.has_printed,
             job.warnings,
             job.time_zone,
+            job.has_strict_quoting,
         ])
         .map(drop)
     }
