@@ -68,9 +68,10 @@ fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
         "--default-character-set=utf8mb4",
         "--connect-timeout=30",
     ]);
-    // GROUP_CONCAT would cut a text after 1,024 bytes.
+    // A server that lacks the client's collation uses its own character set, and `init_connect` can
+    // set another. GROUP_CONCAT would cut a text after 1,024 bytes.
     command.arg(format!(
-        "--init-command=SET time_zone = '{}', group_concat_max_len = 1048576",
+        "--init-command=SET NAMES utf8mb4, time_zone = '{}', group_concat_max_len = 1048576",
         zone.for_mysql()
     ));
     if file.reminders.is_none() {

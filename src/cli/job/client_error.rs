@@ -25,6 +25,14 @@ impl ClientError {
     }
 }
 
+/// Whether a client prints this line in every run. From 11.4 on, MariaDB's takes a password in the
+/// environment for none, and says so.
+pub(super) fn is_routine_notice(line: &str) -> bool {
+    line.starts_with(
+        "WARNING: option --ssl-verify-server-cert is disabled, because of an insecure passwordless login",
+    )
+}
+
 fn is_connection_error(line: &str) -> bool {
     let of_psql = is_match!(
         r"^psql: (error|fatal|FATAL|오류|could not connect)|^(psql:.*: )?(FATAL|치명적오류):  ",

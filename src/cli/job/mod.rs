@@ -24,6 +24,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use self::program::Ended;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::{enqueue, lists};
@@ -124,18 +125,21 @@ fn begin_run(name: &str, overdue: Duration) -> JobRun {
     }
 }
 
+/// Runs a program, and passes its error output on.
 fn run_command(name: &str, overdue: Duration, command: Command) -> JobRun {
     let run = begin_run(name, overdue);
-    match program::run(command, overdue.min(TIMEOUT_MAX)) {
-        Ok(output) => JobRun {
-            has_error_output: output.has_errors,
-            output: Ok(FileBytes(output.bytes)),
-            ..run
-        },
-        Err(failure) => JobRun {
-            output: Err(failure.to_string()),
-            ..run
-        },
+    end_run(run, program::run(command, overdue.min(TIMEOUT_MAX)))
+}
+
+fn end_run(run: JobRun, ended: Ended) -> JobRun {
+    ended.print_errors();
+    JobRun {
+        has_error_output: !ended.errors.trim().is_empty(),
+        output: ended
+            .output
+            .map(FileBytes)
+            .map_err(|failure| failure.to_string()),
+        ..run
     }
 }
 

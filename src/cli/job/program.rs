@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::client_error::ClientError;
+use super::client_error::{ClientError, is_routine_notice};
 use crate::base::clock;
 use crate::base::text::{format, limits};
 use crate::cli::print::errln;
@@ -46,13 +46,39 @@ pub(super) enum Failure {
     ConnectionError,
 }
 
-pub(super) struct Output {
-    pub(super) bytes: Vec<u8>,
-    pub(super) has_errors: bool,
+/// What a program has printed.
+pub(super) struct Ended {
+    /// The standard output. That of a failed program is discarded.
+    pub(super) output: Result<Vec<u8>, Failure>,
+    /// The end of the error output, without the clients' routine notices.
+    pub(super) errors: String,
 }
 
-/// Returns the standard output, and passes the error output on.
-pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Failure> {
+impl Ended {
+    pub(super) fn print_errors(&self) {
+        for line in self.errors.lines() {
+            errln!("{}", line.replace('\t', "  "));
+        }
+    }
+}
+
+pub(super) fn run(command: Command, timeout: Duration) -> Ended {
+    let mut errors = Errors::default();
+    let output = read_output(command, &mut errors, timeout);
+
+    let text = String::from_utf8_lossy(&errors.pipe.bytes);
+    let lines = text.split_inclusive('\n');
+    Ended {
+        output,
+        errors: lines.filter(|line| !is_routine_notice(line)).collect(),
+    }
+}
+
+fn read_output(
+    mut command: Command,
+    errors: &mut Errors,
+    timeout: Duration,
+) -> Result<Vec<u8>, Failure> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     // At a terminal, the program must get Ctrl-C, and may ask for a password.
     let has_own_group = !io::stdin().is_terminal() && !io::stderr().is_terminal();
@@ -65,11 +91,8 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
     })?;
 
     let mut output = Pipe::new(child.stdout.take());
-    let mut errors = Errors {
-        pipe: Pipe::new(child.stderr.take()),
-        found: None,
-    };
-    let status = wait(&mut child, &mut output, &mut errors, timeout);
+    errors.pipe = Pipe::new(child.stderr.take());
+    let status = wait(&mut child, &mut output, errors, timeout);
     if status.is_err() {
         if has_own_group {
             let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
@@ -78,16 +101,8 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
     }
 
     errors.search();
-    let text = String::from_utf8_lossy(&errors.pipe.bytes);
-    for line in text.lines() {
-        errln!("{}", line.replace('\t', "  "));
-    }
-
     match (status?.code(), errors.found) {
-        (Some(0), None) => Ok(Output {
-            bytes: output.bytes,
-            has_errors: !text.trim().is_empty(),
-        }),
+        (Some(0), None) => Ok(output.bytes),
         (Some(0), Some(ClientError::Sql)) => Err(Failure::SqlError),
         (Some(0), Some(ClientError::Connection)) => Err(Failure::ConnectionError),
         (Some(code), _) => Err(Failure::Exit(code)),
@@ -96,6 +111,7 @@ pub(super) fn run(mut command: Command, timeout: Duration) -> Result<Output, Fai
 }
 
 /// The end of the program's error output.
+#[derive(Default)]
 struct Errors {
     pipe: Pipe,
     /// The first client error, whose line may no longer be among the pipe's bytes.
@@ -156,6 +172,7 @@ fn wait(
     Err(Failure::Timeout(timeout))
 }
 
+#[derive(Default)]
 struct Pipe {
     /// The open pipe, or `None` after its end.
     file: Option<File>,
