@@ -110,7 +110,7 @@ impl Request for PreviewJob {
         let mut findings = review.findings();
         let mut is_new_job = true;
         if let Some(job) = &job {
-            self.session.check_clock(job)?;
+            self.session.check(job)?;
             let has_other_zone = self.session.has_other_zone_than(job);
             findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
             is_new_job = job.is_new || has_other_zone || may_have_lost_keys(job, operator)?;
@@ -143,7 +143,7 @@ impl Request for PreviewJob {
             });
         }
 
-        Ok(findings.preview(job.as_ref(), report))
+        Ok(findings.preview(job.as_ref(), &self.session, report))
     }
 }
 

@@ -66,13 +66,13 @@ impl Request for PreviewListJob {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
         let job = jobs::named(&*operator.read()?, &self.name)?;
         if let Some(job) = &job {
-            self.session.check_clock(job)?;
+            self.session.check(job)?;
         }
 
         let PreviewList { file, options } = &self.list;
         let report = self.list.answer(operator, who)?;
         let findings = findings(operator, options, &file.0, &report)?;
-        Ok(findings.preview(job.as_ref(), Some(report)))
+        Ok(findings.preview(job.as_ref(), &self.session, Some(report)))
     }
 }
 

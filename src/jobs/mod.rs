@@ -46,6 +46,18 @@ pub(crate) struct Session {
     /// The query's time zone. Only set for the messages of a job's file, whose keys may contain a
     /// local time.
     pub(crate) time_zone: Option<String>,
+    /// Only set for a job's file on SQLite.
+    pub(crate) quoting: Option<Quoting>,
+}
+
+/// How sqlite3 has read an unknown name in double quotes.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Quoting {
+    /// As an error.
+    Strict,
+    /// As a string.
+    Loose,
 }
 
 /// The response to a run or a dry run that has succeeded.

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ring::digest::{SHA256, digest};
 
-use super::{JobRun, Succeeded};
+use super::{JobRun, Quoting, Session, Succeeded};
 use crate::base::{clock, kill};
 use crate::model::job_warning;
 use crate::model::unused::UnusedInput;
@@ -32,9 +32,15 @@ impl Findings {
     }
 
     /// The response to a dry run.
-    pub(super) fn preview<T>(mut self, job: Option<&Job>, report: T) -> Succeeded<T> {
+    pub(super) fn preview<T>(
+        mut self,
+        job: Option<&Job>,
+        session: &Session,
+        report: T,
+    ) -> Succeeded<T> {
         let has_printed = self.has_lines || job.is_some_and(|job| job.has_printed);
         self.warn_if(!has_printed, job_warning::NEVER_PRINTED);
+        self.warn_if(session.has_loose_quoting(), job_warning::LOOSE_QUOTING);
         Succeeded {
             report,
             gap_ms: None,
@@ -70,17 +76,20 @@ impl<'a> Run<'a> {
         let _only_run = Self::exclude_others();
         let mut run = Self::begin(operator, request, command)?;
 
+        let session = &request.session;
         let outcome = match &request.output {
-            Ok(output) => request
-                .session
-                .check_clock(&run.job)
-                .and_then(|()| work(&mut run, &output.0)),
+            Ok(output) => session.check(&run.job).and_then(|()| {
+                run.job.has_strict_quoting |= session.quoting == Some(Quoting::Strict);
+                work(&mut run, &output.0)
+            }),
             Err(why) => Err(Refusal::new(Kind::No, format!("{why}. Nothing was queued"))),
         };
         match outcome {
             Ok(report) => {
                 run.findings
                     .warn_if(request.has_error_output, job_warning::ERROR_OUTPUT);
+                run.findings
+                    .warn_if(session.has_loose_quoting(), job_warning::LOOSE_QUOTING);
                 run.succeed(report)
             }
             Err(refusal) => {

@@ -1,9 +1,10 @@
-//! Notices a clock or a time zone under which a query selects old events as if they were new.
+//! Notices a clock, a time zone or a quoting rule under which a query selects old events as if they
+//! were new.
 //!
 //! A clock that is far behind the last success is accepted only if the kernel or another host
 //! confirms it. Running steadily for ten minutes is not enough.
 
-use super::Session;
+use super::{Quoting, Session};
 use crate::base::clock;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
@@ -16,9 +17,34 @@ const BEHIND_MAX_MS: i64 = 86_400_000;
 const RUN_MAX_MS: i64 = 3_600_000;
 
 impl Session {
+    /// Refuses a run whose query may have selected the wrong events.
+    pub(super) fn check(&self, job: &Job) -> Result<(), Refusal> {
+        self.check_clock(job)?;
+        self.check_quoting(job)
+    }
+
+    /// Refuses loose quoting in a job that did not need it before, because a column is then
+    /// probably gone.
+    fn check_quoting(&self, job: &Job) -> Result<(), Refusal> {
+        if !(job.has_strict_quoting && self.has_loose_quoting()) {
+            return Ok(());
+        }
+
+        let text = format!(
+            "sqlite3 would read an unknown name in double quotes as text, so the query may select wrong rows. Nothing was queued. \
+             Correct the column's name, or put a text in single quotes. To allow it anyway, run `onceward source remove --job {}`",
+            job.name
+        );
+        Err(Refusal::new(Kind::No, text))
+    }
+
+    pub(super) fn has_loose_quoting(&self) -> bool {
+        self.quoting == Some(Quoting::Loose)
+    }
+
     /// Refuses a run under a clock that is far behind, when a query for recent events selects all
     /// old ones.
-    pub(super) fn check_clock(&self, job: &Job) -> Result<(), Refusal> {
+    fn check_clock(&self, job: &Job) -> Result<(), Refusal> {
         let Some(success_ms) = job.last_success_ms() else {
             return Ok(());
         };

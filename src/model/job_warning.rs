@@ -2,6 +2,7 @@
 
 pub(crate) const DAMAGED_TEXT: &str = "DAMAGED_TEXT";
 pub(crate) const MISREAD_ROWS: &str = "MISREAD_ROWS";
+pub(crate) const LOOSE_QUOTING: &str = "LOOSE_QUOTING";
 pub(crate) const NEVER_PRINTED: &str = "NEVER_PRINTED";
 pub(crate) const INVALID_INPUT: &str = "INVALID_INPUT";
 pub(crate) const ERROR_OUTPUT: &str = "ERROR_OUTPUT";
@@ -25,6 +26,9 @@ pub(crate) fn explain(code: &str) -> String {
         }
         MISREAD_ROWS => {
             "a quotation mark or a carriage return has merged or split rows, so texts may be missing or cut short. Use `onceward job`, which reads them correctly"
+        }
+        LOOSE_QUOTING => {
+            "sqlite3 reads an unknown name in double quotes as text, so a renamed column could select wrong rows. Put the query's texts in single quotes, and use sqlite3 3.29 or later"
         }
         NEVER_PRINTED => {
             "this job has never printed a line. If there are events, check its query's conditions and its account's permissions"

@@ -12,20 +12,22 @@ use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::file::{DatabaseKind, JobFile};
 use crate::base::clock;
+use crate::jobs::Quoting;
 use crate::operations::{Kind, Refusal};
 use crate::spreadsheet::table::exact::Format;
 
 const YEAR_MS: i64 = 366 * 86_400_000;
 
 /// The command that prints a line for each message, or a table of reminders in its [`format`].
-pub(super) fn query(file: &JobFile) -> Result<Command, Refusal> {
+/// `quoting` applies only to sqlite3.
+pub(super) fn query(file: &JobFile, quoting: Quoting) -> Result<Command, Refusal> {
     let zone = Zone::of(&file.time_zone);
     let mut command = match file.database.kind {
         // Each of the two clients can talk to both servers.
         DatabaseKind::Mariadb => mysql(find(&["mariadb", "mysql"])?, file, &zone),
         DatabaseKind::Mysql => mysql(find(&["mysql", "mariadb"])?, file, &zone),
         DatabaseKind::Postgresql => psql(find(&["psql"])?, file, &zone),
-        DatabaseKind::Sqlite => sqlite3(find(&["sqlite3"])?, file, &zone),
+        DatabaseKind::Sqlite => sqlite3(find(&["sqlite3"])?, file, &zone, quoting),
     };
 
     // MySQL 9 has no `source` command, so the query is the standard input.
@@ -136,7 +138,7 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     command
 }
 
-fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
+fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone, quoting: Quoting) -> Command {
     let mut command = Command::new(program);
     command.args([
         "-init",
@@ -147,6 +149,12 @@ fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
         "-cmd",
         ".timeout 5000",
     ]);
+    if quoting == Quoting::Strict {
+        // `.dbconfig` prints the new value, which must not be part of the output.
+        for line in [".output /dev/null", ".dbconfig dqs_dml off", ".output"] {
+            command.args(["-cmd", line]);
+        }
+    }
     if file.reminders.is_none() {
         command.args(["-list", "-noheader", "-nullvalue", "NULL"]);
     } else {

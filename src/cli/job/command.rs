@@ -3,10 +3,10 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
-use super::file::{DEFAULT_OVERDUE, JobFile};
-use super::{Job, begin_run, client, name, run_command, unit};
+use super::file::{DEFAULT_OVERDUE, DatabaseKind, JobFile};
+use super::{Job, begin_run, client, name, quoting, run_command, unit};
 use crate::cli::print::errln;
-use crate::jobs::JobRun;
+use crate::jobs::{JobRun, Quoting};
 use crate::lists::ListOptions;
 use crate::operations::Refusal;
 
@@ -65,13 +65,12 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
         Err(refusal) if is_attended => return Err(refusal),
         Err(refusal) => return fail(&job, name, &refusal, "its file is missing or invalid"),
     };
-    let query = match client::query(&file) {
-        Ok(query) => query,
+    let mut run = match run_query(name, &file) {
+        Ok(run) => run,
         Err(refusal) if is_attended => return Err(refusal),
         Err(refusal) => return fail(&job, name, &refusal, "its database's client cannot be run"),
     };
 
-    let mut run = run_command(name, file.overdue, query);
     if run.output.is_err()
         && let Some(hint) = client::hint(&file)
     {
@@ -87,6 +86,15 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
         ..options.clone()
     };
     job.send(run, &options)
+}
+
+fn run_query(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
+    if file.database.kind == DatabaseKind::Sqlite {
+        return quoting::run(name, file);
+    }
+
+    let query = client::query(file, Quoting::Strict)?;
+    Ok(run_command(name, file.overdue, query))
 }
 
 /// Records a failed run, because a timer's output alerts nobody.

@@ -16,6 +16,7 @@ mod client_error;
 pub(super) mod command;
 mod file;
 mod program;
+mod quoting;
 mod unit;
 
 use std::collections::BTreeSet;
@@ -118,7 +119,7 @@ fn begin_run(name: &str, overdue: Duration) -> JobRun {
         started_ms: clock::uptime_ms(clock::mono()),
         session: Session {
             wall_ms: Some(clock::wall_ms()),
-            time_zone: None,
+            ..Session::default()
         },
         has_error_output: false,
         output: Ok(FileBytes(Vec::new())),

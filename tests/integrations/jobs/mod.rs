@@ -4,6 +4,7 @@
 mod clients;
 mod examples;
 mod mysql;
+mod quoting;
 mod shop;
 
 use std::time::Duration;
