@@ -111,12 +111,13 @@ fn two_days() -> Scene {
 #[ignore = "needs sqlite3"]
 fn the_cookbook_answers_with_the_agent_running_and_stopped() {
     let mut scene = two_days();
-    let expected: [&[&str]; 9] = [
+    let expected: [&[&str]; 10] = [
         &[
             "Z|it|PENDING||0|SCHEDULED|",
             "Z|ORDER_READY:1843|SENT|DELIVERED|0||",
         ],
         &["SCHEDULED|sol|1|"],
+        &[],
         &[
             "Z|INSERTED|K",
             "Z|INGESTED|",
@@ -151,6 +152,21 @@ fn the_cookbook_answers_with_the_agent_running_and_stopped() {
             agent.stop();
         }
     }
+}
+
+#[test]
+fn the_cookbook_selects_by_age_within_one_day() {
+    let world = World::new();
+    world.exits(0, &["pause"]);
+    for (key, minutes) in [("older", 61), ("it", 50)] {
+        let created_ms = world.now_ms() - minutes * 60_000;
+        world.insert_with(key, &[("created_at_ms", &created_ms.to_string())]);
+    }
+    let scene = Scene::start(world).reaches("PENDING");
+
+    let by_age = cookbook().into_iter().find(|sql| sql.contains("-1 hour"));
+    let rows = scene.sql(&by_age.expect("a query"));
+    assert_eq!(rows.split_once('|').expect("a row").1, "older|PAUSED");
 }
 
 #[test]
