@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::support::{World, wait};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// The value of one series.
 fn value(metrics: &str, series: &str) -> f64 {
@@ -186,4 +186,104 @@ fn alerts_and_dashboard_use_metrics_that_there_are() {
 fn the_alert_rules_fire_when_they_should() {
     promtool(&["check", "rules", "alerts.yml"], "");
     promtool(&["test", "rules", "alerts_test.yml"], "");
+}
+
+/// Each query of the dashboard, with its panel's title.
+fn dashboard_queries() -> Vec<(String, Value)> {
+    let dashboard = include_str!("../../monitoring/dashboard.json");
+    let dashboard: Value = serde_json::from_str(dashboard).expect("JSON");
+
+    let mut queries = Vec::new();
+    for panel in dashboard["panels"].as_array().expect("panels") {
+        let title = panel["title"].as_str().expect("a title");
+        for target in panel["targets"].as_array().into_iter().flatten() {
+            queries.push((title.to_owned(), target.clone()));
+        }
+    }
+    queries
+}
+
+/// A query with its variables filled in, as Grafana sends it.
+fn expression(target: &Value, branches: &str) -> String {
+    let text = target["expr"].as_str().expect("an expression");
+    text.replace("$instance", branches)
+        .replace("$__rate_interval", "4m")
+}
+
+/// Grafana otherwise assumes a scrape every 15 seconds, and a rate's window then has one sample.
+#[test]
+fn the_dashboards_rates_know_the_scrape_interval() {
+    let agent = include_str!("../../monitoring/branch-agent.yml");
+    assert!(agent.contains("scrape_interval: 1m\n"));
+
+    let mut rates = dashboard_queries();
+    rates.retain(|(_, target)| target.to_string().contains("$__rate_interval"));
+    assert!(!rates.is_empty());
+    for (title, target) in rates {
+        assert_eq!(target["interval"], "1m", "{title}");
+    }
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn the_dashboard_counts_dead_and_vanished_branches() {
+    // Each has a sample per minute. After ten minutes, one agent dies and one server goes offline.
+    let (always_0, always_1) = ("0+0x30", "1+0x30");
+    let mut series = vec![json!({"series": "up{job='node',instance='other'}", "values": always_0})];
+    for (instance, up, held, build) in [
+        ("healthy", Some(always_1), always_0, always_1),
+        ("suspended", Some(always_1), always_1, always_1),
+        ("dead", Some("1+0x9 0+0x20"), "0+0x9 stale", "1+0x9 stale"),
+        ("vanished", Some("1+0x9"), "0+0x9", "1+0x9"),
+        ("textfile", None, always_0, always_1),
+    ] {
+        let labels = format!("job='onceward',instance='{instance}'");
+        for (name, values) in [
+            (format!("up{{{labels}}}"), up),
+            (
+                format!("onceward_held{{{labels},reason='adopt'}}"),
+                Some(held),
+            ),
+            (format!("onceward_build_info{{{labels}}}"), Some(build)),
+        ] {
+            series.extend(values.map(|values| json!({"series": name, "values": values})));
+        }
+    }
+
+    let queries = dashboard_queries();
+    let case = |title: &str, id: &str, branches: &str, at: &str, samples: Value| {
+        let is_wanted =
+            |(panel, target): &&(String, Value)| panel == title && target["refId"] == id;
+        let (_, target) = queries.iter().find(is_wanted).expect(title);
+        json!({"expr": expression(target, branches), "eval_time": at, "exp_samples": samples})
+    };
+    let total = |value: u32| json!([{"labels": "{}", "value": value}]);
+    let column = [
+        ("healthy", 0),
+        ("suspended", 1),
+        ("dead", 1),
+        ("vanished", 1),
+        ("textfile", 0),
+    ]
+    .map(|(name, value)| json!({"labels": format!("{{instance='{name}'}}"), "value": value}));
+    let cases = [
+        case("Branches", "A", ".*", "5m", total(5)),
+        case("Branches", "A", ".*", "20m", total(5)),
+        case("Not sending", "A", ".*", "5m", total(1)),
+        case("Not sending", "A", ".*", "20m", total(3)),
+        case("Not sending", "A", "dead", "11m", total(1)),
+        case("Not sending", "A", "healthy", "20m", json!([])),
+        case("Branches by longest wait", "F", ".*", "20m", json!(column)),
+    ];
+
+    // Every query is valid, and shows nothing for an unknown branch.
+    let all = queries.iter().map(|(_, target)| {
+        json!({"expr": expression(target, "unknown"), "eval_time": "20m", "exp_samples": []})
+    });
+    let cases = Vec::from_iter(cases.into_iter().chain(all));
+
+    let test = json!({"interval": "1m", "input_series": series, "promql_expr_test": cases});
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, json!({"tests": [test]}).to_string()).expect("written");
+    promtool(&["test", "rules", &file.path().display().to_string()], "");
 }
