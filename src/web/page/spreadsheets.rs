@@ -170,8 +170,8 @@ impl Spreadsheet {
         if let Some(day) = &usage.restored_on {
             caveats.push(say!(
                 words,
-                "The data was restored or moved on {day}. Messages sent between the backup and that day may be missing.",
-                "{day}에 데이터를 복원하거나 옮겼습니다. 백업 이후 그날까지 보낸 메시지는 빠져 있을 수 있습니다."
+                "The data was restored or moved on {day}. Messages sent between the backup and that day may be missing, or be counted under the wrong vendor, day or type.",
+                "{day}에 데이터를 복원하거나 옮겼습니다. 백업 이후 그날까지 보낸 메시지는 빠져 있거나 업체, 날짜, 유형이 실제와 다르게 집계되었을 수 있습니다."
             ));
         }
         if usage.this_server_only {

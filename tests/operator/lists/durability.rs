@@ -315,7 +315,7 @@ fn a_message_that_is_cancelled_after_a_restore_is_never_called_unsent() {
         0,
         "1 possibly sent",
     );
-    says(&world.command(&["report"]), 0, "may be missing");
+    says(&world.command(&["report"]), 0, "wrong vendor, day or type");
     let id: String = world
         .ask("inbox", "SELECT message_id FROM inbox")
         .expect("a message");
