@@ -27,11 +27,15 @@ pub struct Folder {
 impl Folder {
     /// `BENCH_DIR` puts it on another disk.
     pub fn new(vendor: SocketAddr, threads: usize) -> Self {
+        Self::with_program(&program(), vendor, threads)
+    }
+
+    pub fn with_program(program: &str, vendor: SocketAddr, threads: usize) -> Self {
         let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".into()))
             .expect("a folder");
         let this = Self {
             dir,
-            program: program(),
+            program: program.to_owned(),
         };
         this.command(&["init"]);
         let state = this

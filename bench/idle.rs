@@ -15,6 +15,8 @@ const TIME: Duration = Duration::from_secs(20);
 /// The looks that follow a commit have ended after this.
 const SETTLING: Duration = Duration::from_millis(1_500);
 const PERCENT_MAX: f64 = 0.3;
+/// About a tenth above the figure in `performance.md`.
+const MEGABYTES_MAX: f64 = 27.0;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Source {
@@ -68,7 +70,8 @@ fn without_a_source() {
 
     let (_, megabytes) = agent.usage();
     println!(
-        "idle: {percent:.2} % of a core, {megabytes:.0} MB; wake-ups a second: {}",
+        "idle: {percent:.2} % of a core, MB: {}; wake-ups a second: {}",
+        goal::at_most(megabytes, MEGABYTES_MAX),
         goal::at_most(wake_ups, 5.0)
     );
     agent.stop();

@@ -4,13 +4,19 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::folder::Folder;
+use crate::folder::{Folder, program};
+use crate::goal;
 use crate::sink::{sink, wait_total};
 
+/// About a tenth above the figure in `performance.md`.
+const THOUSANDS_MAX: f64 = 645.0;
+/// Relative to the program that `BENCH_BASELINE` names.
+const RATIO_MAX: f64 = 1.02;
+
 /// The instructions of a whole run that sends a backlog of this size.
-fn of_backlog(count: usize) -> f64 {
+fn of_backlog(program: &str, count: usize) -> f64 {
     let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::new(vendor, 5);
+    let folder = Folder::with_program(program, vendor, 5);
     folder.fill("backlog", count);
     let report = folder.dir.path().join("cachegrind");
     let agent = folder.counted_agent(&report);
@@ -24,9 +30,24 @@ fn of_backlog(count: usize) -> f64 {
         .expect("a total")
 }
 
-pub fn run() {
+fn of_a_message(program: &str) -> f64 {
     // The difference leaves out the start and the stop.
     let (few, many) = (500, 5_500);
-    let each = (of_backlog(many) - of_backlog(few)) / (many - few) as f64;
-    println!("instructions for each message of a backlog: {each:.0}");
+    (of_backlog(program, many) - of_backlog(program, few)) / (many - few) as f64
+}
+
+pub fn run() {
+    let each = of_a_message(&program());
+    println!(
+        "thousands of instructions for each message of a backlog: {}",
+        goal::at_most(each / 1_000.0, THOUSANDS_MAX)
+    );
+
+    if let Ok(baseline) = std::env::var("BENCH_BASELINE") {
+        let earlier = of_a_message(&baseline);
+        println!(
+            "relative to the baseline's {earlier:.0}: {}",
+            goal::at_most(each / earlier, RATIO_MAX)
+        );
+    }
 }

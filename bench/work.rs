@@ -10,6 +10,7 @@ use onceward_sandbox::{Options, Sandbox};
 use rusqlite::Connection;
 
 use crate::folder::Folder;
+use crate::goal;
 use crate::support::wait;
 use crate::trace::Work;
 
@@ -30,6 +31,29 @@ enum Setup {
     Reports,
     Limits,
     OwnFile,
+}
+
+/// The most system calls and syncs for a message, about a tenth above the figures in
+/// `performance.md`.
+struct Ceilings {
+    calls: f64,
+    syncs: f64,
+}
+
+impl Ceilings {
+    fn of(setup: Setup, is_lone: bool) -> Self {
+        let [calls, syncs] = match (is_lone, setup) {
+            (true, Setup::Plain) => [238.0, 3.3],
+            (true, Setup::Reports) => [301.0, 3.9],
+            (true, Setup::Limits) => [248.0, 3.3],
+            (true, Setup::OwnFile) => [474.0, 6.6],
+            (false, Setup::Plain) => [55.0, 0.47],
+            (false, Setup::Reports) => [60.0, 0.48],
+            (false, Setup::Limits) => [62.0, 0.48],
+            (false, Setup::OwnFile) => [59.0, 0.57],
+        };
+        Self { calls, syncs }
+    }
 }
 
 /// `BENCH_WORK` selects the cases whose names contain it. `BENCH_TRACE` names a file that gets the
@@ -114,7 +138,7 @@ fn count(name: &str, setup: Setup, is_lone: bool) {
         &std::fs::read_to_string(trace_file).expect("a trace"),
         &span,
     );
-    print(name, &work, messages);
+    print(name, &work, messages, &Ceilings::of(setup, is_lone));
 }
 
 fn now() -> f64 {
@@ -173,7 +197,7 @@ fn own_file(folder: &Folder) -> Connection {
     shop
 }
 
-fn print(name: &str, work: &Work, messages: u32) {
+fn print(name: &str, work: &Work, messages: u32, ceilings: &Ceilings) {
     let each = |total: u64| total as f64 / f64::from(messages);
     let list = |counts: &BTreeMap<String, u64>, unit: f64| {
         let mut counts = Vec::from_iter(counts.iter().filter(|(_, count)| each(**count) >= 0.05));
@@ -192,11 +216,14 @@ fn print(name: &str, work: &Work, messages: u32) {
         list(&work.wal_bytes, 1024.0)
     );
     println!(
-        "  calls {:.1}: {}",
-        each(work.calls.values().sum()),
+        "  calls {}: {}",
+        goal::at_most(each(work.calls.values().sum()), ceilings.calls),
         list(&work.calls, 1.0)
     );
-    println!("  syncs {:.2}", each(work.syncs()));
+    println!(
+        "  syncs {}",
+        goal::at_most(each(work.syncs()), ceilings.syncs)
+    );
     for (database, pages) in pages_by_owner(work) {
         println!(
             "  pages of {database} {:.1}: {}",
