@@ -410,7 +410,15 @@ fn put(
 
     tally.needs_reload |= done.needs_reload;
 
-    let mut previews = done.previews.iter().cloned();
+    let mut previews = done.previews.clone();
+    // A default stands in for an invalid key, so the request would be a wrong one.
+    if context.has_mistakes() {
+        for preview in previews.iter_mut().flatten() {
+            preview.request = None;
+        }
+    }
+
+    let mut previews = previews.into_iter();
     let numbered = numbers.into_iter().zip(&request.messages);
     for ((line, message), put) in numbered.zip(done.messages.clone()) {
         let line = (line > 0).then_some(line);
@@ -421,7 +429,7 @@ fn put(
             );
         }
 
-        // In a file, a vendor-specific payload is already its own preview.
+        // In a file, a payload for a built-in vendor is already its own preview.
         let preview = previews.next().flatten().filter(|preview| {
             preview.is_neutral
                 || preview.request.is_some()

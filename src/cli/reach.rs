@@ -56,6 +56,11 @@ impl Context {
         })
     }
 
+    /// Whether some of the settings are invalid, and have been left out.
+    pub fn has_mistakes(&self) -> bool {
+        self.mistakes.is_some()
+    }
+
     /// Whether an agent is listening on the socket.
     pub fn has_agent(&self) -> bool {
         UnixStream::connect(&self.settings.listen.socket).is_ok()

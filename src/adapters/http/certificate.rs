@@ -95,11 +95,26 @@ pub(super) fn findings(
         Demand::NotAsked | Demand::Answered => {}
     }
 
-    if let Some(ends_ms) = certificate.map(ClientCertificate::ends_ms)
-        && ends_ms - now_ms < WARNING_MS
-    {
+    let Some(certificate) = certificate else {
+        return findings;
+    };
+    if !certificate.is_for_clients() {
+        findings.push(Finding::Fault(
+            "`client_cert` is not for clients. Have it reissued with the extended key usage clientAuth".into(),
+        ));
+    }
+
+    let is_soon = |ends_ms: &i64| ends_ms - now_ms < WARNING_MS;
+    if is_soon(&certificate.ends_ms()) {
         findings.push(Finding::Warning(format!(
             "the client certificate expires on {}. Renew both files, and run `onceward reload`",
+            day(certificate.ends_ms())
+        )));
+    }
+    // The server may not need it, so this stops nothing.
+    if let Some(ends_ms) = certificate.issuers_end_ms().filter(is_soon) {
+        findings.push(Finding::Warning(format!(
+            "an intermediate certificate in `client_cert` is valid only until {}. Replace it",
             day(ends_ms)
         )));
     }

@@ -1,11 +1,11 @@
 //! Settings of `type = "http"` that are valid, but do not do what they seem to. No text here quotes
 //! a secret or a URL.
 
-use super::HttpSettings;
 use super::auth::Scheme;
 use super::headers::Source;
 use super::matching::Verdict;
 use super::template::{Escaping, Recognised, Target, Template};
+use super::{HttpSettings, LookUpSettings};
 use crate::base::text::pattern::{captures, is_match};
 
 pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
@@ -16,6 +16,18 @@ pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
     doubts.extend(other_charsets(settings));
     doubts.extend(encoded_twice(settings));
 
+    if settings.lookup_lacks_headers()
+        && settings
+            .lookup
+            .as_ref()
+            .is_some_and(LookUpSettings::can_resend)
+    {
+        doubts.push(
+            "`lookup.never_received` is ignored, because a lookup lacks the headers that depend on a message, \
+             and so may miss one that the vendor has"
+                .into(),
+        );
+    }
     if settings.certificate.is_some() && !url.starts_with("https://") {
         doubts.push("`client_cert` is not used for messages, because `url` is not https".into());
     }
@@ -49,7 +61,11 @@ fn dropped_defaults(settings: &HttpSettings) -> Option<String> {
 /// `not_sent` with the defaults that it has dropped, and `denied`, as they can be pasted.
 fn both_rules(settings: &HttpSettings) -> String {
     let [_, not_sent, rejected, accepted] = settings.rules();
-    let is_free = |status: &u16| !rejected.covers(*status) && !accepted.covers(*status);
+    let is_free = |status: &u16| {
+        let mut bare = rejected.bare_statuses().chain(accepted.bare_statuses());
+        let is_a_decline = *status == 403 && rejected.naming(403).covers(403);
+        !is_a_decline && !bare.any(|bare| bare == *status)
+    };
 
     let mut rules = not_sent.show_rules();
     if is_free(&429) && !not_sent.bare_statuses().any(|bare| bare == 429) {

@@ -90,7 +90,16 @@ impl<'a> Encoder<'a> {
     ) -> Result<Vec<Header<'a>>, Outcome> {
         let mut headers = self.common_headers(request)?;
         let common = headers.len();
-        headers.push(("Content-Type", self.settings.content_type.as_str().into()));
+
+        // Some servers refuse an empty body that claims to be JSON.
+        let has_no_body = self
+            .settings
+            .body
+            .as_ref()
+            .is_some_and(|body| body.source().is_empty());
+        if !has_no_body || self.settings.has_content_type {
+            headers.push(("Content-Type", self.settings.content_type.as_str().into()));
+        }
 
         for (name, value) in &prepared.headers {
             // A signature has set `webhook-id` already.

@@ -110,14 +110,18 @@ impl Login {
         if fields.is_empty() {
             return lack;
         }
-        format!("{lack}; its fields are {}", fields.join(", "))
+        format!(
+            "{lack}, which has {}; check the credentials, and `token`",
+            fields.join(", ")
+        )
     }
 }
 
 /// Collects the pointers to the fields of an object, and of the objects in it.
 fn list_fields(json: &Value, parent: &str, fields: &mut Vec<String>) {
     for (name, value) in json.as_object().into_iter().flatten() {
-        if !identifier::is_plain(name) {
+        // A name with a digit could itself be a token.
+        if !identifier::is_plain(name) || name.contains(char::is_numeric) {
             continue;
         }
 

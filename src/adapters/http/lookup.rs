@@ -93,6 +93,11 @@ impl LookUpSettings {
         ]
     }
 
+    pub(super) fn can_resend(&self) -> bool {
+        let [.., never_received] = self.rules();
+        !never_received.is_empty()
+    }
+
     /// Whether a response that matches no rule means "not found". Without a `never_received` rule,
     /// any JSON does, such as an empty list. A portal's HTML page never does.
     pub(super) fn means_not_found(&self, answer: &Answer) -> bool {
@@ -128,6 +133,7 @@ impl LookUpSettings {
 
         let (status, vendor_ref) = match verdict {
             Verdict::Accepted => (Status::Sent, body.field(destination.vendor_ref.as_deref())),
+            Verdict::NeverReceived if destination.lookup_lacks_headers() => return None,
             Verdict::NeverReceived => (Status::Pending, None),
             _ => (Status::Failed, None),
         };

@@ -16,7 +16,7 @@ use crate::model::recipient::Region;
 
 const MASK: &str = "****";
 /// So many bytes in a row that also stand in a secret count as an echo of it.
-pub(super) const ECHO_BYTES: usize = 8;
+const ECHO_BYTES: usize = 8;
 /// A shorter recipient is no phone number or address, and would match by chance.
 const RECIPIENT_BYTES_MIN: usize = 5;
 const NUMBER_DIGITS_MIN: usize = 7;
@@ -41,7 +41,23 @@ pub(super) fn secrets(text: &str, secrets: &[String]) -> String {
         // A header's secret may begin with a word such as Bearer.
         let credential = secret.rsplit(' ').next().unwrap_or_default();
 
-        for spelling in [secret, credential].into_iter().flat_map(spellings) {
+        // In base64, a secret's spelling depends on its offset in the encoded text.
+        let shifted = [1, 2].map(|skip| {
+            credential
+                .as_bytes()
+                .get(skip..)
+                .filter(|rest| rest.len() >= ECHO_BYTES)
+        });
+        let shifted = shifted
+            .into_iter()
+            .flatten()
+            .map(|rest| STANDARD_NO_PAD.encode(rest));
+
+        for spelling in [secret, credential]
+            .into_iter()
+            .flat_map(spellings)
+            .chain(shifted)
+        {
             let spelling = spelling.to_ascii_lowercase().into_bytes();
             let length = spelling.len().clamp(1, ECHO_BYTES);
             parts.extend(spelling.windows(length).map(<[u8]>::to_vec));
@@ -121,6 +137,7 @@ mod tests {
             ("<b>a&#x2f;b+c&amp;d=0123456789</b>", "<b>****</b>"),
             ("YS9iK2MmZD0wMTIzNDU2Nzg5", "****"),
             ("키 a/b+c&d=01… 없음", "키 ****… 없음"),
+            ("dXNlcjphL2IrYyZkPTAxMjM0NTY3ODk=", "dXNlcjph****k="),
             ("PIN7 is wrong", "**** is wrong"),
             ("nothing here", "nothing here"),
         ] {

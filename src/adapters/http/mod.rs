@@ -38,7 +38,7 @@ pub use self::lookup::LookUpSettings;
 use self::lookup_probe::LookupProbe;
 pub use self::matching::Match;
 pub(crate) use self::registration::TYPE;
-pub(crate) use self::rules::lacks_route;
+pub(crate) use self::rules::is_from_proxy;
 use self::session::Session;
 pub use self::settings::HttpSettings;
 use self::template::ENCODED;

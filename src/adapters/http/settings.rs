@@ -21,9 +21,6 @@ use crate::settings::reader::{Section, wrong};
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{duration, text, unless_empty, whole};
 
-/// Rules that behave like the defaults of `not_sent` and `denied`, for advice.
-const DEFAULT_REFUSALS: &str = "not_sent = { status = [429] } and denied = { status = [401, 403] }";
-
 /// `type = "http"`
 #[derive(Clone, PartialEq, Debug)]
 pub struct HttpSettings {
@@ -55,6 +52,8 @@ pub struct HttpSettings {
     pub(super) vendor_code: Option<String>,
     /// The verdicts whose rules the settings give, instead of leaving them at the default.
     written_rules: Vec<Verdict>,
+    /// Whether the settings give `content_type`.
+    pub(super) has_content_type: bool,
     pub(super) written_headers: Written,
     url_template: Option<Template>,
     pub(super) certificate: Option<CertificateSettings>,
@@ -96,6 +95,7 @@ impl HttpSettings {
                 as usize,
             idempotency_header: section.get("idempotency_header", "''", header_name_or_none),
             idempotency_window: section.get("idempotency_window", "'5m'", duration("1s", "30d")),
+            has_content_type: section.has("content_type"),
             headers: headers.values,
             written_headers: headers.written,
             url_template: read_url(section, scope),
@@ -149,6 +149,14 @@ impl HttpSettings {
     /// Whether a template reads phone numbers, which ingest has not normalised.
     pub(crate) fn reads_numbers_late(&self) -> bool {
         self.neutral.is_none() && self.templates().any(|template| template.reads_numbers)
+    }
+
+    /// Whether a lookup lacks some of a message's headers. Its "not found" then proves nothing,
+    /// because such a header may choose the user or the account.
+    pub(super) fn lookup_lacks_headers(&self) -> bool {
+        self.written_headers
+            .templates()
+            .any(Template::needs_message)
     }
 
     pub(crate) fn client_cert(&self) -> Option<&Path> {
@@ -276,9 +284,21 @@ fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
     {
         let one = one.verdict.key();
         let other = other.verdict.key();
+        let without_it = |defaults: &[u16]| {
+            let others = defaults.iter().filter(|default| **default != status);
+            Vec::from_iter(others.map(u16::to_string)).join(", ")
+        };
+        let example = if matches!(status, 401 | 403 | 429) {
+            format!(
+                ", as with not_sent = {{ status = [{}] }} and denied = {{ status = [{}] }}",
+                without_it(&[429]),
+                without_it(&[401, 403])
+            )
+        } else {
+            String::new()
+        };
         let what = format!(
-            "status {status} matches both {one} and {other}; set both rules explicitly, and list the status in only one. \
-             Write not_sent and denied together; their defaults equal {DEFAULT_REFUSALS}"
+            "status {status} matches both {one} and {other}; set both rules explicitly, and list the status in only one{example}"
         );
         section.problem(if section.has(one) { one } else { other }, what);
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::auth::{Request, Scheme};
 use super::encode::Encoder;
 use super::headers::Source;
-use super::masking::{self, ECHO_BYTES};
+use super::masking;
 use super::template::url;
 use crate::model::message::Message;
 use crate::net::client::Answer;
@@ -101,6 +101,7 @@ fn secrets(encoder: Encoder<'_>, message: &Message, token: Option<&Secret>) -> V
     let mut all = Vec::from_iter(named.map(|secret| secret.reveal().to_owned()));
     all.extend(settings.auth.iter().flat_map(Scheme::secrets));
 
+    let of_message = encoder.prepare(message).map(|prepared| prepared.headers);
     for (name, value) in &settings.headers {
         match settings.written_headers.source(name, value) {
             Source::Secret => all.push(value.reveal().to_owned()),
@@ -108,18 +109,16 @@ fn secrets(encoder: Encoder<'_>, message: &Message, token: Option<&Secret>) -> V
             Source::Template(template) if !template.needs_message() => {
                 all.extend(template.fill_secrets(&settings.secrets).ok());
             }
+            Source::Template(template) if template.has_secrets() => {
+                let rendered = of_message.iter().flatten().filter(|(one, _)| one == name);
+                all.extend(rendered.map(|(_, value)| value.clone()));
+            }
             Source::Template(_) | Source::Text => {}
         }
     }
 
-    // A short value, such as that of `format=json`, is no key.
     let marked_url = encoder.marked_url(message).unwrap_or_default();
-    let literals = url::literals(&marked_url).into_iter();
-    all.extend(
-        literals
-            .filter(|one| one.len() >= ECHO_BYTES)
-            .map(str::to_owned),
-    );
+    all.extend(url::literals(&marked_url).into_iter().map(str::to_owned));
     all
 }
 

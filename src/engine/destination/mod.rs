@@ -8,7 +8,7 @@
 //! |---|---|---|
 //! | link | connecting or logging in fails | a *probe*, a login or a harmless request without a message |
 //! | account (`account.rs`) | the vendor denies the account | one message |
-//! | outcomes (`unknown.rs`) | consecutive outcomes are unknown, or a proxy's 404 | one message, of another kind if possible |
+//! | outcomes (`unknown.rs`) | consecutive outcomes are unknown, or a proxy's rejections | one message, of another kind if possible |
 //! | one per kind (`unknown.rs`) | only that kind has unknown outcomes | one message of that kind |
 //!
 //! Operators see the destination as CLOSED while one of the first three has tripped. Requests that
@@ -237,8 +237,8 @@ impl Destination {
                 self.polls.count_accepted();
                 self.succeeded(kind, now);
             }
-            Outcome::Rejected { reason, .. } if http::lacks_route(reason) => {
-                self.learn_no_route(kind, began, reason, now);
+            Outcome::Rejected { reason, .. } if http::is_from_proxy(reason) => {
+                self.learn_proxys_rejection(kind, began, reason, now);
             }
             Outcome::Rejected { .. } => self.succeeded(kind, now),
             Outcome::Unknown { reason, .. } => self.learn_unknown(kind, began, reason, now),

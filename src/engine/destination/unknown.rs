@@ -7,8 +7,8 @@
 //! be just one kind of message, so a trial prefers another kind. If that succeeds, the destination
 //! opens, and a kind that keeps failing gets a breaker of its own.
 //!
-//! A proxy that answers 404 during a deployment would fail the whole queue in the same way. Those
-//! rejections count for the destination's breaker, too.
+//! A proxy that answers 404 during a deployment, or refuses the client certificate, would fail the
+//! whole queue in the same way. Those rejections count for the destination's breaker, too.
 
 use std::time::{Duration, Instant};
 
@@ -126,8 +126,8 @@ impl Destination {
         }
     }
 
-    /// Records a 404 that probably comes from a proxy. It says nothing about the message's kind.
-    pub(super) fn learn_no_route(
+    /// Records a rejection that probably comes from a proxy. It says nothing about the message's kind.
+    pub(super) fn learn_proxys_rejection(
         &mut self,
         kind: &str,
         began: Instant,

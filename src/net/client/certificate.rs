@@ -8,8 +8,10 @@ use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SigningKey};
-use x509_cert::Certificate;
+use x509_cert::der::oid::db::rfc5280::{ANY_EXTENDED_KEY_USAGE, ID_KP_CLIENT_AUTH};
 use x509_cert::der::{Decode, Encode};
+use x509_cert::ext::pkix::ExtendedKeyUsage;
+use x509_cert::{Certificate, TbsCertificate};
 
 use crate::base::clock;
 
@@ -20,6 +22,9 @@ pub(crate) struct Chain {
     issuers: Vec<Vec<u8>>,
     starts_ms: i64,
     ends_ms: i64,
+    /// When the first of the other certificates expires.
+    issuers_end_ms: Option<i64>,
+    is_for_clients: bool,
 }
 
 impl Chain {
@@ -42,7 +47,8 @@ impl Chain {
             let certificate = Certificate::from_der(certificate).map_err(|_| invalid())?;
             parsed.push(certificate.tbs_certificate);
         }
-        let own = parsed.first().ok_or_else(invalid)?;
+        let (own, others) = parsed.split_first().ok_or_else(invalid)?;
+        let end_ms = |one: &TbsCertificate| clock::ms(one.validity.not_after.to_unix_duration());
 
         Ok(Self {
             public_key: own
@@ -51,9 +57,21 @@ impl Chain {
                 .map_err(|_| invalid())?,
             issuers: Vec::from_iter(parsed.iter().flat_map(|one| one.issuer.to_der())),
             starts_ms: clock::ms(own.validity.not_before.to_unix_duration()),
-            ends_ms: clock::ms(own.validity.not_after.to_unix_duration()),
+            ends_ms: end_ms(own),
+            issuers_end_ms: others.iter().map(end_ms).min(),
+            is_for_clients: is_for_clients(own),
             certificates,
         })
+    }
+}
+
+/// Whether a certificate allows the use by a client, or limits no use.
+fn is_for_clients(certificate: &TbsCertificate) -> bool {
+    match certificate.get::<ExtendedKeyUsage>() {
+        Ok(Some((_, ExtendedKeyUsage(uses)))) => {
+            uses.contains(&ID_KP_CLIENT_AUTH) || uses.contains(&ANY_EXTENDED_KEY_USAGE)
+        }
+        _ => true,
     }
 }
 
@@ -101,6 +119,14 @@ impl ClientCertificate {
     /// When it expires, in UTC milliseconds.
     pub(crate) fn ends_ms(&self) -> i64 {
         self.chain.ends_ms
+    }
+
+    pub(crate) fn issuers_end_ms(&self) -> Option<i64> {
+        self.chain.issuers_end_ms
+    }
+
+    pub(crate) fn is_for_clients(&self) -> bool {
+        self.chain.is_for_clients
     }
 
     /// Fails outside the certificate's period. A server might find that out only after it has read

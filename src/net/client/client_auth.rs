@@ -134,6 +134,11 @@ fn read_verdict(
 
 impl ResolvesClientCert for ClientAuth {
     fn resolve(&self, issuers: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        // The certificate is for the vendor alone.
+        if guard::is_to_proxy() {
+            return None;
+        }
+
         let demand = match &self.certificate {
             None => Demand::Unanswered,
             Some(ours) if issuers.is_empty() || ours.has_issuer_among(issuers) => Demand::Answered,

@@ -176,6 +176,11 @@ pub(super) fn is_probe() -> bool {
     wire(|w| w.probe)
 }
 
+/// Whether the connection that is being opened leads to a proxy.
+pub(super) fn is_to_proxy() -> bool {
+    wire(|w| w.depth > 1)
+}
+
 /// A copy of `details` whose timeout begins now.
 pub(super) fn with_timeout<'a>(
     details: &ConnectionDetails<'a>,

@@ -46,8 +46,9 @@ pub(super) fn advise_after_probe(operator: &Operator, problem: &mut Problem) {
         } else {
             "once it runs"
         };
-        problem.action =
-            format!("The agent tries again {when}, and `onceward status` shows the result");
+        problem.action = format!(
+            "The agent tries again {when}, and `onceward status` shows the result. If no message is queued, test it with --send-to NUMBER"
+        );
     }
 }
 

@@ -33,11 +33,14 @@ fn foreign_syntax(kind: &str) -> Option<&'static str> {
         );
     }
 
-    // `order.*` is the usual pattern for kinds such as `order.shipped`.
-    if is_match!(r"[%?\[\]{}\\]|^\^|\$$|\.\+|(^|[^a-z])\.\*", kind) {
+    if is_match!(r"[%?\[\]{}\\]|^\^|\$$|\.\+|(^|[_-])\.\*", kind) {
         return Some(
             "probably never applies, because the only wildcard is *. Any other character stands for itself",
         );
     }
-    None
+
+    // Kinds with dots, such as `order.shipped`, are usually in lower case.
+    is_match!(r"[A-Z]\.\*", kind).then_some(
+        "applies only to kinds that have this dot, because `kind` is no regular expression. If yours do not, remove it",
+    )
 }

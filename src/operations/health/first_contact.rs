@@ -155,9 +155,11 @@ impl BeginContact {
         } else {
             ""
         };
+        // A template's error is a sentence of its own.
+        let colon = if why.starts_with("the ") { ":" } else { "" };
         Refusal::new(
             Kind::BadData,
-            format!("the test message is invalid: {field} {why}{advice}"),
+            format!("the test message is invalid: {field}{colon} {why}{advice}"),
         )
     }
 }
@@ -169,7 +171,12 @@ fn log_in(destination: &DestinationSettings, verdicts: &mut Verdicts) -> Option<
     let (text, findings) = match probed {
         Ok(probed) => probed,
         Err(why) => {
-            verdicts.add(Grade::Bad, LOGIN, reason::detail(&why));
+            let why = reason::detail(&why);
+            verdicts.add(
+                Grade::Bad,
+                LOGIN,
+                why.strip_prefix("login: ").unwrap_or(why),
+            );
             return None;
         }
     };
@@ -292,6 +299,7 @@ impl Request for FollowContact {
             let cancel = Change {
                 action: Action::Cancel,
                 messages: vec![self.message_id.clone()],
+                note: Some("a test message that `check` could not send".into()),
                 ..Change::default()
             };
             if cancel.answer(operator, who)?.changed == 0 {

@@ -32,6 +32,11 @@ fn each_doubtful_setting_gets_one_warning_and_a_sound_one_none() {
             "",
         ),
         ("", "not_sent = { status = [401, 403, 429, 503] }", ""),
+        (
+            "",
+            "not_sent = { status = [503] }\nrejected = { status = ['4xx'], json = '/a', equals = [1] }",
+            "{ status = [429] }] and denied = { status = [401, 403] }",
+        ),
         ("", "not_sent = []", ""),
         ("", DECLINE, ""),
         (
@@ -94,7 +99,7 @@ fn a_route_that_probably_never_applies_gets_a_warning() {
         "ORDER_READY",
         "ORDER_*_LATE",
     ];
-    let sound = ["ORDER_*", "*_LATE", "order.*", "예약 안내"];
+    let sound = ["ORDER_*", "*_LATE", "order.*", "v2.*", "예약 안내"];
 
     let routes = sound.iter().chain(&doubtful);
     let routes = String::from_iter(

@@ -85,8 +85,16 @@ fn korean_text_passes_an_nginx_that_demands_a_certificate() {
             "{said}"
         );
 
+        for number in 0..30 {
+            world.insert(&format!("refused-{number}"));
+        }
+        let agent = world.start();
+        assert!(super::wait_until_closed(&world).contains("refuses the client certificate"));
+        agent.stop();
+        assert!(world.count("PENDING") >= 15);
+
         super::edit_settings(&world, &keys("stranger"), "ca_file = 'server.pem'");
-        let said = world.exits(0, &["check", "gateway"]);
+        let said = world.command(&["check", "gateway"]).text();
         assert!(said.contains("asks for a client certificate"), "{said}");
     }
 }

@@ -27,7 +27,7 @@ denied-prefix = +82109
 group = smsbox
 bearerbox-host = 127.0.0.1
 sendsms-port = 13013
-immediate-sendsms-reply = true
+immediate-sendsms-reply = IMMEDIATE
 
 group = sendsms-user
 username = shop
@@ -96,10 +96,23 @@ fn kannel_sends_korean_text_and_reports_delivery_and_failure() {
         return;
     }
 
+    send_through_kannel("true", "SENT");
+}
+
+#[test]
+#[ignore = "needs Kannel, user namespaces and ip"]
+fn kannel_rejects_a_number_without_a_route() {
+    if is_isolated() {
+        send_through_kannel("false", "FAILED");
+    }
+}
+
+/// Sends to a good number, and to one without a route, whose message must get `bad_status`.
+fn send_through_kannel(replies_at_once: &str, bad_status: &str) {
     let world = world_with_recipe("Kannel", str::to_owned);
     write_secret(&world, "kannel.password", "p&ss");
     write_secret(&world, "kannel.hook", "0123456789abcdef0123456789abcdef");
-    world.write("kannel.conf", KANNEL);
+    world.write("kannel.conf", &KANNEL.replace("IMMEDIATE", replies_at_once));
 
     let program = |name: &str, arguments: &[&str]| {
         let mut command = Command::new(name);
@@ -123,15 +136,15 @@ fn kannel_sends_korean_text_and_reports_delivery_and_failure() {
     let bad = insert(&world, "kannel", "01098765432", &json!({ "text": text }));
     let _agent = world.start();
 
-    wait("both are reported", || {
-        [&good, &bad]
-            .iter()
-            .all(|id| world.status(id) == "SENT" && !column(&world, id, "delivery").is_empty())
+    wait("the delivery is reported", || {
+        world.status(&good) == "SENT" && column(&world, &good, "delivery") == "DELIVERED"
     });
-    assert_eq!(
-        [&good, &bad].map(|id| column(&world, id, "delivery")),
-        ["DELIVERED", "UNDELIVERED"]
-    );
+    wait_for_status(&world, &bad, bad_status);
+    if bad_status == "SENT" {
+        wait("the failure is reported", || {
+            column(&world, &bad, "delivery") == "UNDELIVERED"
+        });
+    }
 
     wait("the SMSC has printed the text", || {
         !texts_at_smsc(&world).is_empty()

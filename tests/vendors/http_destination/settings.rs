@@ -58,6 +58,14 @@ fn unsafe_and_ineffective_settings_are_refused() {
         ("secrets.key = 'env:A'", "requires a body"),
         ("payload = 'neutral'", "requires a body"),
         ("body = '{{ text }}'", "requires payload"),
+        (
+            "rejected = { status = [403] }",
+            "[429] } and denied = { status = [401] }",
+        ),
+        (
+            "headers.X-Text = '{{ recipient }}:{{ text }}'",
+            "requires payload",
+        ),
         ("method = 'PUT'", "nginx repeat"),
         ("headers.Authorization = 'Bearer hunter2'", "auth.bearer"),
         ("headers.X-Api-Key = '{{.text}}'", "not a valid template"),

@@ -68,6 +68,9 @@ fn a_dry_run_shows_the_request_without_secrets_or_the_number() {
 
     edit_settings(&world, "seven", "eight");
     assert!(world.exits(0, &dry_run).contains("onceward reload"));
+
+    edit_settings(&world, "| digits", "| digitz");
+    assert!(!world.command(&dry_run).text().contains("POST"));
     assert!(receiver.requests().is_empty());
 }
 

@@ -137,8 +137,9 @@ fn a_value_that_would_change_on_its_way_parks_the_message() {
     let parked = [
         (
             insert("1", "123456789012345678901234", "1"),
-            "too many digits",
+            "write it as a string",
         ),
+        (insert("7", "1", "10.50"), "write it as a string"),
         (insert("2", "null", "1"), "not allowed"),
         (insert("3", "1", "[1]"), "not allowed"),
         (
@@ -164,6 +165,7 @@ fn a_value_that_would_change_on_its_way_parks_the_message() {
         "/v1/18446744073709551615/cancel?a=1&q=true&r=true&z=2"
     );
     assert_eq!(head.header("Content-Length"), Some("0"));
+    assert_eq!(head.header("Content-Type"), None);
 }
 
 #[test]
@@ -181,6 +183,11 @@ fn only_the_path_and_the_query_can_be_templates() {
             "https://d.example/{{ recipent }}",
             "unknown variable recipent",
         ),
+        (
+            "https://d.example/{{payload.order-id}}",
+            "unknown variable id",
+        ),
+        ("https://d.example/한글/{{ kind }}", "cannot have"),
         ("https://d.example/?t={{ text }}", "neutral"),
     ] {
         let text = format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = '{url}'");
@@ -256,4 +263,40 @@ fn a_rendered_url_is_neither_logged_nor_stored_and_a_lookup_omits_the_messages_h
             "{file:?}"
         );
     }
+}
+
+#[test]
+fn a_lookup_without_the_messages_headers_never_causes_a_resend() {
+    let receiver = Receiver::start(|head, _| match head.method.as_str() {
+        "POST" => Answer::json(500, "{}"),
+        _ => Answer::json(404, "{}"),
+    });
+    let keys = format!(
+        "headers.X-User = '{{{{ recipient }}}}'
+         lookup = {{ url = '{}/{{message_id}}', never_received = {{ status = [404] }}, never_received_after = '1s' }}",
+        receiver.url
+    );
+    let world = world_for(&receiver.url, &keys);
+    let id = world.insert("1");
+    let count = |method: &str| {
+        let is_about_it = |head: &Head| head.path().ends_with(&id) || head.method == "POST";
+        let requests = receiver.requests();
+        requests
+            .iter()
+            .filter(|(head, _)| head.method == method && is_about_it(head))
+            .count()
+    };
+
+    let _agent = world.start();
+    wait("it was looked up three times", || {
+        world.skip(std::time::Duration::from_secs(30));
+        count("GET") >= 3 || count("POST") > 1
+    });
+    assert_eq!(count("POST"), 1);
+    assert!(
+        world
+            .command(&["check", "gateway"])
+            .out
+            .contains("`lookup.never_received` is ignored")
+    );
 }

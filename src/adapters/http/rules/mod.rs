@@ -28,7 +28,9 @@ use crate::net::pace;
 
 const REDIRECTED: &str = "redirected, not followed; set `url` to the new address";
 
-/// The detail of a rejection that probably comes from a proxy, and not from the vendor.
+/// The details of rejections that probably come from a proxy, and not from the vendor.
+const NO_CERTIFICATE: &str =
+    "status 400 from nginx: it refuses the client certificate; check `client_cert`";
 const NO_ROUTE: &str =
     "status 404 without JSON: `url` may be wrong, or a proxy has no route to the vendor";
 
@@ -115,8 +117,23 @@ fn overrules_defaults(all_rules: [RuleSet<'_>; 4], status: u16, body: &Body) -> 
 
 /// Whether a rejection that [`read`] has just returned probably concerns the destination, and not
 /// the message. `Outcome` is public and cannot gain a field for this.
-pub(crate) fn lacks_route(reason: &str) -> bool {
-    reason.ends_with(NO_ROUTE)
+pub(crate) fn is_from_proxy(reason: &str) -> bool {
+    [NO_ROUTE, NO_CERTIFICATE].contains(&reason::detail(reason))
+}
+
+/// Recognises the rejections that [`is_from_proxy`] is about, and returns their detail.
+fn proxys_rejection(settings: &HttpSettings, answer: &Answer, body: &Body) -> Option<&'static str> {
+    let [.., accepted] = settings.rules();
+    let is_json = body.json.as_ref().is_some_and(|json| !json.is_number());
+    let is_about_certificate =
+        |text: &str| text.contains("SSL certificate") && text.contains("<title>400 ");
+
+    match answer.status {
+        404 if is_json || settings.is_written(Verdict::Rejected) => None,
+        404 if !accepted.is_match(404, body) => Some(NO_ROUTE),
+        400 if body.text.as_deref().is_some_and(is_about_certificate) => Some(NO_CERTIFICATE),
+        _ => None,
+    }
 }
 
 /// Says which rule decides about a response.
@@ -171,8 +188,13 @@ fn outcome(
         } else {
             String::new()
         };
+        let whose = if settings.is_written(verdict) {
+            "settings"
+        } else {
+            "default rules"
+        };
         format!(
-            "status {status}{rule}{own}, which the settings list as {}",
+            "status {status}{rule}{own}, which the {whose} list as {}",
             verdict.key()
         )
     };
@@ -185,16 +207,7 @@ fn outcome(
             };
         }
         Verdict::Rejected => {
-            let [.., accepted] = settings.rules();
-            let is_from_proxy = status == 404
-                && body.json.is_none()
-                && !settings.is_written(verdict)
-                && !accepted.is_match(status, body);
-            let detail = if is_from_proxy {
-                NO_ROUTE.to_owned()
-            } else {
-                why()
-            };
+            let detail = proxys_rejection(settings, answer, body).map_or_else(why, str::to_owned);
             return Outcome::Rejected {
                 reason: ReasonCode::VendorRejected.with(detail),
                 code,

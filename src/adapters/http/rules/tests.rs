@@ -416,7 +416,14 @@ fn only_a_404_without_json_that_the_default_rejects_is_taken_for_a_proxys() {
         ("", 404, "not found", true),
         ("", 404, "", true),
         ("", 404, r#"{"error":"no such user"}"#, false),
+        ("", 404, "404", true),
         ("", 400, "bad", false),
+        (
+            "",
+            400,
+            "<title>400 The SSL certificate error</title>",
+            true,
+        ),
         (
             "rejected = { status = [400, 404, 422] }",
             404,
@@ -429,7 +436,7 @@ fn only_a_404_without_json_that_the_default_rejects_is_taken_for_a_proxys() {
         else {
             panic!("{rules} {status}")
         };
-        assert_eq!(lacks_route(&reason), is_proxys, "{rules} {status} {body}");
+        assert_eq!(is_from_proxy(&reason), is_proxys, "{rules} {status} {body}");
     }
 }
 

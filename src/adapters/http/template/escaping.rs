@@ -102,20 +102,13 @@ pub(super) fn insert(output: &mut Output, value: &Value, target: Target) -> Resu
 
 /// A value for a URL or a header, where it usually identifies something.
 fn exact_text(value: &Value) -> Result<String, Error> {
-    /// Above this, a float has lost some of the digits that the payload had.
-    const EXACT_MAX: f64 = (1_u64 << 53) as f64;
-
     match value.kind() {
         // As in `marked`, marks would be escaped twice.
         ValueKind::String if value.as_str().is_some_and(|text| text.contains(MARKS)) => {
             Err(ErrorKind::BadSerialization.into())
         }
-        ValueKind::Number
-            if !value.is_integer()
-                && !f64::try_from(value.clone()).is_ok_and(|number| number.abs() < EXACT_MAX) =>
-        {
-            Err(BadInput::Inexact.into())
-        }
+        // A float has lost its spelling, and perhaps some digits.
+        ValueKind::Number if !value.is_integer() => Err(BadInput::Inexact.into()),
         ValueKind::String | ValueKind::Number => Ok(value.to_string()),
         ValueKind::Bool => Ok(value.is_true().to_string()),
         _ => Err(ErrorKind::BadSerialization.into()),

@@ -21,7 +21,9 @@ pub(super) enum BadInput {
     Escaped,
     #[error("the value is not an integer")]
     NotInteger,
-    #[error("the number has too many digits to be read exactly; write it as a string")]
+    #[error(
+        "a fraction or a very long number would not arrive as it is written; write it as a string"
+    )]
     Inexact,
     #[error("the value is not a number")]
     NotNumber,

@@ -24,6 +24,7 @@ use crate::settings::secret::Secret;
 
 /// The name of a template in its own environment.
 const NAME: &str = "body";
+const EVERYDAY_WORDS: [&str; 3] = ["kind", "class", "priority"];
 const HEADER_BYTES_MAX: usize = 4_096;
 
 /// Why a message cannot be rendered.
@@ -90,7 +91,7 @@ impl Template {
         Ok(template)
     }
 
-    /// Compiles a text if it parses, and uses variables that are all ours.
+    /// Compiles a text if it parses, and uses one of our variables.
     pub(crate) fn recognise(
         source: &str,
         target: Target,
@@ -107,11 +108,15 @@ impl Template {
             Ok(template) => template,
             Err(why) => return Ok(Recognised::Literal(why)),
         };
-        let unknown = template.variables.iter();
-        if let Some(why) = unknown
+
+        // Beside an unknown name, an everyday word is more likely a part of the vendor's own template.
+        let names = || template.variables.iter().map(String::as_str);
+        let is_clearly_ours =
+            names().any(|name| scope.check_name(name).is_ok() && !EVERYDAY_WORDS.contains(&name));
+        let unknown = names()
             .filter_map(|name| scope.check_name(name).err())
-            .min()
-        {
+            .min();
+        if let Some(why) = unknown.filter(|_| !is_clearly_ours) {
             return Ok(Recognised::Literal(why));
         }
 
@@ -173,6 +178,10 @@ impl Template {
         self.variables.iter().any(|name| name != "secrets")
     }
 
+    pub(crate) fn has_secrets(&self) -> bool {
+        self.variables.contains("secrets")
+    }
+
     /// Whether it names this secret.
     pub(crate) fn uses_secret(&self, name: &str) -> bool {
         let paths = self.compiled().undeclared_variables(true);
@@ -202,10 +211,7 @@ impl Template {
             )),
             Ok(marked) if !self.source.contains("{%") => match self.finish(marked) {
                 // The sample's own values are harmless.
-                Err(what)
-                    if self.variables.contains("secrets")
-                        && !matches!(self.target, Target::Body(_)) =>
-                {
+                Err(what) if self.has_secrets() && !matches!(self.target, Target::Body(_)) => {
                     Err(format!("{what}. The cause may be in one of its secrets"))
                 }
                 finished => finished.map(drop),

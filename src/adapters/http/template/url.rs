@@ -13,6 +13,7 @@ use super::escaping::{END, TEXT};
 /// Servers refuse longer request lines, often with a status that no rule lists.
 const BYTES_MAX: usize = 8_000;
 const MASK: &str = "****";
+const KEY_BYTES_MIN: usize = 6;
 
 /// The scheme, host and port of a URL or of its template.
 pub(crate) fn origin(url: &str) -> &str {
@@ -41,9 +42,9 @@ pub(super) fn finish(marked: &str) -> Result<String, String> {
             url.len()
         ));
     }
-    if url.contains('#') || url.parse::<Uri>().is_err() {
+    if url.contains('#') || !url.is_ascii() || url.parse::<Uri>().is_err() {
         return Err(
-            "has a character that a URL cannot have, such as a space or #; percent-encode it"
+            "has a character that a URL cannot have, such as a space, # or Korean; percent-encode it"
                 .into(),
         );
     }
@@ -97,9 +98,15 @@ fn literal_values(marked: &str) -> Vec<Range<usize>> {
     found
 }
 
-/// The literal values of a marked URL's query.
+/// The literal values of a marked URL's query. A short one, as in `format=json`, could also be an
+/// ordinary word, so it comes with its `=`.
 pub(crate) fn literals(marked: &str) -> Vec<&str> {
-    Vec::from_iter(literal_values(marked).into_iter().map(|at| &marked[at]))
+    let widen = |at: Range<usize>| match marked[..at.start].ends_with('=') {
+        _ if at.len() >= KEY_BYTES_MIN => Some(&marked[at]),
+        true => Some(&marked[at.start - 1..at.end]),
+        false => None,
+    };
+    Vec::from_iter(literal_values(marked).into_iter().filter_map(widen))
 }
 
 /// A marked URL without its marks, and with its literal query values masked.
