@@ -3,16 +3,18 @@
 //! A change that could send a message twice, or that affects every message, is first requested as a
 //! dry run. Its result, the *plan*, decides whether the operator must confirm.
 
+use std::cell::Cell;
 use std::io::IsTerminal;
 
 use super::filter::{self, FilterArgs};
 use super::print::errln;
 use super::reach::Context;
-use super::{ids, input};
+use super::{ids, input, way_back};
 use crate::operations::messages::batch::Changed;
+use crate::operations::messages::lift::OperatorHold;
 use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Filter, Kind, Limit,
-    Refinement, Refusal, ReleaseRestored, Replace, Selection,
+    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Kind, Limit, Refusal,
+    ReleaseRestored, Replace, Selection,
 };
 
 /// A release asks about messages that have been due for this long.
@@ -50,6 +52,10 @@ pub struct ReleaseArgs {
     /// With --restored: only messages that are not yet due
     #[arg(long, requires = "restored", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "job", "now"])]
     scheduled: bool,
+    /// Lift only the holds that `hold` placed, or only those with this note. Implies --all unless
+    /// messages are named
+    #[arg(long, value_name = "NOTE", num_args = 0..=1, require_equals = true, conflicts_with_all = ["over_limit", "job", "restored", "replace"])]
+    operator_hold: Option<Option<String>>,
     /// Send a correction and cancel the other versions of its key. With --all, send the newest
     /// version of each key
     #[arg(long, conflicts_with_all = ["over_limit", "job", "restored"])]
@@ -57,8 +63,8 @@ pub struct ReleaseArgs {
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
-    /// Confirm a risky release: --restored, --all without a filter or with --replace, or messages
-    /// that may already have been sent
+    /// Confirm a risky release: --restored, --all without a filter or with --replace, holds of
+    /// several causes, or messages that may already have been sent
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -73,7 +79,7 @@ pub struct CancelArgs {
     /// Apply to the messages held from this job's first run
     #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit"])]
     job: Option<String>,
-    /// Confirm that --all without a filter cancels every unsent message
+    /// Confirm that --all cancels every unsent message, or every one of a source
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -94,7 +100,26 @@ impl Confirm {
 }
 
 pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
-    change(context, Action::Hold, args, Confirm::Never)
+    let dry_run = args.dry_run;
+    let selected = select(context, Action::Hold, args)?;
+    let way_back = way_back::command(
+        &selected.names,
+        &selected.selection,
+        selected.request.note.as_deref(),
+        &context.settings.agent.timezone,
+    );
+
+    let has_held = Cell::new(false);
+    let result = ids::apply(selected.names.clone(), |messages| {
+        let changed = selected.ask(context, messages, dry_run)?;
+        has_held.set(has_held.get() || changed.changed > 0);
+        Ok(changed)
+    });
+
+    if has_held.get() && !dry_run {
+        errln!("To undo this: {way_back}");
+    }
+    result
 }
 
 pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
@@ -114,7 +139,13 @@ pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
     } else if let Some(limit) = args.over_limit {
         change_over_limit(context, action, limit, args.change, confirm)
     } else {
-        change(context, action, args.change, confirm)
+        let mut messages = args.change;
+        messages.all |= args.operator_hold.is_some() && messages.messages.is_empty();
+        let selected = Selected {
+            operator_hold: args.operator_hold.map(|note| OperatorHold { note }),
+            ..select(context, action, messages)?
+        };
+        change(context, &selected, confirm)
     }
 }
 
@@ -163,14 +194,14 @@ fn replace(
     let Selected {
         names,
         request,
-        meant_before_ms,
-        refinement,
+        selection,
+        ..
     } = select(context, action, args)?;
     let ask = |change: Change| {
         context.ask(&Replace {
             change,
-            meant_before_ms,
-            refinement,
+            meant_before_ms: selection.meant_before_ms,
+            refinement: selection.refinement,
         })
     };
 
@@ -199,8 +230,9 @@ fn replace(
     })
 }
 
-/// Asks on a terminal before releasing old messages, second versions, early reminders, or messages
-/// that no vendor can look up. Without a terminal, it prints the warning and continues.
+/// Asks on a terminal before releasing old messages, second versions, doubtful corrections, early
+/// reminders, holds of several causes, or messages that no vendor can look up. Without a terminal,
+/// it prints the warning and continues.
 fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
     let is_terminal = std::io::stdin().is_terminal();
     // For a script, the request itself reports what is wrong with it.
@@ -209,9 +241,11 @@ fn confirm_release(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<()
         plan => plan?,
     };
     let is_risky = plan.unverified > 0 || plan.oldest_days >= OLD_DAYS || plan.has_other_versions;
-    // A script gets the warning about reminders with the result.
-    let asks_about_reminders = is_terminal && plan.has_early_reminders();
-    if !is_risky && !asks_about_reminders {
+    // A script gets these warnings with the result.
+    let has_warning =
+        plan.has_early_reminders() || plan.lifted.len() > 1 || !plan.cautions.is_empty();
+    let needs_answer = is_terminal && has_warning;
+    if !is_risky && !needs_answer {
         return Ok(());
     }
 
@@ -234,7 +268,8 @@ pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
     } else if let Some(limit) = args.over_limit {
         change_over_limit(context, action, limit, args.change, Confirm::Never)
     } else {
-        change(context, action, args.change, Confirm::unless(args.yes))
+        let selected = select(context, action, args.change)?;
+        change(context, &selected, Confirm::unless(args.yes))
     }
 }
 
@@ -296,8 +331,34 @@ struct Selected {
     names: Vec<String>,
     /// The request, whose `messages` are still empty.
     request: Change,
-    meant_before_ms: Option<i64>,
-    refinement: Refinement,
+    selection: Selection,
+    operator_hold: Option<OperatorHold>,
+}
+
+impl Selected {
+    /// Sends the simplest request that expresses the command, because an older agent may be running.
+    fn ask(
+        &self,
+        context: &Context,
+        messages: Vec<String>,
+        dry_run: bool,
+    ) -> Result<Changed, Refusal> {
+        let change = Change {
+            messages,
+            dry_run,
+            ..self.request.clone()
+        };
+        if self.selection.is_plain() && self.operator_hold.is_none() {
+            return context.ask(&change);
+        }
+
+        context.ask(&ChangeSelection {
+            change,
+            meant_before_ms: self.selection.meant_before_ms,
+            refinement: self.selection.refinement,
+            operator_hold: self.operator_hold.clone(),
+        })
+    }
 }
 
 fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Selected, Refusal> {
@@ -318,92 +379,63 @@ fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Sel
         }
     }
 
-    let Selection {
-        filter,
-        meant_before_ms,
-        refinement,
-        ..
-    } = selection;
-    let source = filter.source.clone();
     let request = Change {
         action,
         messages: Vec::new(),
-        all: args.all.then_some(filter),
-        source,
+        all: args.all.then(|| selection.filter.clone()),
+        source: selection.source.clone(),
         dry_run: args.dry_run,
         note: args.note,
     };
     Ok(Selected {
         names: args.messages,
         request,
-        meant_before_ms,
-        refinement,
+        selection,
+        operator_hold: None,
     })
 }
 
-fn change(
-    context: &Context,
-    action: Action,
-    args: ChangeArgs,
-    confirm: Confirm,
-) -> Result<(), Refusal> {
-    let Selected {
-        names,
-        request,
-        meant_before_ms,
-        refinement,
-    } = select(context, action, args)?;
-    let is_plain = meant_before_ms.is_none() && refinement.is_empty();
-    let ask = |change: Change| {
-        if is_plain {
-            return context.ask(&change);
-        }
-        context.ask(&ChangeSelection {
-            change,
-            meant_before_ms,
-            refinement,
-        })
-    };
-
+/// Releases or cancels the selected messages.
+fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<(), Refusal> {
+    let request = &selected.request;
     let is_bulk = request.all.is_some();
     let may_ask = confirm == Confirm::IfRisky && !request.dry_run;
     if is_bulk && may_ask {
-        // `--no-lists` alone is no filter, because it selects everything where no list is used.
-        let narrowing = Refinement {
-            no_lists: false,
-            ..refinement
-        };
-        let is_everything = request.all == Some(Filter::default())
-            && meant_before_ms.is_none()
-            && narrowing.is_empty();
-        let plan = ask(Change {
-            dry_run: true,
-            ..request.clone()
-        })?;
-        if plan.may_repeat > 0 || (is_everything && plan.changed + plan.still_held > 0) {
-            let text = format!(
-                "{} Review the messages with `onceward queue`, then narrow the filter, or confirm with --yes",
-                plan.text
-            );
-            return Err(Refusal::new(Kind::Usage, text));
-        }
-        confirm_release(|| Ok(plan))?;
+        confirm_bulk(selected, selected.ask(context, Vec::new(), true)?)?;
     }
 
-    let is_release = matches!(action, Action::Release | Action::ReleaseNow);
-    ids::apply(names, |messages| {
-        let request = Change {
-            messages,
-            ..request.clone()
-        };
+    let is_release = matches!(request.action, Action::Release | Action::ReleaseNow);
+    ids::apply(selected.names.clone(), |messages| {
         if is_release && !is_bulk && may_ask {
-            confirm_release(|| {
-                ask(Change {
-                    dry_run: true,
-                    ..request.clone()
-                })
-            })?;
+            confirm_release(|| selected.ask(context, messages.clone(), true))?;
         }
-        ask(request)
+        selected.ask(context, messages, request.dry_run)
     })
+}
+
+fn confirm_bulk(selected: &Selected, plan: Changed) -> Result<(), Refusal> {
+    let is_narrowed = filter::narrows(&selected.selection) || selected.operator_hold.is_some();
+    let is_sweeping = !is_narrowed && plan.changed + plan.still_held > 0;
+    let source = selected.selection.source.as_deref();
+
+    if plan.may_repeat > 0 || (is_sweeping && source.is_none()) {
+        let text = format!(
+            "{} Review the messages with `onceward queue`, then narrow the filter, or confirm with --yes",
+            plan.text
+        );
+        return Err(Refusal::new(Kind::Usage, text));
+    }
+
+    if let Some(source) = source
+        && is_sweeping
+        && selected.request.action == Action::Cancel
+        && std::io::stdin().is_terminal()
+    {
+        let warning = format!(
+            "{} No filter narrows the source {source}, and cancelling cannot be undone.",
+            plan.text
+        );
+        return input::confirm(&warning, false);
+    }
+    confirm_release(|| Ok(plan))
 }

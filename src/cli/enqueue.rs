@@ -10,6 +10,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::input::{Input, unreadable};
 use super::job::{self, Job, JobArgs};
+use super::other_sources;
 use super::payload::PayloadArgs;
 use super::print::{self, errln, outln};
 use super::reach::Context;
@@ -93,6 +94,9 @@ pub struct Args {
     /// Wait until each message is finished or needs attention; exit 1 if any was not sent
     #[arg(long, conflicts_with = "job")]
     wait: bool,
+    /// Do not ask if another source has the same key
+    #[arg(long, requires = "key")]
+    yes: bool,
     /// Print the result for each message as JSON lines
     #[arg(long)]
     json: bool,
@@ -209,8 +213,11 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         }
         result?;
     } else if let Some(key) = args.key.clone() {
+        let yes = args.yes || dry_run;
         let message = from_flags(context, args)
             .inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, Some(&key))))?;
+        other_sources::confirm(context, &key, yes)?;
+
         let due = match message.not_before_ms {
             Some(ms) if !dry_run => Some(due(context, &message, ms)),
             _ => None,

@@ -63,8 +63,8 @@ struct Filters {
     /// Only messages that the vendor reported as undelivered
     #[arg(long)]
     undelivered: bool,
-    /// Only messages that need attention. An action selects only those that are ERROR, HELD or
-    /// PARKED, were undelivered in the last 7 days, or need a call
+    /// Only messages that need attention. Without --state, an action selects only those that are
+    /// ERROR, HELD or PARKED, were undelivered in the last 7 days, or need a call
     #[arg(long)]
     trouble: bool,
 }

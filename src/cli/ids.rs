@@ -62,11 +62,14 @@ pub(super) fn apply(
     outcome.and(report(request(batch)?))
 }
 
-/// Prints the result. Messages that were not changed determine the exit code.
+/// Prints the result. Refused messages determine the exit code, and skipped ones do not.
 pub(super) fn report(changed: Changed) -> Result<(), Refusal> {
     outln!("{}", changed.text);
     for refused in &changed.refused {
         errln!("{}: {}", refused.message, refused.why);
+    }
+    for skipped in &changed.skipped_messages {
+        errln!("{}: skipped, because {}", skipped.message, skipped.why);
     }
 
     match changed.refused.as_slice() {

@@ -54,6 +54,11 @@ pub(super) fn reads_yes() -> Result<bool, Refusal> {
     Ok(matches!(line.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
+/// Shows a warning, and fails if a person at a terminal does not agree. A script goes on.
+pub(super) fn confirm_on_terminal(warning: &str, yes: bool) -> Result<(), Refusal> {
+    confirm(warning, yes || !std::io::stdin().is_terminal())
+}
+
 /// Shows a warning before the action that it warns of. Fails unless `--yes` was given, or a person
 /// at a terminal agrees.
 pub(super) fn confirm(warning: &str, yes: bool) -> Result<(), Refusal> {

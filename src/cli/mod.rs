@@ -30,6 +30,7 @@ mod logins;
 mod manual;
 mod offsite;
 mod opt_outs;
+mod other_sources;
 mod pause;
 mod payload;
 mod print;
@@ -51,6 +52,7 @@ mod sql;
 mod status;
 mod unused;
 mod vendor_list;
+mod way_back;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -9,10 +9,11 @@ use crate::operations::{Kind, Refusal, Resend, Selection};
 #[command(after_help = "\
 A message is resent only if the vendor has rejected it, or has reported a final failure on every channel.
 The copy has the original's key followed by #resend, so repeating the command adds nothing.
+A filter skips invalid numbers, messages with a newer waiting version, and those whose original was cancelled with a job's first run.
 
 Examples:
   onceward resend ORDER_READY:7
-  onceward resend --undelivered --since 2h --dry-run")]
+  onceward resend --undelivered --from today --dry-run")]
 pub(super) struct Args {
     /// Message ids or keys; - reads them from standard input, one per line
     #[arg(conflicts_with = "all")]
@@ -36,9 +37,9 @@ pub(super) struct Args {
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let selection = args.filters.build(&context.settings.agent.timezone)?;
     let has_filter = filter::narrows(&selection);
-    if selection.trouble {
+    if selection.trouble && !selection.for_failures().is_listing {
         super::print::errln!(
-            "With resend, --trouble selects nothing. Use --state FAILED or --undelivered alone."
+            "With resend, --trouble alone selects nothing. Add --state FAILED or --undelivered."
         );
     }
 

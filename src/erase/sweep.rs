@@ -1,6 +1,6 @@
 //! A pass over the inbox and every outbox.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 
 use super::shared::RemoteCancel;
@@ -17,6 +17,7 @@ use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
 use crate::service::offsite;
 use crate::store::db::{self, DbError};
+use crate::store::inbox::actions::event_group::{self, Lineage};
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By, Record, SourceKind};
 use crate::store::outbox::follow::files;
@@ -269,6 +270,14 @@ impl<'a> Sweep<'a> {
             self.leave(Remainder::RemovedSource, source);
         }
 
+        let versions = waiting_versions(&*operator.read()?, &seen)?;
+        if !versions.is_empty() {
+            self.leave(
+                Remainder::WaitingVersions,
+                &Vec::from_iter(versions).join(", "),
+            );
+        }
+
         let count = |effect| seen.values().filter(|other| **other == effect).count();
         let keys = seen
             .keys()
@@ -302,6 +311,37 @@ impl<'a> Sweep<'a> {
             leftovers: self.leftovers,
         })
     }
+}
+
+/// The ids of the waiting messages that share an event with one that was `seen`, but have another
+/// recipient.
+fn waiting_versions(
+    inbox: &rusqlite::Connection,
+    seen: &HashMap<(String, String), Effect>,
+) -> rusqlite::Result<BTreeSet<String>> {
+    let mut events = BTreeSet::new();
+    for (source, key) in seen.keys() {
+        let event_key = match inbox::known_key(inbox, source, key)? {
+            Some(known) => match inbox::records(inbox, &[known.id])?.pop() {
+                Some(record) => Lineage::of(inbox, &record)?.event_key().to_owned(),
+                None => continue,
+            },
+            // It is still in its outbox.
+            None => fingerprint::original_key(key).unwrap_or(key).to_owned(),
+        };
+        events.insert((source, event_key));
+    }
+
+    let mut ids = BTreeSet::new();
+    for (source, key) in events {
+        for version in event_group::members(inbox, source, &key)? {
+            let is_seen = seen.contains_key(&(version.source, version.message.dedup_key));
+            if version.status.is_waiting() && !is_seen {
+                ids.insert(version.message.message_id.to_string());
+            }
+        }
+    }
+    Ok(ids)
 }
 
 fn key_in_inbox(place: Place, message: &Message) -> String {

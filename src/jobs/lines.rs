@@ -190,6 +190,7 @@ fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesR
     for messages in review.conflicts.chunks(MESSAGES_PER_TURN) {
         insert(run, messages)?;
     }
+    review.record_printed(run)?;
 
     // `Run::watch` stores this in the run's last turn.
     run.job.is_new &= review.new.is_empty();

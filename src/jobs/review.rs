@@ -1,4 +1,4 @@
-//! Sorts the lines of a job into new, known and invalid ones, and writes nothing. Most lines are
+//! Sorts the lines of a job into new, known and invalid ones, and queues nothing. Most lines are
 //! known, so a key is looked up first.
 //!
 //! | The line has | Result |
@@ -9,12 +9,12 @@
 //! | A key whose text was wiped or erased | A duplicate. |
 //! | A known key and other content | It is HELD, unless its route keeps the first text. |
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use rusqlite::Connection;
 use serde::de::IgnoredAny;
 
-use super::run::{Findings, digest_of};
+use super::run::{Findings, Run, digest_of};
 use crate::base::clock;
 use crate::base::text::limits;
 use crate::base::text::lines::{Line, LineError, Lines};
@@ -27,18 +27,22 @@ use crate::model::{fingerprint, first, job_warning};
 use crate::operations::{Kind, Operator, Refusal};
 use crate::policy::route;
 use crate::store::inbox::OWN;
+use crate::store::inbox::actions::{event_group, printed};
 use crate::store::inbox::jobs::Digest;
 use crate::store::inbox::jobs::lines::{self, KnownKey, LastTenth};
 use crate::store::inbox::queue::keep_first;
 
 /// Maximum number of invalid lines that are kept. Further ones are only counted.
 const INVALID_MAX: usize = 10_000;
+const UPDATES_PER_TURN: usize = 256;
 
 #[derive(Default)]
 pub(super) struct Review {
     pub(super) new: Vec<Message>,
     /// Messages whose keys are known with other content.
     pub(super) conflicts: Vec<Message>,
+    /// For each key that has several versions: the fingerprints of those that were printed.
+    printed: BTreeMap<String, BTreeSet<String>>,
     pub(super) known: u32,
     pub(super) invalid: u32,
     pub(super) invalid_lines: Vec<InvalidLine>,
@@ -107,6 +111,39 @@ impl Review {
         Ok(review)
     }
 
+    /// Records which held corrections the job still prints. Call this once the conflicts are stored.
+    pub(super) fn record_printed(&self, run: &Run<'_>) -> Result<(), Refusal> {
+        let mut updates = Vec::new();
+        for (key, fingerprints) in &self.printed {
+            let reader = run.operator.read()?;
+            updates.extend(printed::updates(&reader, &run.job.name, key, fingerprints)?);
+        }
+
+        for updates in updates.chunks(UPDATES_PER_TURN) {
+            let updates = updates.to_vec();
+            let job = run.job.name.clone();
+            let is_latest = !run.is_overtaken;
+            run.operator.write(move |turn| {
+                updates
+                    .iter()
+                    .try_for_each(|update| turn.note_printed(&job, update, is_latest))
+            })?;
+        }
+        Ok(())
+    }
+
+    fn add_conflict(&mut self, message: Message) {
+        self.add_printed(&message.dedup_key, fingerprint::of(&message));
+        self.conflicts.push(message);
+    }
+
+    fn add_printed(&mut self, key: &str, fingerprint: String) {
+        self.printed
+            .entry(key.to_owned())
+            .or_default()
+            .insert(fingerprint);
+    }
+
     fn has_lines(&self) -> bool {
         self.known + self.invalid > 0 || !self.new.is_empty() || !self.conflicts.is_empty()
     }
@@ -171,8 +208,8 @@ impl Reviewer<'_> {
 
         match (parsed, known) {
             (Ok(message), Some(known)) => match self.conflict(&message, &known)? {
-                Some(conflict) => self.review.conflicts.push(conflict),
-                None => self.review.known += 1,
+                Some(conflict) => self.review.add_conflict(conflict),
+                None => self.repeat(&message)?,
             },
             (Err(_), Some(_)) => self.review.known += 1,
             (Ok(message), None) => match message.accept(self.settings, self.now_ms) {
@@ -228,6 +265,21 @@ impl Reviewer<'_> {
         Ok((!is_recomputed).then_some(message))
     }
 
+    /// Counts a line that adds no message, and notes which version of its key it is.
+    fn repeat(&mut self, line: &NewMessage) -> rusqlite::Result<()> {
+        self.review.known += 1;
+        if !event_group::may_have_derived(self.inbox, OWN, &line.dedup_key)? {
+            return Ok(());
+        }
+
+        let content = match line.accept(self.settings, self.now_ms) {
+            Ok(accepted) => fingerprint::of(&accepted.message),
+            Err(_) => fingerprint::of_parts(&line.kind, &line.recipient, &line.payload_text()),
+        };
+        self.review.add_printed(&line.dedup_key, content);
+        Ok(())
+    }
+
     /// Sorts a message whose key the inbox lacks. The output itself may have that key twice.
     fn new_key(&mut self, message: Message) {
         let digest = if route::keeps_first(self.settings, &message.kind) {
@@ -239,7 +291,7 @@ impl Reviewer<'_> {
 
         match self.seen.get(&message.dedup_key) {
             Some(first) if *first == content => self.review.known += 1,
-            Some(_) => self.review.conflicts.push(message),
+            Some(_) => self.review.add_conflict(message),
             None => {
                 self.seen.insert(message.dedup_key.clone(), content);
                 self.review.new.push(Message {

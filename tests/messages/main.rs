@@ -6,6 +6,7 @@ mod postgres;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod advice;
 mod content;
 mod corrections;
 mod events;

@@ -7,7 +7,7 @@
 
 use std::fmt;
 
-use super::{Reason, ReasonCode};
+use super::{Reason, ReasonCode, legacy};
 
 const SEPARATOR: &str = "; ";
 
@@ -51,6 +51,32 @@ impl ReasonCode {
             code if code.quotes_a_note() => 3,
             _ => 2,
         }
+    }
+}
+
+/// The holds that the agent itself places with the code `HOLD`. **Never reword them:** only their
+/// text tells them from an operator's, also in an outbox row and after a restore.
+impl Holds<'_> {
+    pub(crate) const AFTER_STOPPED_REMINDER: &'static str =
+        "HOLD: an earlier reminder to this customer may have been held or cancelled";
+    pub(crate) const ROW_RETURNED: &'static str = "HOLD: it was on hold when its row was removed";
+    pub(crate) const BEHIND_UNRESOLVED: &'static str =
+        "HOLD: it was waiting behind a message that was never resolved";
+
+    const OF_AGENT: [&'static str; 5] = [
+        Self::AFTER_STOPPED_REMINDER,
+        Self::ROW_RETURNED,
+        Self::BEHIND_UNRESOLVED,
+        "HOLD: it has waited behind a message that nobody decided", // release 0.5.0
+        legacy::FETCHED,
+    ];
+}
+
+impl<'a> Reason<'a> {
+    /// The stored note, if `hold` has placed this hold. Without `--note`, it is [`legacy::NO_NOTE`].
+    pub(crate) fn operators_note(self) -> Option<&'a str> {
+        let is_agents = Holds::OF_AGENT.map(Reason::parse).contains(&self);
+        (self.code == ReasonCode::Hold && !is_agents).then_some(self.detail)
     }
 }
 
@@ -143,6 +169,31 @@ mod tests {
                 holds(&adopted).without(ReasonCode::Adopted).to_string(),
                 stored
             );
+        }
+    }
+
+    #[test]
+    fn the_agents_own_holds_are_no_operators() {
+        for (stored, note) in [
+            ("HOLD: wrong price", Some("wrong price")),
+            ("HOLD: no reason given", Some("no reason given")),
+            ("HOLD: it was on hold when its row was removed", None),
+            (
+                "HOLD: it has waited behind a message that nobody decided",
+                None,
+            ),
+            (
+                "HOLD: it was waiting behind a message that was never resolved",
+                None,
+            ),
+            (
+                "HOLD: an earlier reminder to this customer may have been held or cancelled",
+                None,
+            ),
+            ("HOLD: fetched from the shared outbox", None),
+            ("LIMIT_TOTAL: wrong price", None),
+        ] {
+            assert_eq!(Reason::parse(stored).operators_note(), note, "{stored}");
         }
     }
 

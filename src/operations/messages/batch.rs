@@ -15,6 +15,8 @@ use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::correction::Caution;
+use super::lift::LiftedHold;
 use super::vendor_check::can_be_verified;
 use super::versions::{VersionRule, Versions};
 use crate::base::clock;
@@ -22,6 +24,7 @@ use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
+use crate::model::reason::Holds;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Selection};
 use crate::policy::Policy;
@@ -32,7 +35,7 @@ use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 /// Messages per turn of the dispatcher, which delays other events.
 pub(super) const BATCH: usize = 256;
 /// How many unchanged messages a response lists.
-const REFUSED_MAX: usize = 100;
+pub(super) const REFUSED_MAX: usize = 100;
 pub(super) const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
 
 /// The result of an action.
@@ -77,6 +80,22 @@ pub struct Changed {
     /// arrived.
     #[serde(default)]
     pub passed_over: u32,
+    /// Number of matches that a bulk action has left to a person, such as those with a newer
+    /// version. They are not counted in `left`.
+    #[serde(default)]
+    pub skipped: u32,
+    /// The first 100 skipped messages, with reasons.
+    #[serde(default)]
+    pub skipped_messages: Vec<Unchanged>,
+    /// Number of messages that a bulk action sends although their original was cancelled.
+    #[serde(default)]
+    pub cancelled_originals: u32,
+    /// For a bulk release: the holds that it lifts, by their 20 most frequent causes.
+    #[serde(default)]
+    pub lifted: Vec<LiftedHold>,
+    /// For a replacement: the reasons to confirm it. `text` explains them.
+    #[serde(default)]
+    pub cautions: Vec<Caution>,
     /// Whether rows of a list were released. `text` says that they are not rendered again.
     #[serde(skip)]
     pub has_list_rows: bool,
@@ -146,7 +165,7 @@ impl Changes<'_> {
             }
             drop(reader);
 
-            self.write(moves, versions.rule, done)?;
+            self.write(moves, versions, done)?;
         }
         Ok(())
     }
@@ -165,12 +184,12 @@ impl Changes<'_> {
                 let name = record.message.message_id.as_str();
                 moves.extend(self.plan_one(record, name, versions, done)?);
             }
-            self.write(moves, versions.rule, done)
+            self.write(moves, versions, done)
         })
     }
 
     /// Plans the change of one message, and counts its caveats in `done`. `None` if it is refused,
-    /// or passed over for another version.
+    /// skipped, or passed over for another version.
     fn plan_one(
         &self,
         record: &Record,
@@ -185,6 +204,17 @@ impl Changes<'_> {
                 return Ok(None);
             }
         };
+
+        if let Some(bulk) = versions.bulk
+            && done.skips(
+                bulk,
+                &*self.operator.read()?,
+                record,
+                &self.operator.settings,
+            )?
+        {
+            return Ok(None);
+        }
 
         let mut replaces = 0;
         if plan.to == Status::Pending && self.by.did == Did::Release.as_str() {
@@ -241,7 +271,7 @@ impl Changes<'_> {
     fn write(
         &self,
         moves: Vec<Planned>,
-        rule: VersionRule,
+        versions: &Versions,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
         let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
@@ -250,8 +280,9 @@ impl Changes<'_> {
             let moves = moves.clone();
             let by = self.by.clone();
             let policy = Policy::new(&self.operator.settings);
+            let rule = versions.rule.clone();
             self.operator.write(move |turn| {
-                let versions = Versions::new(rule);
+                let versions = Versions::new(rule.clone());
                 moves
                     .iter()
                     .map(|one| one.write(turn, &by, &policy, &versions))
@@ -263,6 +294,9 @@ impl Changes<'_> {
             let id = one.change.message_id.as_str();
             if matches!(outcome, Written::Done) {
                 done.replaced += one.replaces;
+                let before = Holds::parse(Some(&one.holds));
+                let after = Holds::parse(one.change.reason.as_deref());
+                versions.causes.borrow_mut().count(&before, &after);
             }
             match outcome {
                 Written::Done if one.is_partial => done.still_held += 1,

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::batch::Changed;
 use super::denial::{Denial, objected, unfitting};
 use super::edit_check::EditCheck;
+use super::lift::{Lift, OperatorHold};
 use super::run::Run;
 use super::sendable::{check_expiry, check_sendable};
 use super::vendor_check::VendorCheck;
@@ -73,7 +74,7 @@ impl Request for Change {
     }
 }
 
-/// A [`Change`] whose filter also has the conditions of a [`Selection`].
+/// A [`Change`] with the options that were added after its fields became part of the public API.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ChangeSelection {
@@ -81,6 +82,20 @@ pub(crate) struct ChangeSelection {
     pub(crate) meant_before_ms: Option<i64>,
     #[serde(default, skip_serializing_if = "Refinement::is_empty")]
     pub(crate) refinement: Refinement,
+    /// Only for a release, which may then name its messages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) operator_hold: Option<OperatorHold>,
+}
+
+impl ChangeSelection {
+    pub(crate) fn new(change: Change, operator_hold: Option<OperatorHold>) -> Self {
+        Self {
+            change,
+            meant_before_ms: None,
+            refinement: Refinement::default(),
+            operator_hold,
+        }
+    }
 }
 
 impl Request for ChangeSelection {
@@ -89,15 +104,25 @@ impl Request for ChangeSelection {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        let lift = match &self.operator_hold {
+            None => Lift::InBulk,
+            Some(_) if self.change.stops() => {
+                let text = "only a release can lift an operator's hold";
+                return Err(Refusal::new(Kind::Usage, text));
+            }
+            Some(hold) => Lift::Operators(hold.clone()),
+        };
+
         let filter = match &self.change.all {
             Some(filter) if self.change.messages.is_empty() => filter.clone(),
+            None if self.operator_hold.is_some() => return self.change.run(operator, who, lift),
             _ => {
                 let text = "specify a filter, and no message IDs or keys";
                 return Err(Refusal::new(Kind::Usage, text));
             }
         };
 
-        let mut run = Run::new(&self.change, operator, who, Lift::InBulk);
+        let mut run = Run::new(&self.change, operator, who, lift);
         run.matching(&Selection {
             filter,
             meant_before_ms: self.meant_before_ms,
@@ -105,35 +130,6 @@ impl Request for ChangeSelection {
             is_listing: false,
         })?;
         Ok(run.finish())
-    }
-}
-
-/// Which holds a release lifts.
-#[derive(Clone, Copy)]
-pub(crate) enum Lift {
-    All,
-    /// Only the hold of a restore or a failover, where a message has one, because that was put on
-    /// all messages without regard to why they waited. Otherwise all.
-    InBulk,
-    Only(ReasonCode),
-}
-
-impl Lift {
-    /// Whether the message is on hold, and this would return it to the queue.
-    pub(super) fn frees(self, record: &Record) -> bool {
-        matches!(record.status, Status::Held | Status::Parked)
-            && self.remaining(record.holds()).is_empty()
-    }
-
-    /// The holds that are left after the release.
-    fn remaining(self, holds: Holds<'_>) -> Holds<'_> {
-        match self {
-            Self::Only(code) => holds.without(code),
-            Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => holds
-                .without(ReasonCode::Adopted)
-                .without(ReasonCode::MayBeSent),
-            Self::InBulk | Self::All => Holds::default(),
-        }
     }
 }
 
@@ -208,7 +204,7 @@ impl Change {
     pub(super) fn plan_release(
         &self,
         record: &Record,
-        lift: Lift,
+        lift: &Lift,
         operator: &Operator,
         policy: &Policy,
         vendors: &VendorCheck<'_>,
@@ -216,6 +212,17 @@ impl Change {
     ) -> Result<Move, Remark> {
         if !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record));
+        }
+
+        if let Lift::Operators(hold) = lift
+            && !lift.applies_to(record)
+        {
+            let hold = hold.describe();
+            return Err(remark!(
+                "OTHER_HOLD",
+                "it does not have {hold}. See `onceward show`",
+                "다른 사유로 기다리는 메시지입니다. 메시지를 열어 확인해 주세요"
+            ));
         }
 
         let is_late = || policy.is_late(&record.outgoing(), clock::wall_ms());

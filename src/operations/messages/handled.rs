@@ -72,7 +72,10 @@ impl MarkHandled {
                     changed.changed += self.unused_input(operator, None, &by)?;
                 }
                 let ids = Vec::from_iter(open.keys().copied());
-                filter.among(operator.settings.agent.region, &*operator.read()?, &ids)?
+                let region = operator.settings.agent.region;
+                filter
+                    .for_failures()
+                    .among(region, &*operator.read()?, &ids)?
             }
             (None, [_, ..]) => self.named(operator, &open, reasons, &by, &mut changed)?,
             _ => {

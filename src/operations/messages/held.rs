@@ -5,8 +5,10 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::batch::Changed;
-use super::change::{Action, Change, Lift};
+use super::change::{Action, Change};
+use super::lift::Lift;
 use super::run::Run;
+use super::skips::Bulk;
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::operations::{Kind, Operator, Refusal, Request};
@@ -203,6 +205,9 @@ fn change_held(
     drop(snapshot);
 
     let mut run = Run::new(change, operator, who, Lift::Only(code));
+    if code == ReasonCode::Adopted {
+        run.skip_as(Bulk::Restored);
+    }
     run.named(&ids, None)?;
     Ok(run.finish())
 }

@@ -16,9 +16,11 @@ use super::batch::{Changed, for_each_match};
 use super::change::{Action, Change};
 use super::denial::{Denial, unverified};
 use super::run::Run;
+use super::skips::{Bulk, newer_version};
 use super::vendor_check::VendorCheck;
 use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
@@ -82,7 +84,10 @@ impl Replace {
 
         let mut run = Run::replacing(change, operator, who);
         let ids = match (&change.all, change.messages.as_slice()) {
-            (Some(filter), []) => self.newest_corrections(operator, filter, &mut run.changed)?,
+            (Some(filter), []) => {
+                run.skip_as(Bulk::Replace);
+                self.newest_corrections(operator, filter, &mut run.changed)?
+            }
             (None, [_, ..]) => self.one_for_each_key(operator, &mut run.changed)?,
             _ => {
                 return Err(Refusal::new(
@@ -196,7 +201,7 @@ impl Replace {
                 }
 
                 let id = record.message.message_id.to_string();
-                match needs_a_person(&reader, record)? {
+                match needs_a_person(&reader, record, &operator.settings)? {
                     None => ids.push(id),
                     Some(why) => changed.refuse(&id, why),
                 }
@@ -209,13 +214,16 @@ impl Replace {
     }
 }
 
-/// Why a bulk replacement must not take this version for the correction.
-fn needs_a_person(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<String>> {
-    let later = event_group::later_versions(inbox, record)?;
-    if let Some(later) = later.iter().rfind(|later| later.status.is_waiting()) {
+/// Why a bulk replacement must not take this version for the correction. Unlike a skip, this makes
+/// the command fail.
+fn needs_a_person(
+    inbox: &Connection,
+    record: &Record,
+    settings: &Settings,
+) -> rusqlite::Result<Option<String>> {
+    if let Some(newer) = newer_version(inbox, record, settings)? {
         return Ok(Some(format!(
-            "the filter leaves out a newer version, {}",
-            later.message.message_id
+            "the filter leaves out a newer version, {newer}"
         )));
     }
 

@@ -10,6 +10,7 @@ use super::batch::{BATCH, Changed};
 use super::denial::{Denial, Reasons, objected, unverified};
 use super::edit_check::EditCheck;
 use super::sendable::check_sendable;
+use super::skips::Bulk;
 use super::vendor_check::VendorCheck;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
@@ -27,8 +28,8 @@ use crate::store::inbox::{self, By, Did, Record};
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Resend {
     pub(crate) messages: Vec<String>,
-    /// Instead of `messages`: the failed and undelivered messages that match, except copies and
-    /// those that were handled.
+    /// Instead of `messages`: the failed and undelivered messages that match, except those that
+    /// were handled, and those that `skips.rs` leaves to a person.
     pub(crate) all: Option<Filter>,
     /// Narrows `all`, as in a [`Selection`].
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -64,6 +65,7 @@ impl Resend {
             edits: EditCheck::default(),
             by: By::new(who, Did::Resend, self.note.clone()),
             dry_run: self.dry_run,
+            is_bulk: self.all.is_some(),
             changed: Changed::default(),
             already_copied: 0,
             cancelled: 0,
@@ -73,12 +75,15 @@ impl Resend {
         };
 
         match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => run.matching(&Selection {
-                filter: filter.clone(),
-                meant_before_ms: self.meant_before_ms,
-                refinement: self.refinement,
-                is_listing: false,
-            })?,
+            (Some(filter), []) => {
+                let selection = Selection {
+                    filter: filter.clone(),
+                    meant_before_ms: self.meant_before_ms,
+                    refinement: self.refinement,
+                    is_listing: false,
+                };
+                run.matching(&selection.for_failures())?
+            }
             (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
             _ => {
                 return Err(Refusal::new(
@@ -103,8 +108,10 @@ pub(crate) fn is_possible_in_bulk(
     operator: &Operator,
     inbox: &Connection,
 ) -> bool {
-    !record.is_copy()
-        && matches!(is_handled(inbox, record), Ok(false))
+    matches!(
+        Bulk::Resend.skip(inbox, record, &operator.settings),
+        Ok(None)
+    ) && matches!(is_handled(inbox, record), Ok(false))
         && is_possible(record, operator, inbox)
 }
 
@@ -148,6 +155,7 @@ struct Run<'a> {
     edits: EditCheck,
     by: By,
     dry_run: bool,
+    is_bulk: bool,
     changed: Changed,
     already_copied: u32,
     /// Matches of a filter that were cancelled.
@@ -181,10 +189,7 @@ impl Run<'_> {
         let region = self.operator.settings.agent.region;
         let mut ids = Vec::new();
         for status in [Status::Failed, Status::Sent] {
-            if filter
-                .states()
-                .is_some_and(|states| !states.contains(&status))
-            {
+            if !filter.can_match(status) {
                 continue;
             }
 
@@ -204,8 +209,8 @@ impl Run<'_> {
 
         for ids in ids.chunks(BATCH) {
             let mut records = inbox::records(&*self.operator.read()?, ids)?;
-            // Otherwise repeating the command would copy the copies that have failed again.
-            records.retain(|record| !record.is_copy());
+            // A copy is always skipped. It is named only if the same filter lists it as a problem.
+            records.retain(|record| filter.is_listing || !record.is_copy());
 
             let mut current = Vec::new();
             for record in records {
@@ -238,11 +243,27 @@ impl Run<'_> {
                 continue;
             }
 
-            match self.prepare(&record) {
-                Err(why) => self.changed.refuse(id, self.reasons.note(why)),
-                // `prepare` may have stored reports, which can change the answer.
-                Ok(_) if self.dry_run => self.count(id, &eligibility(&*operator.read()?, &record)?),
-                Ok(destination) => planned.push((record, destination)),
+            let destination = match self.prepare(&record) {
+                Ok(destination) => destination,
+                Err(why) => {
+                    self.changed.refuse(id, self.reasons.note(why));
+                    continue;
+                }
+            };
+
+            // `prepare` may have stored reports, which can change these answers.
+            let reader = operator.read()?;
+            if self.is_bulk
+                && self
+                    .changed
+                    .skips(Bulk::Resend, &reader, &record, &operator.settings)?
+            {
+                continue;
+            }
+            if self.dry_run {
+                self.count(id, &eligibility(&reader, &record)?);
+            } else {
+                planned.push((record, destination));
             }
         }
         if planned.is_empty() {
@@ -317,12 +338,15 @@ impl Run<'_> {
             let skipped = words::count(superseded, "message was", "messages were");
             changed.text += &format!(" {skipped} skipped, because a correction was released.");
         }
+        changed.summarize_skips(dry_run);
+
+        let skipped = changed.skipped + cancelled + superseded + handled;
         if already_copied > 0 {
             changed.text += &format!(
                 " {} already resent.",
                 words::count(already_copied, "message was", "messages were")
             );
-        } else if changed.changed + changed.left + cancelled + superseded + handled == 0 {
+        } else if changed.changed + changed.left + skipped == 0 {
             changed.text += " No rejected or undelivered message matches.";
         }
         if changed.may_repeat > 0 {

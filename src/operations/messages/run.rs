@@ -10,12 +10,14 @@
 
 use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
-use super::change::{Action, Change, Lift, with_holds};
+use super::change::{Action, Change, with_holds};
 use super::denial::{Denial, Reasons, unfitting};
 use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
+use super::lift::Lift;
 use super::queue::nothing_selected;
 use super::replace;
+use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::vendor_check::VendorCheck;
 use super::versions::{VersionRule, Versions};
@@ -52,7 +54,8 @@ impl<'a> Run<'a> {
         let edits = EditCheck::default();
         let rule = match lift {
             Lift::All => VersionRule::Independent,
-            Lift::InBulk | Lift::Only(_) => VersionRule::Newest(lift),
+            Lift::Operators(_) if change.all.is_none() => VersionRule::Independent,
+            Lift::InBulk | Lift::Only(_) | Lift::Operators(_) => VersionRule::Newest(lift.clone()),
         };
 
         Self {
@@ -79,6 +82,11 @@ impl<'a> Run<'a> {
         }
     }
 
+    /// Makes the run skip messages by the rule for bulk actions.
+    pub(super) fn skip_as(&mut self, bulk: Bulk) {
+        self.versions.bulk = Some(bulk);
+    }
+
     /// Applies the action to messages by id or key.
     pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
         match self.change.action {
@@ -103,8 +111,9 @@ impl<'a> Run<'a> {
                 .filter(|status| filter.states().is_none_or(|wanted| wanted.contains(status)))
                 .collect()
         };
+        let lift = self.lift.clone();
         let mut narrower = filter.with(Filter {
-            states: wanted(change.action.states()),
+            states: wanted(self.states()),
             ..filter.filter.clone()
         });
 
@@ -163,11 +172,20 @@ impl<'a> Run<'a> {
                 Ok(())
             }
             action => self.with_changes(|changes, versions, changed| {
-                let is_meant = |record: &Record| {
-                    action != Action::Hold || !record.holds().has(ReasonCode::Hold)
+                let is_meant = |record: &Record| match action {
+                    Action::Hold => !record.holds().has(ReasonCode::Hold),
+                    _ => lift.applies_to(record),
                 };
                 changes.all_where(versions, &narrower, is_meant, changed)
             }),
+        }
+    }
+
+    /// The states of the messages that a filter can select.
+    fn states(&self) -> &'static [Status] {
+        match self.lift {
+            Lift::Operators(_) => &[Status::Held],
+            _ => self.change.action.states(),
         }
     }
 
@@ -199,7 +217,7 @@ impl<'a> Run<'a> {
                 Action::Release if is_replacement && record.status == Status::Pending => {
                     with_holds(record, &Holds::default())
                 }
-                _ => change.plan_release(record, *lift, operator, &policy, vendors, edits)?,
+                _ => change.plan_release(record, lift, operator, &policy, vendors, edits)?,
             };
             if is_replacement {
                 replace::check(record, operator, vendors)?;
@@ -231,6 +249,7 @@ impl<'a> Run<'a> {
 
     /// Completes the response with its summary.
     pub(super) fn finish(mut self) -> Changed {
+        let states = self.states();
         self.canceller.finish(&mut self.changed);
 
         let Changed {
@@ -242,7 +261,12 @@ impl<'a> Run<'a> {
         } = self.changed;
         match &self.selection {
             Some(filter) if changed + left + in_outboxes + still_held == 0 => {
-                let text = nothing_selected(filter, self.change.action.states());
+                let text = match &self.lift {
+                    Lift::Operators(hold) => {
+                        format!("No matching message has {}.", hold.describe())
+                    }
+                    _ => nothing_selected(filter, states),
+                };
                 self.changed.text.insert_str(0, &text);
             }
             _ => self.change.summarize(&mut self.changed),

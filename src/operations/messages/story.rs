@@ -5,9 +5,10 @@ use rusqlite::Connection;
 
 use super::change::way_to_send;
 pub use super::choices::Choice;
+use super::correction::Caution;
 use super::replace;
 use super::sendable::can_go;
-use super::summary::Summary;
+use super::summary::{Summary, batch_of};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
@@ -16,10 +17,12 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
-use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::resend::has_invalid_number;
+use crate::store::inbox::actions::versions::OtherVersions;
+use crate::store::inbox::actions::{event_group, printed};
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{self, Record};
+use crate::store::outbox::OWN;
 
 /// A message, and what is needed to explain it.
 pub struct Telling<'a> {
@@ -135,7 +138,14 @@ impl Telling<'_> {
         if matches!(record.status, Status::Failed | Status::Sent)
             && has_invalid_number(reader, record)?
         {
-            text += " The vendor says that the number is invalid. To correct it, queue the message again with the same key and the right number, and release that one with --replace.";
+            text += " The vendor says that the number is invalid. ";
+            text += &self.how_to_correct();
+        }
+
+        if record.is_held_conflict() {
+            for caution in Caution::of(reader, record, &OtherVersions::of(reader, record)?)? {
+                text += &format!(" Warning: {}.", caution.remark().text);
+            }
         }
 
         let members = event_group::members(reader, &record.source, &record.message.dedup_key)?;
@@ -148,12 +158,30 @@ impl Telling<'_> {
 
         let id = &newest.message.message_id;
         text += &format!(" Another message has the same key and is HELD: `onceward show {id}`.");
-        if replace::is_possible(reader, newest) {
+        if printed::is_withdrawn(reader, newest)? {
+            text += " Its job no longer prints it.";
+        } else if replace::is_possible(reader, newest) {
             text += &format!(
                 " If that is the correction, send it instead: `onceward release --replace {id}`."
             );
         }
         Ok(text)
+    }
+
+    /// How to correct the number. Keys belong to one source, and `enqueue` writes to `outbox.db`.
+    fn how_to_correct(&self) -> String {
+        let Record {
+            source, message, ..
+        } = self.record;
+        if batch_of(&message.dedup_key).is_some() {
+            "Correct it in the list, and upload the list again.".into()
+        } else if source == OWN {
+            "To correct it, queue the message again in outbox.db with the same key and class and the right number, and release that one with --replace.".into()
+        } else {
+            format!(
+                "To correct it, have the application queue the message again in the source {source} with the same key and the right number, and release that one with --replace. `onceward enqueue` corrects only messages in outbox.db."
+            )
+        }
     }
 
     /// The findings of lookups, while the message needs attention.

@@ -3,18 +3,19 @@
 //! Under `keep_first`, a bulk release sends no version if another is queued or may have arrived, or
 //! if the original is not in this agent's inbox.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 
 use rusqlite::{Connection, Result};
 
 use super::batch::Changed;
-use super::change::Lift;
-use crate::base::clock;
+use super::correction::Caution;
+use super::lift::{Causes, Lift};
+use super::skips::Bulk;
 use crate::config::Settings;
 use crate::model::first;
 use crate::model::lifecycle::Status;
-use crate::model::reason::ReasonCode;
+use crate::model::message::MessageId;
 use crate::operations::text::words;
 use crate::policy::route;
 use crate::store::inbox::Record;
@@ -24,7 +25,7 @@ use crate::store::inbox::actions::versions::{self, OtherVersions, Standing};
 /// How many messages get a warning, and how many versions each warning names.
 const NAMED_MAX: usize = 3;
 
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) enum VersionRule {
     /// Each message is released by itself.
     Independent,
@@ -39,20 +40,26 @@ pub(crate) enum VersionRule {
 /// takes linear time.
 pub(crate) struct Versions {
     pub(super) rule: VersionRule,
+    /// Set if the action skips messages by the rule in `skips.rs`.
+    pub(super) bulk: Option<Bulk>,
+    /// The holds that were lifted so far.
+    pub(super) causes: RefCell<Causes>,
     /// By source and key: the messages that may go.
     chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
     warnings: RefCell<Vec<String>>,
-    /// The replacements that go sooner than a version that they cancel.
-    early: Cell<u32>,
+    /// Each caution of the replacements, with the ids that it applies to.
+    cautions: RefCell<Vec<(Caution, Vec<MessageId>)>>,
 }
 
 impl Versions {
     pub(crate) fn new(rule: VersionRule) -> Self {
         Self {
             rule,
+            bulk: None,
+            causes: RefCell::default(),
             chosen: RefCell::default(),
             warnings: RefCell::default(),
-            early: Cell::default(),
+            cautions: RefCell::default(),
         }
     }
 
@@ -64,7 +71,7 @@ impl Versions {
         record: &Record,
         settings: &Settings,
     ) -> Result<bool> {
-        let VersionRule::Newest(lift) = self.rule else {
+        let VersionRule::Newest(lift) = &self.rule else {
             return Ok(true);
         };
         let is_contested = record.status != Status::Pending
@@ -104,18 +111,18 @@ impl Versions {
         Ok(())
     }
 
-    /// Notes whether a replacement goes early, and returns how many versions it cancels. Call this
+    /// Notes the cautions of a replacement, and returns how many versions it cancels. Call this
     /// for each replacement.
     pub(super) fn note_replacement(&self, inbox: &Connection, record: &Record) -> Result<u32> {
         let others = OtherVersions::of(inbox, record)?;
-        let due_ms = record.due_ms.max(clock::wall_ms());
-        let is_later = |other: &Record| {
-            let has_lost_its_time = other.holds().has(ReasonCode::RowChanged);
-            has_lost_its_time || other.message.not_before_ms > due_ms
-        };
 
-        if others.waiting().any(is_later) {
-            self.early.set(self.early.get() + 1);
+        let mut cautions = self.cautions.borrow_mut();
+        for caution in Caution::of(inbox, record, &others)? {
+            let id = record.message.message_id.clone();
+            match cautions.iter_mut().find(|(known, _)| *known == caution) {
+                Some((_, ids)) => ids.push(id),
+                None => cautions.push((caution, vec![id])),
+            }
         }
         Ok(others.waiting().count() as u32)
     }
@@ -127,9 +134,22 @@ impl Versions {
             let verb = if dry_run { "would cancel" } else { "cancelled" };
             changed.text += &format!(" The replacement {verb} {versions}.");
         }
-        if self.early.get() > 0 {
-            changed.text += " Warning: a correction is sent on its own schedule, even though a version that it replaces may have been scheduled for later.";
+        for (caution, ids) in self.cautions.into_inner() {
+            let mut named = Vec::from_iter(ids.iter().take(NAMED_MAX).map(MessageId::to_string));
+            if ids.len() > NAMED_MAX {
+                named.push(format!("and {} more", ids.len() - NAMED_MAX));
+            }
+            changed.text += &format!(
+                " Warning for {}: {}.",
+                named.join(", "),
+                caution.remark().text
+            );
+            changed.cautions.push(caution);
         }
+        if matches!(self.rule, VersionRule::Newest(_)) {
+            self.causes.into_inner().summarize(changed);
+        }
+        changed.summarize_skips(dry_run);
         if changed.passed_over > 0 {
             let versions = words::count(changed.passed_over, "version stays", "versions stay");
             changed.text += &format!(
@@ -152,7 +172,7 @@ impl Versions {
 }
 
 /// Chooses one message for each recipient of an event, if no other waits or may have arrived.
-fn choose(inbox: &Connection, members: &[Record], lift: Lift) -> Result<HashSet<i64>> {
+fn choose(inbox: &Connection, members: &[Record], lift: &Lift) -> Result<HashSet<i64>> {
     let mut by_recipient = HashMap::<String, Vec<&Record>>::new();
     for member in members {
         if !member.wiped {

@@ -7,7 +7,10 @@ use serde::Deserialize;
 use super::route::Handler;
 use super::{Call, Route};
 use crate::operations::messages::batch::Changed;
-use crate::operations::{Action, Change, Fate, Kind, Refusal, Replace, Resend, Settle};
+use crate::operations::messages::lift::OperatorHold;
+use crate::operations::{
+    Action, Change, ChangeSelection, Fate, Kind, Refusal, Replace, Resend, Settle,
+};
 use crate::web::ask::json;
 
 /// The options of an action.
@@ -22,6 +25,8 @@ pub(super) struct Fields {
     now: bool,
     /// Only for `release`: cancel the other versions of the key, and send this one instead.
     replace: bool,
+    /// Only for `release`: lift only the hold that `hold` placed.
+    operator_hold: Option<OperatorHold>,
     /// Only for `settle`, which requires it.
     fate: Option<Fate>,
 }
@@ -90,14 +95,22 @@ impl Fields {
 }
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
-    let fields: Fields = call.fields()?;
+    let mut fields: Fields = call.fields()?;
     let replaces = fields.replace && action == Action::Release;
+    let operator_hold = fields
+        .operator_hold
+        .take()
+        .filter(|_| action == Action::Release);
 
     let change = fields.into_change(action, call.subject());
-    changed(if replaces {
-        call.ask(&Replace::new(change))?
-    } else {
-        call.ask(&change)?
+    changed(match operator_hold {
+        Some(_) if replaces => {
+            let problem = "cannot be combined with replace, which lifts every hold";
+            return Err(Refusal::in_field(Kind::Conflict, "operator_hold", problem));
+        }
+        Some(hold) => call.ask(&ChangeSelection::new(change, Some(hold)))?,
+        None if replaces => call.ask(&Replace::new(change))?,
+        None => call.ask(&change)?,
     })
 }
 

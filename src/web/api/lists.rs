@@ -32,7 +32,12 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-fn filtered(endpoint: &'static str, operation_id: &'static str, handler: Handler) -> Route {
+/// A route that takes the filters of `onceward queue`.
+pub(super) fn filtered(
+    endpoint: &'static str,
+    operation_id: &'static str,
+    handler: Handler,
+) -> Route {
     Route::new(endpoint, operation_id, handler)
         .parameter::<Vec<Status>>("state", "Only these statuses.")
         .parameter::<String>("source", "Only this source.")
@@ -80,7 +85,7 @@ fn export(call: &Call<'_>) -> Result<Answer, Refusal> {
 }
 
 /// Parses the query's filters. `others` are the parameters that the caller reads itself.
-fn parse(call: &Call<'_>, others: &[&str]) -> Result<QueueSelection, Refusal> {
+pub(super) fn parse(call: &Call<'_>, others: &[&str]) -> Result<QueueSelection, Refusal> {
     let mut filter = Filter::default();
     let mut after = None;
     let mut limit = 0;

@@ -9,6 +9,7 @@ mod call;
 mod destinations;
 mod events;
 mod health;
+mod holds;
 mod limits;
 mod lists;
 mod messages;
@@ -39,6 +40,7 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         ("Messages", lists::routes()),
         ("Messages", actions::routes()),
         ("Messages", reschedule::routes()),
+        ("Messages", holds::routes()),
         ("Limits", limits::routes()),
         ("Batches", batches::routes()),
         ("Events", events::routes()),

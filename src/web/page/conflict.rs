@@ -9,11 +9,13 @@ use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient;
+use crate::operations::messages::correction::Caution;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
 use crate::operations::messages::show::Story;
 use crate::operations::messages::story::Choice;
 use crate::operations::{Kind, Refusal, Show};
+use crate::store::inbox::actions::versions::OtherVersions;
 
 /// Whether a message reuses a key. The key has no fingerprint if the original never reached this
 /// agent, so the reason counts too.
@@ -48,9 +50,22 @@ impl Visit<'_> {
         let original = original
             .map(|story| self.describe_original(&story))
             .transpose()?;
+        let cautions = self.cautions(message)?;
         Ok(Some(
-            context! { warning, can_replace, other_number, original },
+            context! { warning, can_replace, other_number, cautions, original },
         ))
+    }
+
+    /// What staff should know before they send this correction.
+    fn cautions(&self, message: &Summary) -> Result<Vec<String>, Refusal> {
+        let reader = self.operator.read()?;
+        let Found::Taken(record) = self.operator.find(&reader, &message.message_id, None)? else {
+            return Ok(Vec::new());
+        };
+
+        let cautions = Caution::of(&reader, &record, &OtherVersions::of(&reader, &record)?)?;
+        let sentence = |caution: Caution| self.remark(&caution.remark());
+        Ok(cautions.into_iter().map(sentence).collect())
     }
 
     /// Says so if the two go to different numbers, which can look the same when they are masked.

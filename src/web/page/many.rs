@@ -10,7 +10,7 @@ use super::Visit;
 use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
-use crate::operations::messages::change::Lift;
+use crate::operations::messages::lift::Lift;
 use crate::operations::{Action, Change, ChangeSelection, QueueSelection, Refusal, Selection};
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
@@ -31,9 +31,8 @@ impl Visit<'_> {
             ..Change::default()
         };
         let plan = self.run(&ChangeSelection {
-            change,
-            meant_before_ms: None,
             refinement: selection.refinement,
+            ..ChangeSelection::new(change, None)
         })?;
 
         let first = self.run(&QueueSelection {
@@ -54,8 +53,12 @@ impl Visit<'_> {
             ("as_of", plan.as_of.unwrap_or(0)),
             ("of", plan.changed.into()),
         ];
+        let causes = plan.lifted.iter().map(|cause| {
+            context! { count => cause.count, why => self.words.explain(cause.reason()) }
+        });
         let values = context! {
             cancels, kinds, fields,
+            causes => Vec::from_iter(causes),
             count => plan.changed,
             left => plan.left - plan.passed_over,
             passed_over => plan.passed_over,

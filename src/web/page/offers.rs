@@ -3,6 +3,7 @@
 use super::Visit;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::change::way_to_send;
+use crate::operations::messages::lift::OperatorHold;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::resend::is_possible_in_bulk;
 use crate::operations::{Action, Filter, Refusal, Selection};
@@ -23,8 +24,16 @@ impl Visit<'_> {
         }
     }
 
-    pub(super) fn can_release_some(&self, filter: Filter) -> Result<bool, Refusal> {
-        self.can_release_any(filter.into())
+    /// Whether a matching message has an operator's hold, and can still be sent.
+    pub(super) fn can_continue(&self, filter: Filter) -> Result<bool, Refusal> {
+        let held = Filter {
+            states: vec![Status::Held],
+            ..filter
+        };
+        self.any(&held.into(), |record| {
+            OperatorHold::default().is_among(&record.holds())
+                && way_to_send(record, self.operator) == Some(Action::Release)
+        })
     }
 
     pub(super) fn can_resend_some(&self, filter: &Filter) -> Result<bool, Refusal> {

@@ -11,6 +11,8 @@ use crate::operations::messages::show::Story;
 use crate::operations::{Filter, Refusal, Resend, Show};
 use crate::store::inbox::{self, AuditEntry, Did};
 
+const SKIPPED_SHOWN: usize = 10;
+
 pub(super) fn copy_id(story: &Story) -> Option<&str> {
     let is_resend = |entry: &&AuditEntry| entry.did == Did::Resend.as_str();
     story.audit.iter().find(is_resend)?.after.as_deref()
@@ -62,6 +64,9 @@ impl Visit<'_> {
             stopped, back,
             count => changed.changed,
             left => changed.left,
+            skipped => changed.skipped,
+            skipped_ids => Vec::from_iter(changed.skipped_messages.iter().take(SKIPPED_SHOWN).map(|one| &one.message).cloned()),
+            cancelled_originals => changed.cancelled_originals,
             batch => self.field("batch"),
         }
     }

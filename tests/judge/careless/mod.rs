@@ -41,6 +41,7 @@ const SCENES: &[Scene] = &[
     ("reload", Branch::reload_while_sending),
     ("long outage", Branch::stay_offline),
     ("hold", Branch::hold_for_a_wrong_price),
+    ("hold all, then undo that", Branch::hold_all_and_undo),
     ("correction", Branch::correct),
     ("replace corrections", Branch::replace_corrections),
     ("resend", Branch::resend),
@@ -464,6 +465,31 @@ impl Branch {
         {
             self.stopped(&event, Version::Original, "held for a wrong price");
         }
+    }
+
+    /// The way back that `hold` prints must leave every earlier hold. An earlier release prints none.
+    fn hold_all_and_undo(&mut self) {
+        let help = self.world.exits(0, &["release", "--help"]);
+        if !help.contains("--operator-hold") && std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
+            return;
+        }
+        let held = "SELECT message_id, reason FROM inbox WHERE status = 'HELD' ORDER BY id";
+        let before = self.world.rows("inbox", held);
+
+        let hold = self.run(&["hold", "--all", "--note", "template"]);
+        assert!(
+            hold.error
+                .contains("onceward release --operator-hold=template"),
+            "{}",
+            hold.text()
+        );
+        self.run(&["release", "--operator-hold=template", "--yes"]);
+
+        let after = self.world.rows("inbox", held);
+        for hold in before.lines() {
+            assert!(after.contains(hold), "{hold} was lifted");
+        }
+        self.send();
     }
 
     /// The application reuses a key. If the first text has failed, the operator releases the second

@@ -4,12 +4,14 @@
 //! - `requests`: cancel and reschedule.
 //! - `resend`: copy a message that has provably failed.
 //! - `versions`: replace a message with its correction.
+//! - `printed`: which corrections a job still prints.
 //! - `handled`: close a message's problem.
 //! - `relation`, `event_group`: how the messages of one event are linked.
 
 pub(crate) mod event_group;
 pub(crate) mod handled;
 pub(super) mod manual;
+pub(crate) mod printed;
 pub(crate) mod relation;
 pub(crate) mod requests;
 pub(crate) mod resend;

@@ -26,7 +26,9 @@ use crate::model::message::MessageId;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::doubt::{has_provably_failed, was_never_requested};
-use crate::store::inbox::{By, Did, Fact, Record, Turn, needs_adopt, predates_adoption};
+use crate::store::inbox::{
+    By, Did, Fact, Record, Turn, known_key, needs_adopt, predates_adoption, records,
+};
 
 const REPLACED_BY: &str = "replaced by";
 
@@ -160,7 +162,29 @@ pub(crate) fn may_have_others(inbox: &Connection, record: &Record) -> Result<boo
     event_group::may_have_derived(inbox, &record.source, &record.message.dedup_key)
 }
 
-/// Whether a cancelled message's reason names a replacement. Use it only to choose wording.
+/// The original of a correction, if it was cancelled. A replacement does not count as a
+/// cancellation.
+pub(crate) fn cancelled_original(inbox: &Connection, record: &Record) -> Result<Option<Record>> {
+    if record.relation.is_none() {
+        return Ok(None);
+    }
+    let lineage = Lineage::of(inbox, record)?;
+    let Some(known) = known_key(inbox, &record.source, lineage.event_key())? else {
+        return Ok(None);
+    };
+    let Some(original) = records(inbox, &[known.id])?.pop() else {
+        return Ok(None);
+    };
+    if original.status != Status::Cancelled {
+        return Ok(None);
+    }
+
+    let was_replaced = is_replaced(&original) && event_group::is_superseded(inbox, &original)?;
+    Ok((!was_replaced).then_some(original))
+}
+
+/// Whether a cancelled message's reason names a replacement. An operator's note can look the same,
+/// so this alone decides only wording.
 pub(crate) fn is_replaced(record: &Record) -> bool {
     record
         .reason

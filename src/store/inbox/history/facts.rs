@@ -32,6 +32,10 @@ crate::base::named::named_enum! {
         NamedDestination = "NAMED_DESTINATION",
         /// The job in the value has held it, because that job was new.
         HeldByJob = "HELD_BY_JOB",
+        /// The job in the value has printed this key conflict.
+        Printed = "PRINTED",
+        /// A job that had printed this key conflict has since printed its key with other content.
+        NoLongerPrinted = "NO_LONGER_PRINTED",
         /// A vendor may know it by the id in the value.
         FormerId = "FORMER_ID",
         /// It had a hold other than a restore's when an update last removed it from its list.

@@ -159,10 +159,8 @@ impl Turn<'_> {
 
     /// Holds a reminder for a customer whose earlier one a person has stopped.
     pub(crate) fn hold_again(&self, key: &str) -> rusqlite::Result<()> {
-        let reason = ReasonCode::Hold
-            .with("an earlier reminder to this customer may have been held or cancelled");
         match known_key(self, OWN, key)? {
-            Some(known) => self.hold(&[known.id], &reason),
+            Some(known) => self.hold(&[known.id], Holds::AFTER_STOPPED_REMINDER),
             None => Ok(()),
         }
     }
@@ -291,8 +289,7 @@ impl Turn<'_> {
             self.lose_trace(id)?;
         }
         if Fact::RemovedOnHold.is_true_of(self, record.message.message_id.as_str())? {
-            let reason = ReasonCode::Hold.with("it was on hold when its row was removed");
-            self.add_holds(id, &Holds::parse(Some(&reason)))?;
+            self.add_holds(id, &Holds::parse(Some(Holds::ROW_RETURNED)))?;
         }
         Ok(())
     }

@@ -11,7 +11,7 @@ use rusqlite::{Connection, OptionalExtension, Result, params};
 use crate::base::clock::{DAY_MS, ms};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::Lossy;
 use crate::store::inbox::doubt::was_never_requested;
 use crate::store::inbox::problems::alerts::IN_TROUBLE;
@@ -166,8 +166,6 @@ impl Turn<'_> {
             )?
             .collect::<Result<_>>()?;
 
-        let reason =
-            ReasonCode::Hold.with("it was waiting behind a message that was never resolved");
-        self.hold(&ids, &reason)
+        self.hold(&ids, Holds::BEHIND_UNRESOLVED)
     }
 }

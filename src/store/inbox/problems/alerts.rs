@@ -14,6 +14,10 @@ use crate::store::inbox::{Meta, Turn, meta, set_meta};
 /// The condition of the index `inbox_alert`.
 pub(in crate::store::inbox) const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
 
+/// Whether an operator's hold is the only problem of the current row. A reschedule decides no other
+/// problem, so it must not drop that alert.
+const IS_HELD_BY_OPERATOR: &str = "reason GLOB 'HOLD:*' AND EXISTS (SELECT 1 FROM audit AS held WHERE held.target = message_id AND held.did = 'HOLD')";
+
 const TEMPLATES_MAX: usize = 3;
 
 /// A group of messages with the same problem.
@@ -79,7 +83,8 @@ pub(crate) fn trouble_between(
                FROM inbox INDEXED BY inbox_alert
               WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
                 AND (reason GLOB 'LIMIT_*' -- a limit can hold a message in the turn that releases it
-                     OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'))
+                     OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'
+                                       AND (did <> 'RESCHEDULE' OR {IS_HELD_BY_OPERATOR})))
                 AND (status IN ('ERROR', 'HELD', 'PARKED')
                      OR NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED'
                                        AND value IN ('REJECTED', 'UNDELIVERED', 'EXPIRED'))

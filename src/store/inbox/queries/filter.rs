@@ -78,7 +78,7 @@ pub(crate) struct Selection {
     pub(crate) meant_before_ms: Option<i64>,
     #[serde(default, skip_serializing_if = "Refinement::is_empty")]
     pub(crate) refinement: Refinement,
-    /// Whether the matches are only shown. `trouble` then also selects rejected and expired
+    /// Whether `trouble` selects what a listing shows, which includes rejected and expired
     /// messages, and those without a result.
     #[serde(skip)]
     pub(crate) is_listing: bool,
@@ -244,6 +244,23 @@ impl Selection {
             is_listing: true,
             ..self.clone()
         }
+    }
+
+    /// The same selection for `resend` and `handled`. With a state or `undelivered`, as `status`
+    /// prints it, `trouble` selects what a listing shows.
+    pub(crate) fn for_failures(&self) -> Self {
+        Self {
+            is_listing: self.trouble && (!self.states.is_empty() || self.undelivered),
+            ..self.clone()
+        }
+    }
+
+    /// Whether a message with this status can match.
+    pub(crate) fn can_match(&self, status: Status) -> bool {
+        if self.is_listing {
+            return self.states.is_empty() || self.states.contains(&status);
+        }
+        self.states().is_none_or(|states| states.contains(&status))
     }
 
     /// Whether the selection can match a message that has not been ingested yet.

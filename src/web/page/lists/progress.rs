@@ -8,10 +8,16 @@ use onceward_wire::Answer;
 
 use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
-use crate::operations::{Action, Change, Filter, Kind, Refusal};
+use crate::operations::messages::lift::OperatorHold;
+use crate::operations::{Action, Change, ChangeSelection, Filter, Kind, Refusal};
 use crate::web::page::{Visit, redirect, url_encode};
 
 const ROWS_PER_PAGE: u32 = 100;
+/// The note of "Put all on hold", in each language. It tells that hold from those of single messages.
+const LIST_NOTES: [&str; 2] = [
+    "The whole list was put on hold",
+    "명단 전체를 확인 대기로 돌렸습니다",
+];
 
 impl Visit<'_> {
     pub(in crate::web::page) fn batches(&self) -> Result<Answer, Refusal> {
@@ -31,7 +37,10 @@ impl Visit<'_> {
         };
 
         let change = self.batch_change(batch)?;
-        let changed = self.run(&change)?;
+        let operator_hold = (change.action == Action::Release).then(|| OperatorHold {
+            note: self.field("hold").map(str::to_owned),
+        });
+        let changed = self.run(&ChangeSelection::new(change.clone(), operator_hold))?;
 
         let remaining = self.stoppable(batch, change.action)?;
         let mark = if remaining + changed.left > 0 {
@@ -45,25 +54,56 @@ impl Visit<'_> {
     fn ask_about_batch(&self, batch: &str, action: &str) -> Result<Answer, Refusal> {
         let change = self.batch_change(batch)?;
         let facts = if change.action == Action::Release {
-            let plan = self.run(&Change {
-                dry_run: true,
-                ..change
-            })?;
-            // A release must not cover a message that is held after the question, for example by a
-            // limit.
-            let fields = vec![("as_of", plan.as_of.unwrap_or(0))];
-            context! {
-                fields,
-                count => plan.changed,
-                is_futile => plan.changed + plan.still_held == 0,
-                may_repeat => plan.may_repeat,
-            }
+            self.plan_to_continue(batch, change)?
         } else {
             context! { count => self.stoppable(batch, change.action)? }
         };
 
         let values = context! { batch, action, back => address(batch), ..facts };
         Ok(self.render("lists/change.html", values))
+    }
+
+    /// What "Continue sending" would do. It lifts the holds with one note, and links to the others.
+    fn plan_to_continue(&self, batch: &str, change: Change) -> Result<Value, Refusal> {
+        let plan_for = |note: Option<&str>| {
+            let change = Change {
+                dry_run: true,
+                ..change.clone()
+            };
+            let note = note.map(str::to_owned);
+            self.run(&ChangeSelection::new(change, Some(OperatorHold { note })))
+        };
+
+        let holds = plan_for(None)?.lifted;
+        let mut notes = holds.iter().filter_map(|hold| hold.note.as_deref());
+        let of_list = notes.clone().find(|note| LIST_NOTES.contains(note));
+        let note = self.field("hold").or(of_list).or(notes.next());
+        let plan = plan_for(note)?;
+
+        let mut others = Vec::new();
+        for hold in holds.iter().filter(|hold| hold.note.as_deref() != note) {
+            let note = url_encode(hold.note.as_deref().unwrap_or_default());
+            others.push(context! {
+                count => hold.count,
+                why => self.words.explain(hold.reason()),
+                url => format!("{}&do=release&hold={note}", address(batch)),
+            });
+        }
+
+        // A release must not cover a message that is held after the question.
+        let as_of = plan.as_of.unwrap_or(0).to_string();
+        let fields = vec![
+            ("as_of", as_of),
+            ("hold", note.unwrap_or_default().to_owned()),
+        ];
+        Ok(context! {
+            fields, others,
+            why => plan.lifted.first().map(|hold| self.words.explain(hold.reason())),
+            count => plan.changed,
+            still_held => plan.still_held,
+            is_futile => plan.changed + plan.still_held == 0,
+            may_repeat => plan.may_repeat,
+        })
     }
 
     /// The messages on all servers that an action is meant to stop.
@@ -129,7 +169,7 @@ impl Visit<'_> {
             stopped => self.words.all_stopped(&self.overview),
             failed => progress.failed,
             can_resend => progress.failed > 0 && self.can_resend_some(&filter)?,
-            can_release => progress.counts.held > 0 && self.can_release_some(filter)?,
+            can_release => progress.counts.held > 0 && self.can_continue(filter)?,
             partly => self.field("partly").is_some(),
         };
         Ok(self.render("lists/batch.html", values))
@@ -165,9 +205,11 @@ impl Visit<'_> {
             as_of,
             ..Filter::default()
         };
+        let [english, korean] = LIST_NOTES;
         Ok(Change {
             action,
             all: Some(filter),
+            note: (action == Action::Hold).then(|| self.words.say(english, korean).to_owned()),
             ..Change::default()
         })
     }

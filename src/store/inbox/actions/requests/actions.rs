@@ -8,7 +8,7 @@ use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::relation::Role;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{By, Record, Turn};
+use crate::store::inbox::{By, Fact, Record, Turn};
 
 /// The effect of cancelling a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,6 +79,7 @@ impl Turn<'_> {
                 reason.or(Some(&withdrawn)),
             )?;
             self.keep_cancellation(record)?;
+            self.keep_first_run(record)?;
 
             let after = if is_cancelled {
                 Status::Cancelled
@@ -97,6 +98,16 @@ impl Turn<'_> {
             self.record_late_cancel(record, by)?;
         }
         Ok(effect)
+    }
+
+    /// Records that a cancelled message was part of a job's first run. In an inbox that was rebuilt,
+    /// only its hold has said so.
+    fn keep_first_run(&self, record: &Record) -> rusqlite::Result<()> {
+        let id = record.message.message_id.as_str();
+        if record.holds().has(ReasonCode::NewJob) && !Fact::HeldByJob.is_true_of(self, id)? {
+            self.establish(Fact::HeldByJob, id, "")?;
+        }
+        Ok(())
     }
 
     /// Cancels `messages` for an application. The result is TOO_LATE if any of them may have been

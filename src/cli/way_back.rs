@@ -1,0 +1,83 @@
+//! The command that undoes a `hold`.
+
+use jiff::tz::TimeZone;
+
+use crate::base::clock;
+use crate::model::reason::legacy;
+use crate::operations::Selection;
+use crate::operations::messages::summary::batch_of;
+
+const MINUTE_MS: i64 = 60_000;
+
+/// The `release` that lifts this hold from the same messages, whenever it is run.
+pub(super) fn command(
+    names: &[String],
+    selection: &Selection,
+    note: Option<&str>,
+    zone: &TimeZone,
+) -> String {
+    let note = quoted(note.unwrap_or(legacy::NO_NOTE));
+    let mut command = format!("onceward release --operator-hold={note}");
+
+    for (flag, value) in filters(selection, zone) {
+        let Some(value) = value else { continue };
+        let separator = if value.starts_with('-') { '=' } else { ' ' };
+        command += &format!(" --{flag}{separator}{}", quoted(&value));
+    }
+    if selection.refinement.no_lists {
+        command += " --no-lists";
+    }
+
+    if names
+        .iter()
+        .any(|name| name.starts_with('-') && name != "-")
+    {
+        command += " --";
+    }
+    for name in names {
+        command += &format!(" {}", quoted(name));
+    }
+    command
+}
+
+/// The filters with a value. Times are absolute, and states are left out because the hold has
+/// changed them.
+fn filters(selection: &Selection, zone: &TimeZone) -> [(&'static str, Option<String>); 9] {
+    let minute = |ms: i64| clock::local(ms, zone).strftime("%F %H:%M").to_string();
+    let day = |ms: i64| clock::local(ms, zone).strftime("%F").to_string();
+
+    let key = selection.key.as_deref();
+    let batch = key
+        .and_then(batch_of)
+        .filter(|name| key == Some(&format!("batch:{name}:*")));
+    let keys = match batch {
+        Some(name) => ("batch", Some(name.to_owned())),
+        None => ("key", selection.key.clone()),
+    };
+
+    [
+        keys,
+        ("kind", selection.kind.clone()),
+        ("to", selection.to.clone()),
+        ("dest", selection.destination.clone()),
+        ("source", selection.source.clone()),
+        ("since", selection.since_ms.map(minute)),
+        (
+            "older-than",
+            selection
+                .meant_before_ms
+                .map(|ms| minute(ms + MINUTE_MS - 1)),
+        ),
+        ("from", selection.refinement.from_ms.map(day)),
+        ("until", selection.refinement.until_ms.map(|ms| day(ms - 1))),
+    ]
+}
+
+/// One word of a POSIX shell.
+fn quoted(text: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-:./+".contains(c);
+    if !text.is_empty() && text.chars().all(is_plain) {
+        return text.to_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
+}

@@ -1,0 +1,75 @@
+//! What a person should know before a correction replaces its original.
+
+use rusqlite::{Connection, Result};
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::message::Class;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::Record;
+use crate::store::inbox::actions::printed;
+use crate::store::inbox::actions::versions::OtherVersions;
+
+/// A reason to confirm a replacement.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Caution {
+    /// It replaces advertising, but is transactional.
+    NoLongerAdvertising,
+    /// It is due before a version that it replaces.
+    Earlier,
+    /// Its job now prints another version of its key.
+    NoLongerPrinted,
+}
+
+impl Caution {
+    /// The cautions that apply if `record` replaces the `others`.
+    pub(crate) fn of(
+        inbox: &Connection,
+        record: &Record,
+        others: &OtherVersions,
+    ) -> Result<Vec<Self>> {
+        let mut found = Vec::new();
+
+        let is_advertising = |version: &Record| version.outgoing().class == Class::Advertising;
+        if !is_advertising(record) && others.all.iter().any(|(other, _)| is_advertising(other)) {
+            found.push(Self::NoLongerAdvertising);
+        }
+
+        let due_ms = record.due_ms.max(clock::wall_ms());
+        let is_later = |other: &Record| {
+            let has_lost_its_time = other.holds().has(ReasonCode::RowChanged);
+            has_lost_its_time || other.message.not_before_ms > due_ms
+        };
+        if others.waiting().any(is_later) {
+            found.push(Self::Earlier);
+        }
+
+        if printed::is_withdrawn(inbox, record)? {
+            found.push(Self::NoLongerPrinted);
+        }
+        Ok(found)
+    }
+
+    pub(crate) fn remark(self) -> Remark {
+        match self {
+            Self::NoLongerAdvertising => remark!(
+                "NO_LONGER_ADVERTISING",
+                "the correction is no longer advertising, so it goes without the legal marks, outside the advertising hours, and to customers who opted out of advertising",
+                "원본은 광고이지만 이 메시지는 광고가 아닙니다. 광고 표기 없이, 광고 발송 시간과 광고 수신 거부에 상관없이 발송됩니다"
+            ),
+            Self::Earlier => remark!(
+                "EARLIER",
+                "the correction is sent on its own schedule, even though a version that it replaces may have been scheduled for later",
+                "이 메시지는 원본의 예정 시각보다 먼저 발송될 수 있습니다"
+            ),
+            Self::NoLongerPrinted => remark!(
+                "NO_LONGER_PRINTED",
+                "the job no longer prints this correction, so the change may have been undone",
+                "프로그램에 지금 저장된 내용은 이 메시지와 다릅니다. 고친 내용을 되돌렸을 수 있습니다"
+            ),
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! The one rule for the messages that a bulk action leaves to a person.
+//!
+//! | A message is skipped if | `resend` | `release --all --replace` | `release --restored` |
+//! |---|---|---|---|
+//! | A newer version of its key is waiting | yes | yes | yes |
+//! | Its original was cancelled with a job's first run | yes | yes | yes |
+//! | Its job no longer prints it | | yes | |
+//! | The vendor has called its number invalid | yes | | |
+//!
+//! A skipped message is unchanged, so it still needs attention, and its id still sends it. The rule
+//! is asked only about messages that the action could change, so a skip never hides an error.
+
+use std::fmt;
+
+use rusqlite::{Connection, Result};
+
+use super::batch::{Changed, REFUSED_MAX, Unchanged};
+use crate::config::Settings;
+use crate::model::first;
+use crate::model::message::MessageId;
+use crate::operations::text::words;
+use crate::policy::route;
+use crate::store::inbox::actions::resend::has_invalid_number;
+use crate::store::inbox::actions::{event_group, printed, versions};
+use crate::store::inbox::{Fact, Record};
+
+/// A bulk action that follows the rule.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Bulk {
+    Resend,
+    Replace,
+    Restored,
+}
+
+/// Why a bulk action leaves a message unchanged.
+pub(super) enum Skip {
+    NewerVersion(MessageId),
+    FirstRunCancelled,
+    NoLongerPrinted,
+    InvalidNumber,
+    /// Otherwise repeating `resend` would copy the copies that have failed again.
+    Copy,
+}
+
+impl Bulk {
+    pub(super) fn skip(
+        self,
+        inbox: &Connection,
+        record: &Record,
+        settings: &Settings,
+    ) -> Result<Option<Skip>> {
+        if self == Self::Resend && record.is_copy() {
+            return Ok(Some(Skip::Copy));
+        }
+        if let Some(newer) = newer_version(inbox, record, settings)? {
+            return Ok(Some(Skip::NewerVersion(newer)));
+        }
+        if let Some(original) = versions::cancelled_original(inbox, record)?
+            && is_of_first_run(inbox, &original)?
+        {
+            return Ok(Some(Skip::FirstRunCancelled));
+        }
+
+        Ok(match self {
+            Self::Resend => has_invalid_number(inbox, record)?.then_some(Skip::InvalidNumber),
+            Self::Replace => printed::is_withdrawn(inbox, record)?.then_some(Skip::NoLongerPrinted),
+            Self::Restored => None,
+        })
+    }
+}
+
+/// The newest waiting version that came after this message.
+pub(super) fn newer_version(
+    inbox: &Connection,
+    record: &Record,
+    settings: &Settings,
+) -> Result<Option<MessageId>> {
+    if !versions::may_have_others(inbox, record)? {
+        return Ok(None);
+    }
+
+    // Such a route prefers a first text that can still go to any later one for its recipient.
+    let is_preferred = record.status.is_waiting()
+        && record.relation.is_none()
+        && route::keeps_first(settings, &record.message.kind);
+    let identity = |Record { message, .. }: &Record| {
+        first::identity(&message.kind, &message.recipient, &message.payload)
+    };
+
+    let mut later = event_group::later_versions(inbox, record)?;
+    later.retain(|other| other.status.is_waiting());
+    if is_preferred {
+        later.retain(|other| identity(other) != identity(record));
+    }
+    Ok(later.pop().map(|newer| newer.message.message_id))
+}
+
+/// Whether a new job has held the message, and nobody has released it since.
+fn is_of_first_run(inbox: &Connection, record: &Record) -> Result<bool> {
+    let id = record.message.message_id.as_str();
+    Ok(Fact::HeldByJob.is_true_of(inbox, id)? && !Fact::Released.is_true_of(inbox, id)?)
+}
+
+impl fmt::Display for Skip {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::NewerVersion(id) => {
+                return write!(f, "a newer version is waiting. See `onceward show {id}`");
+            }
+            Self::FirstRunCancelled => "its original was cancelled with its job's first run",
+            Self::NoLongerPrinted => "its job now prints another version of this key",
+            Self::InvalidNumber => "the vendor says that its number is invalid",
+            Self::Copy => "it is a copy that has failed too",
+        })
+    }
+}
+
+impl Changed {
+    /// Applies the rule to a message that the action could change, and counts the result. Returns
+    /// whether the action must skip the message.
+    pub(super) fn skips(
+        &mut self,
+        bulk: Bulk,
+        inbox: &Connection,
+        record: &Record,
+        settings: &Settings,
+    ) -> Result<bool> {
+        let Some(skip) = bulk.skip(inbox, record, settings)? else {
+            let original = versions::cancelled_original(inbox, record)?;
+            self.cancelled_originals += u32::from(original.is_some());
+            return Ok(false);
+        };
+
+        self.skipped += 1;
+        if self.skipped_messages.len() < REFUSED_MAX {
+            self.skipped_messages.push(Unchanged {
+                message: record.message.message_id.to_string(),
+                unknown: false,
+                why: skip.to_string(),
+            });
+        }
+        Ok(true)
+    }
+
+    /// Appends what the rule has found to the summary.
+    pub(super) fn summarize_skips(&mut self, dry_run: bool) {
+        if self.cancelled_originals > 0 {
+            let many = words::count(self.cancelled_originals, "message has", "messages have");
+            self.text += &format!(" Warning: {many} an original that was cancelled.");
+        }
+        if self.skipped > 0 {
+            let many = if dry_run {
+                words::count(self.skipped, "message would be", "messages would be")
+            } else {
+                words::count(self.skipped, "message was", "messages were")
+            };
+            self.text += &format!(" {many} skipped. To send one anyway, name its ID.");
+        }
+    }
+}

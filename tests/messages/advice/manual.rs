@@ -1,0 +1,336 @@
+//! The manual's procedures on a busy branch. The commands come from its pages.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use regex_lite::Regex;
+
+use super::branch::{Branch, UNDELIVERED, UNKNOWN};
+use super::{assert_has, run};
+use crate::support::manual;
+
+const OPERATING: &str = "docs/operators/operating.md";
+const JOBS: &str = "docs/administrators/other-software.md";
+
+/// The blocks that are not run here: a page, words that only this block has, and why.
+const EXCUSED: [(&str, &str, &str); 4] = [
+    (
+        "docs/tutorial.md",
+        "onceward settle ORDER_READY:2",
+        "tests/repository/tutorial.rs runs it, and it names one message",
+    ),
+    (
+        "docs/reference/commands.md",
+        "| onceward cancel -",
+        "it cancels exactly the ids that it reads",
+    ),
+    (
+        "docs/reference/commands.md",
+        "onceward resend ORDER_READY:7",
+        "it has the examples of the operating guide",
+    ),
+    (
+        "docs/developers/api.md",
+        "ORDER_READY:1843/settle",
+        "tests/operator/same_answers.rs shows that it equals the command",
+    ),
+];
+
+/// Defines a test for each procedure, and lists their blocks in `PROCEDURES`.
+macro_rules! procedures {
+    ($($name:ident: $page:expr, $words:expr;)*) => {
+        const PROCEDURES: &[(&str, &str)] = &[$(($page, $words)),*];
+
+        mod follow {
+            use super::*;
+            $(#[test]
+            fn $name() {
+                super::$name(&block($page, $words));
+            })*
+        }
+    };
+}
+
+procedures! {
+    correct_a_text: "docs/developers/messages.md", "onceward hold --all";
+    cancel_one: "docs/developers/sending.md", "onceward cancel";
+    lift_holds_over_the_api: "docs/developers/api.md", "/v1/holds/release";
+    hold_and_cancel: OPERATING, "onceward hold --all";
+    settle_each: OPERATING, "--not-sent";
+    settle_in_bulk: OPERATING, "onceward settle --from";
+    replace: OPERATING, "onceward release --replace";
+    resend: OPERATING, "onceward resend --undelivered";
+    clear_limits: OPERATING, "--over-limit";
+    stop_a_list: "docs/operators/lists.md", "onceward hold --batch";
+    release_a_first_run: JOBS, "onceward release --job";
+    preview_a_backlog: "docs/reference/limits.md", "--older-than";
+}
+
+fn blocks(page: &str) -> Vec<String> {
+    let text = fs::read_to_string(manual::path(page)).unwrap();
+    let fenced = text.split("```").skip(1).step_by(2);
+    fenced
+        .map(|block| block.split_once('\n').unwrap().1.to_owned())
+        .collect()
+}
+
+/// The only block of a page that has these words.
+#[track_caller]
+fn block(page: &str, words: &str) -> String {
+    let mut found = blocks(page);
+    found.retain(|block| block.contains(words));
+    assert_eq!(found.len(), 1, "blocks of {page} with {words:?}");
+    found.remove(0)
+}
+
+/// The command in a sentence of a page that has these words.
+#[track_caller]
+fn inline(page: &str, words: &str) -> String {
+    let text = fs::read_to_string(manual::path(page)).unwrap();
+    let command = Regex::new(&format!("`((sudo )?onceward [^`]*{words}[^`]*)`")).unwrap();
+    command.captures(&text).expect(words)[1].to_owned()
+}
+
+/// Runs a block, each of whose commands must succeed.
+#[track_caller]
+fn follow(branch: &Branch, block: &str) -> String {
+    branch.run(&format!("set -e\n{block}"))
+}
+
+#[test]
+fn each_block_that_changes_messages_is_run_or_excused() {
+    let changes =
+        Regex::new(r"(?m)(onceward (--\S+ \S+ )*|/v1/\S+/)(release|resend|settle|cancel)\b")
+            .unwrap();
+    let changing = |page: &str| {
+        let mut found = blocks(page);
+        found.retain(|block| changes.is_match(block) && !block.contains("Usage: onceward"));
+        found
+    };
+
+    let excused = EXCUSED.iter().map(|(page, words, _)| (*page, *words));
+    let known = BTreeSet::from_iter(
+        PROCEDURES
+            .iter()
+            .copied()
+            .chain(excused)
+            .map(|(page, words)| (page, block(page, words))),
+    );
+
+    let top = manual::path("");
+    for page in manual::pages()
+        .into_iter()
+        .chain(["README.md", "README.ko.md"].map(manual::path))
+    {
+        let page = page.strip_prefix(&top).unwrap().to_str().unwrap();
+        if let Some(english) = page.strip_suffix(".ko.md") {
+            let commands =
+                |page| Vec::from_iter(changing(page).iter().map(|block| without_prose(block)));
+            assert_eq!(commands(page), commands(&format!("{english}.md")), "{page}");
+            continue;
+        }
+
+        for block in changing(page) {
+            assert!(
+                known.contains(&(page, block.clone())),
+                "{page}: add this block to the procedures, or excuse it:\n{block}"
+            );
+        }
+    }
+}
+
+/// The words of a block, without the comments and notes that a translation changes.
+fn without_prose(block: &str) -> String {
+    let prose = Regex::new(r#"#.*|(--note |--operator-hold=)("[^"]*"|'[^']*')"#).unwrap();
+    Vec::from_iter(prose.replace_all(block, "$1").split_whitespace()).join(" ")
+}
+
+fn correct_a_text(block: &str) {
+    let branch = Branch::busy("GRADE_RENEWAL");
+    let intended = branch.schedule("GRADE_RENEWAL:17", 120);
+    branch.edit_settings("Old text", "New text");
+
+    follow(&branch, block);
+    assert_has(
+        &branch.run("onceward show GRADE_RENEWAL:17 --reveal"),
+        &["New text"],
+    );
+    branch.sends(&[&intended]);
+}
+
+fn cancel_one(block: &str) {
+    let branch = Branch::busy("GRADE_RENEWAL");
+    let other = branch.schedule("GRADE_RENEWAL:17", 120);
+    branch.schedule("GRADE_RENEWAL:18", 120);
+
+    follow(&branch, block);
+    branch.sends(&[&other]);
+}
+
+fn lift_holds_over_the_api(block: &str) {
+    let branch = Branch::busy("GRADE_RENEWAL");
+    let intended = branch.schedule("GRADE_RENEWAL:17", 120);
+    branch.run("onceward hold --all --kind GRADE_RENEWAL --note 'wrong price'");
+
+    let quoted = Vec::from_iter(block.split('\'').skip(1).step_by(2));
+    let response = branch.post_to_api(
+        quoted[0].strip_prefix("http://localhost").unwrap(),
+        quoted[1],
+    );
+    assert_has(&response, &["HTTP/1.1 200", r#""note":"wrong price""#]);
+    branch.sends(&[&intended]);
+}
+
+fn hold_and_cancel(block: &str) {
+    let branch = Branch::busy("GRADE_RENEWAL");
+    let [_, early, rest] =
+        [17, 18, 19].map(|number| branch.schedule(&format!("GRADE_RENEWAL:{number}"), 120));
+
+    follow(&branch, block);
+    branch.reaches(&early, "DELIVERED");
+    branch.sends(&[&early, &rest]);
+}
+
+/// Messages in ERROR, which the vendor accepts from now on.
+fn unknown_outcomes(branch: &mut Branch) -> [String; 3] {
+    let ids = [1843, 1844, 1845].map(|order| {
+        branch.order(
+            &format!("ORDER_READY:{order}"),
+            &branch.customer(UNKNOWN),
+            "Ready",
+        )
+    });
+    for id in &ids {
+        branch.reaches(id, "ERROR");
+    }
+
+    branch.world.faults(&[]);
+    branch.begin();
+    ids
+}
+
+fn settle_each(block: &str) {
+    let mut branch = Branch::busy("ORDER_READY");
+    let [_, _, never_received] = unknown_outcomes(&mut branch);
+
+    follow(&branch, block);
+    branch.sends(&[&never_received]);
+}
+
+fn settle_in_bulk(block: &str) {
+    let mut branch = Branch::busy("ORDER_READY");
+    let ids = unknown_outcomes(&mut branch);
+    branch.world.write(
+        "history.csv",
+        &format!("메시지 ID,결과\n{},성공\n{},실패\n", ids[0], ids[1]),
+    );
+
+    follow(&branch, &block.replace(".xlsx", ".csv"));
+    assert_eq!(
+        ids.map(|id| branch.world.status(&id)),
+        ["SENT", "FAILED", "ERROR"]
+    );
+    branch.sends(&[]);
+}
+
+fn replace(block: &str) {
+    let branch = Branch::busy("ORDER_READY");
+    branch.schedule("ORDER_READY:7", 120);
+    let correction = branch.order("ORDER_READY:7", &branch.customer(""), "Corrected");
+
+    follow(&branch, block);
+    branch.sends(&[&correction]);
+}
+
+fn resend(block: &str) {
+    let mut branch = Branch::busy("ORDER_READY");
+    // It was queued hours before it failed.
+    let payload = serde_json::json!({"text": "Reminder"});
+    let failed = branch.insert(
+        "ORDER_READY:7",
+        &branch.customer(UNDELIVERED),
+        &payload,
+        Some(170),
+    );
+    branch.sends(&[&failed]);
+    branch.reaches(&failed, "UNDELIVERED");
+    branch.begin();
+
+    let said = follow(&branch, block);
+    assert_has(
+        &said,
+        &[
+            "2 messages were skipped",
+            "its number is invalid",
+            "a newer version is waiting",
+        ],
+    );
+    branch.sends_only(&[&branch.newest("ORDER_READY:7")]);
+}
+
+fn clear_limits(block: &str) {
+    let mut branch = Branch::busy("ORDER_READY");
+    let repeat = branch.involve("by:repeat");
+    let campaign = branch.involve("by:total");
+
+    follow(&branch, block);
+    assert_eq!(branch.world.status(&repeat), "CANCELLED");
+    branch.sends(&[&campaign]);
+}
+
+fn stop_a_list(block: &str) {
+    let branch = Branch::busy("LIST");
+
+    follow(&branch, block);
+    branch.sends_only(&[&branch.row("Ann")]);
+}
+
+fn release_a_first_run(block: &str) {
+    let branch = Branch::busy("ORDER_READY");
+    branch.job("shipped", &[("shipped:1", &branch.customer(""), "Shipped")]);
+
+    follow(&branch, block);
+    branch.sends(&[&branch.newest("shipped:1")]);
+}
+
+fn preview_a_backlog(block: &str) {
+    let branch = Branch::busy("REMINDER_VISIT");
+
+    follow(&branch, block);
+    branch.sends(&[]);
+}
+
+#[test]
+fn drop_a_first_run_and_replace_all_corrections() {
+    let mut branch = Branch::busy("ORDER_READY");
+    let customer = branch.customer("");
+    branch.job("shipped", &[("shipped:1", &customer, "Shipped")]);
+    follow(&branch, &inline(JOBS, "cancel --job"));
+    branch.job("shipped", &[("shipped:1", &customer, "Reworded")]);
+    let correction = branch.involve("by:corrected");
+
+    let preview = run(&branch.world, 64, "onceward release --all --replace");
+    assert_has(
+        &preview,
+        &["1 message would be released", "2 messages would be skipped"],
+    );
+    let said = branch.run("onceward release --all --replace --yes");
+    assert_has(
+        &said,
+        &[&format!(
+            "{}: skipped, because its original was cancelled",
+            branch.newest("shipped:1")
+        )],
+    );
+    branch.sends(&[&correction]);
+}
+
+#[test]
+fn release_after_a_restore() {
+    let mut branch = Branch::busy("ORDER_READY");
+    let restored = branch.involve("by:restored");
+
+    let command = inline("docs/administrators/backup.md", "release --restored");
+    follow(&branch, &format!("{command} --yes"));
+    branch.sends(&[&restored]);
+}

@@ -1,0 +1,80 @@
+//! Following our own advice never sends twice, also on a branch where much else is waiting.
+//!
+//! `branch.rs` builds that branch. `manual.rs` runs the manual's procedures on it, `page.rs` the
+//! page's bulk buttons, and `holds.rs` and `versions.rs` test the rules behind them.
+
+mod branch;
+mod holds;
+mod manual;
+mod page;
+mod versions;
+
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+use crate::support::{Done, World, programs};
+
+/// A shell that runs `script`, in which `onceward` is the program with this world's settings.
+fn shell(world: &World, script: &str) -> Command {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &with_functions(script)]);
+    prepare(world, &mut shell);
+    shell
+}
+
+fn with_functions(script: &str) -> String {
+    let functions =
+        r#"onceward() { "$PROGRAM" "$@"; }; sudo() { "$@"; }; systemctl() { onceward "$1"; }"#;
+    format!("{functions}\n{script}")
+}
+
+fn prepare(world: &World, command: &mut Command) {
+    for (name, value) in world.program(&[]).get_envs() {
+        command.envs(value.map(|value| (name, value)));
+    }
+    command
+        .env("PROGRAM", programs::onceward())
+        .env("ONCEWARD_CONFIG", world.path("onceward.toml"))
+        .current_dir(world.path(""))
+        .stdin(Stdio::null());
+}
+
+/// Runs a command line as a script would. It must exit with `code`.
+#[track_caller]
+fn run(world: &World, code: i32, line: &str) -> String {
+    let done = finish(shell(world, line).output().unwrap());
+    assert_eq!(done.code, code, "{line}: {}", done.text());
+    done.text()
+}
+
+/// Runs a command line on a terminal, where somebody types `answer`.
+fn on_terminal(world: &World, line: &str, answer: &str) -> Done {
+    let mut script = Command::new(programs::find("script"));
+    script.args(["-qec", &with_functions(line), "/dev/null"]);
+    prepare(world, &mut script);
+
+    let script = script
+        .env("SHELL", "/bin/sh")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped());
+    let mut child = script.spawn().unwrap();
+    // Closing the pipe would end the terminal's input early.
+    let mut keyboard = child.stdin.take().unwrap();
+    writeln!(keyboard, "{answer}").unwrap();
+    finish(child.wait_with_output().unwrap())
+}
+
+fn finish(output: std::process::Output) -> Done {
+    Done {
+        code: output.status.code().unwrap_or(-1),
+        out: String::from_utf8_lossy(&output.stdout).into_owned(),
+        error: String::from_utf8_lossy(&output.stderr).into_owned(),
+    }
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part:?} is missing from:\n{text}");
+    }
+}

@@ -1,0 +1,261 @@
+//! Which version of a key an action takes, and the warnings about a correction.
+
+use super::branch::{Branch, INVALID, REJECTED};
+use super::{assert_has, on_terminal, run};
+
+#[test]
+fn an_id_sends_what_a_filter_skips() {
+    let mut branch = Branch::quiet("K");
+    let invalid = branch.order("invalid", &branch.customer(INVALID), "Hello");
+    let corrected = branch.order("corrected", &branch.customer(REJECTED), "Hello");
+    branch.reaches(&invalid, "UNDELIVERED");
+    branch.reaches(&corrected, "FAILED");
+    let correction = branch.order("corrected", &branch.customer(""), "Hello");
+    branch.begin();
+
+    let said = branch.run("onceward resend --all --yes");
+    assert_has(
+        &said,
+        &[
+            &format!("{invalid}: skipped"),
+            &format!("{corrected}: skipped"),
+            &correction,
+        ],
+    );
+    assert_has(
+        &branch.run("onceward queue --trouble --json"),
+        &[&invalid, &corrected],
+    );
+    assert_has(
+        &branch.run("onceward show invalid"),
+        &["source orders", "only messages in outbox.db"],
+    );
+
+    branch.run(&format!("onceward resend {invalid} {corrected}"));
+    branch.sends(&[&branch.newest("invalid"), &branch.newest("corrected")]);
+}
+
+#[test]
+fn only_a_first_run_is_skipped_and_other_cancelled_originals_are_counted() {
+    let mut branch = Branch::quiet("K");
+    let numbers = [REJECTED, REJECTED, ""].map(|digits| branch.customer(digits));
+    let print = |text: &str| {
+        branch.job(
+            "shipped",
+            &[
+                ("dropped", &numbers[0], text),
+                ("replaced", &numbers[1], text),
+                ("released", &numbers[2], text),
+            ],
+        );
+    };
+    branch.run("onceward pause");
+    print("First");
+    branch.run("onceward release released && onceward cancel released");
+    print("Second");
+    branch.run("onceward release --replace replaced && onceward cancel --job shipped");
+
+    let preview = branch.run("onceward release --all --replace --dry-run");
+    assert_has(
+        &preview,
+        &[
+            "1 message would be released",
+            "1 message has an original that was cancelled",
+            "1 message would be skipped",
+        ],
+    );
+
+    branch.run("onceward release --replace dropped && onceward resume");
+    for key in ["dropped", "replaced"] {
+        branch.reaches(&branch.newest(key), "FAILED");
+    }
+    branch.begin();
+    let said = branch.run("onceward resend --state FAILED");
+    assert_has(&said, &[&format!("{}: skipped", branch.newest("dropped"))]);
+    branch.sends(&[&branch.newest("replaced")]);
+}
+
+#[test]
+fn a_correction_that_its_job_has_withdrawn_waits_until_it_is_printed_again() {
+    let branch = Branch::quiet("K");
+    let [customer, stranger, other] = ["", "", ""].map(|digits| branch.customer(digits));
+    let print = |to: &str| {
+        branch.job(
+            "shipped",
+            &[("order", to, "Shipped"), ("by-hand", &other, "Shipped")],
+        )
+    };
+    let plan = || branch.run("onceward release --all --replace --dry-run");
+    branch.run("onceward pause");
+    print(&customer);
+    branch.run("onceward release --job shipped");
+
+    run(
+        &branch.world,
+        1,
+        &format!("onceward enqueue --key by-hand --kind K --to {other} --text Corrected"),
+    );
+    crate::support::wait("it is held", || branch.world.count("HELD") == 1);
+    print(&stranger);
+    assert_has(&plan(), &["2 messages would be released"]);
+
+    print(&customer);
+    let withdrawn = branch.newest("order");
+    assert_eq!(branch.world.status(&withdrawn), "HELD");
+    assert_has(
+        &plan(),
+        &[
+            "1 message would be released",
+            &format!("{withdrawn}: skipped"),
+        ],
+    );
+    assert_has(
+        &branch.run("onceward release --replace order --dry-run"),
+        &["no longer prints"],
+    );
+    assert!(!branch.run("onceward show order").contains("--replace"));
+    assert_has(
+        &branch.log_in().get(&format!("/replace?id={withdrawn}")),
+        &["no longer prints"],
+    );
+
+    print(&stranger);
+    branch.run("onceward release --all --replace --yes && onceward resume");
+    branch.sends(&[&withdrawn, &branch.newest("by-hand")]);
+}
+
+#[test]
+fn a_restore_does_not_send_an_original_whose_correction_waits() {
+    let mut branch = Branch::quiet("K");
+    let original = branch.schedule("corrected", 120);
+    let other = branch.schedule("other", 120);
+    branch.order("corrected", &branch.customer(""), "Corrected");
+    branch.run("onceward backup backup");
+    branch.restore();
+
+    let said = branch.run("onceward release --restored --yes");
+    assert_has(
+        &said,
+        &[&format!(
+            "{original}: skipped, because a newer version is waiting"
+        )],
+    );
+    branch.sends(&[&other]);
+}
+
+#[test]
+fn after_a_restore_a_route_that_keeps_the_first_text_still_sends_it() {
+    let mut branch = Branch::quiet("K");
+    branch.edit_settings(
+        "destination = 'biz'",
+        "destination = 'biz'\non_conflict = 'keep_first'",
+    );
+    branch.run("onceward reload && onceward pause");
+    let customer = branch.customer("");
+    let first = branch.order("grade", &customer, "First");
+    branch.run("onceward backup backup");
+    branch.restore();
+    branch.order("grade", &customer, "Recomputed");
+
+    branch.run("onceward release --restored --yes && onceward resume");
+    branch.sends(&[&first]);
+}
+
+/// A scheduled advertisement whose correction is neither. Returns the id of the correction.
+fn careless_correction(branch: &Branch) -> String {
+    let customer = branch.customer("");
+    branch.advertise("sale", &customer, "Sale");
+    branch.order("sale", &customer, "Big sale")
+}
+
+const BY_HAND: &str = "onceward enqueue --key sale --kind K --to 01040000001 --text Corrected";
+
+#[test]
+fn a_careless_correction_gets_warnings_and_a_script_goes_on() {
+    let branch = Branch::quiet("K");
+    let correction = careless_correction(&branch);
+    let warnings = ["no longer advertising", "scheduled for later"];
+
+    let browser = branch.log_in();
+    assert_has(
+        &browser.get(&format!("/replace?id={correction}")),
+        &warnings,
+    );
+    assert_has(
+        &browser.get(&format!("/replace?id={correction}&lang=ko")),
+        &["광고가 아닙니다", "먼저 발송"],
+    );
+    assert_has(&branch.run("onceward release --replace sale"), &warnings);
+
+    assert_has(&branch.run(BY_HAND), &["also in 1 other source: orders"]);
+    assert!(
+        !branch
+            .run(&BY_HAND.replace("sale", "'sal*'"))
+            .contains("other source")
+    );
+}
+
+#[test]
+#[ignore = "needs script"]
+fn a_terminal_is_asked_about_a_careless_correction() {
+    let branch = Branch::quiet("K");
+    let world = &branch.world;
+    let correction = careless_correction(&branch);
+
+    assert_eq!(
+        on_terminal(world, "onceward release --replace sale", "n").code,
+        1
+    );
+    assert_eq!(world.status(&correction), "HELD");
+    assert_eq!(
+        on_terminal(world, "onceward release --replace sale --yes", "n").code,
+        0
+    );
+
+    assert_eq!(on_terminal(world, BY_HAND, "n").code, 1);
+    assert_eq!(world.rows("outbox", "SELECT count(*) FROM outbox"), "0");
+    assert_eq!(on_terminal(world, BY_HAND, "y").code, 0);
+    assert_eq!(on_terminal(world, &format!("{BY_HAND} --yes"), "n").code, 0);
+}
+
+#[test]
+fn erase_names_the_waiting_versions_that_it_leaves() {
+    let branch = Branch::quiet("K");
+    let original = branch.schedule("order", 120);
+    let customer = branch.customer("");
+    let correction = branch.order("order", &customer, "Hello, Kim");
+
+    for (code, flag) in [(64, ""), (0, "--yes")] {
+        let said = run(
+            &branch.world,
+            code,
+            &format!("onceward erase --to {customer} {flag}"),
+        );
+        assert_has(&said, &[&format!("can still be sent: {original}.")]);
+        assert!(!said.contains(&correction), "{said}");
+    }
+}
+
+#[test]
+fn a_reschedule_drops_no_alert_and_raises_none_for_an_operators_hold() {
+    let branch = Branch::quiet("K");
+    let original = branch.schedule("order", 120);
+    branch.order("order", &branch.customer(""), "Corrected");
+    branch.schedule("held", 120);
+    branch.run("onceward hold held && onceward reschedule held --at 5h");
+
+    let request = "INSERT INTO onceward_log (dedup_key, action, not_before_ms) VALUES ('order', 'reschedule', ?1)";
+    let shop = rusqlite::Connection::open(branch.world.path("shop.db")).unwrap();
+    shop.execute(request, [branch.world.now_ms() + 86_400_000])
+        .unwrap();
+    let rescheduled =
+        format!("SELECT count(*) FROM audit WHERE did = 'RESCHEDULE' AND target = '{original}'");
+    crate::support::wait("the key is rescheduled", || {
+        branch.world.rows("inbox", &rescheduled) == "1"
+    });
+
+    // What an alert hook that has been unreachable so far is told.
+    let (trouble, _) = onceward::inbox::new_trouble(&branch.world.open("inbox"), 0).unwrap();
+    let causes = Vec::from_iter(trouble.iter().map(|group| group.cause.as_str()));
+    assert_eq!(causes, ["OTHER_CONTENT"]);
+}
