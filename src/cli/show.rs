@@ -5,6 +5,7 @@ use jiff::tz::TimeZone;
 use super::print::{self, outln, time};
 use super::reach::Context;
 use crate::operations::messages::show::Story;
+use crate::operations::messages::successor::Successor;
 use crate::operations::{Refusal, Show};
 
 #[derive(clap::Args)]
@@ -91,6 +92,17 @@ fn print_history(story: &Story, zone: &TimeZone) {
     }
 }
 
+fn successor(Successor { message, .. }: &Successor) -> String {
+    let result = message
+        .delivery
+        .as_deref()
+        .unwrap_or(message.status.as_str());
+    format!(
+        "{} ({result}, to {})",
+        message.message_id, message.recipient
+    )
+}
+
 fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> {
     let message = &story.message;
     let details = &story.details;
@@ -109,6 +121,7 @@ fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> 
         ),
         ("status", Some(message.status.as_str().to_owned())),
         ("reason", message.reason.clone()),
+        ("successor", story.successor.as_ref().map(successor)),
         ("kind", Some(format!("{}, {}", message.kind, message.class))),
         ("to", Some(message.recipient.clone())),
         ("destination", Some(message.destination.clone())),

@@ -1,15 +1,98 @@
-//! What a person should know before a correction replaces its original.
+//! What a person should know before a correction replaces its original: which parts differ, and the
+//! reasons to hesitate.
 
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
-use crate::model::message::Class;
+use crate::model::fingerprint;
+use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::Record;
+use crate::model::recipient::{self, Region};
+use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::actions::printed;
 use crate::store::inbox::actions::versions::OtherVersions;
+use crate::store::inbox::{self, Record};
+
+/// A part in which a correction can differ from its original.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "MessagePart")]
+#[non_exhaustive]
+pub enum Part {
+    /// The recipient.
+    Number,
+    /// The payload, as the application wrote it.
+    Text,
+    /// Transactional or advertising.
+    Class,
+    /// The send time.
+    Time,
+    /// The kind.
+    Kind,
+}
+
+impl Part {
+    /// The parts in which a held correction differs from its original. `None` for any other message,
+    /// and if the original or its content is gone.
+    pub(super) fn differing(
+        inbox: &Connection,
+        record: &Record,
+        region: Region,
+    ) -> Result<Option<Vec<Self>>> {
+        if !record.is_held_conflict() || record.wiped {
+            return Ok(None);
+        }
+        let lineage = Lineage::of(inbox, record)?;
+        let ids =
+            inbox::known_key(inbox, &record.source, lineage.event_key())?.map(|known| known.id);
+        let original = inbox::records(inbox, ids.as_slice())?.pop();
+        let Some(original) =
+            original.filter(|original| original.id != record.id && !original.wiped)
+        else {
+            return Ok(None);
+        };
+
+        let now_ms = clock::wall_ms();
+        let number = |Message { recipient, .. }: &Message| {
+            recipient::for_sending(recipient, region).unwrap_or_else(|| recipient.clone())
+        };
+        // Messages that are due go at once, whatever time they had.
+        let future_ms = |message: &Message| {
+            Some(message.not_before_ms).filter(|ms| *ms > now_ms.max(message.created_at_ms))
+        };
+
+        let old = &original.message;
+        let new = &record.message;
+        let parts = [
+            (Self::Number, number(old) != number(new)),
+            (
+                Self::Text,
+                fingerprint::canonical(&old.payload) != fingerprint::canonical(&new.payload),
+            ),
+            (
+                Self::Class,
+                original.outgoing().class != record.outgoing().class,
+            ),
+            (Self::Time, future_ms(old) != future_ms(new)),
+            (Self::Kind, old.kind != new.kind),
+        ];
+        let differing = parts.into_iter().filter(|(_, differs)| *differs);
+        Ok(Some(differing.map(|(part, _)| part).collect()))
+    }
+
+    /// Its name in English and in Korean.
+    pub(crate) fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Number => ("number", "받는 번호"),
+            Self::Text => ("text", "내용"),
+            Self::Class => ("class", "광고 여부"),
+            Self::Time => ("time", "발송 시각"),
+            Self::Kind => ("kind", "종류"),
+        }
+    }
+}
 
 /// A reason to confirm a replacement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

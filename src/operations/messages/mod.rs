@@ -30,6 +30,7 @@ pub(crate) mod show;
 mod skips;
 mod stop_batch;
 pub(crate) mod story;
+pub(crate) mod successor;
 pub(crate) mod summary;
 pub(crate) mod unused;
 pub(crate) mod vendor_check;

@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::correction::Part;
 use super::named::Found;
 use super::story::{Choice, Telling};
+use super::successor::Successor;
 use super::summary::{Summary, with_opt_outs};
 use crate::base::clock;
 use crate::ingest::render;
@@ -42,7 +44,7 @@ pub struct Show {
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "MessageHistory")]
 pub struct Story {
-    /// What happened: "The vendor accepted it at 15:04."
+    /// What happened: "The vendor accepted it at 15:04." The result of a `successor` comes first.
     pub happened: String,
     /// What happens next: "It is due at 08:00." Empty if nothing does.
     pub next: String,
@@ -50,6 +52,10 @@ pub struct Story {
     pub you_can: Vec<Choice>,
     /// The fields that lists show.
     pub message: Summary,
+    /// The correction or copy that has taken the place of this message, if this one has not arrived.
+    /// Its result says whether the customer was notified.
+    #[serde(default)]
+    pub successor: Option<Successor>,
     /// The remaining fields.
     pub details: Details,
     /// Each request to the vendor.
@@ -103,6 +109,10 @@ pub struct Details {
     /// What is wrong with its content but does not stop it, such as a missing mark of advertising.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// For a held correction: the parts that differ from its original. Null if the original or its
+    /// content is gone.
+    #[serde(default)]
+    pub differs: Option<Vec<Part>>,
 }
 
 /// The latest input with this key that was refused or partly ignored.
@@ -204,8 +214,23 @@ impl Show {
         } = *telling;
         let message = &record.outgoing();
 
-        let (happened, mut next) = telling.sentences()?;
+        let (mut happened, mut next) = telling.sentences()?;
+        let successor = Successor::of(reader, record)?;
+        if let Some(successor) = &successor {
+            happened = successor.lead(&happened);
+        }
+
+        let differs = Part::differing(reader, record, operator.settings.agent.region)?;
+        if let Some(parts @ [_, ..]) = differs.as_deref() {
+            let names = Vec::from_iter(parts.iter().map(|part| part.names().0));
+            next += &format!(" It differs from its original in: {}.", names.join(", "));
+        }
+        let is_corrected = successor.as_ref().is_some_and(|one| one.is_correction);
+        if !is_corrected {
+            next += &telling.explain_invalid_number()?;
+        }
         next += &telling.explain_corrections()?;
+
         let findings = telling.lookup_findings()?;
         next += &telling.explain_findings(&findings);
 
@@ -234,6 +259,7 @@ impl Show {
             resemblances: findings.resemblances,
             wiped: record.wiped,
             behind,
+            differs,
             ..Details::new(
                 &record.message,
                 record.rendered.as_ref(),
@@ -246,6 +272,7 @@ impl Show {
             happened,
             next: next.trim_start().to_owned(),
             you_can,
+            successor,
             details,
             attempts: inbox::attempts(reader, record.id)?,
             reports: inbox::reports(reader, &message.message_id)?,
@@ -361,6 +388,7 @@ impl Story {
             next: String::new(),
             you_can: Vec::new(),
             message,
+            successor: None,
             details: Details::default(),
             attempts: Vec::new(),
             reports: Vec::new(),

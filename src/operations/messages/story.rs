@@ -131,17 +131,22 @@ impl Telling<'_> {
         Ok(sentences)
     }
 
-    /// Points to the corrections of this message, and to what else helps if its number is invalid.
+    /// Says what helps if the vendor has called the number invalid.
+    pub(super) fn explain_invalid_number(&self) -> rusqlite::Result<String> {
+        let has_result = matches!(self.record.status, Status::Failed | Status::Sent);
+        if !has_result || !has_invalid_number(self.reader, self.record)? {
+            return Ok(String::new());
+        }
+        Ok(format!(
+            " The vendor says that the number is invalid. {}",
+            self.how_to_correct()
+        ))
+    }
+
+    /// Points to the held corrections of this message, or warns about this one.
     pub(super) fn explain_corrections(&self) -> rusqlite::Result<String> {
         let Self { reader, record, .. } = *self;
         let mut text = String::new();
-        if matches!(record.status, Status::Failed | Status::Sent)
-            && has_invalid_number(reader, record)?
-        {
-            text += " The vendor says that the number is invalid. ";
-            text += &self.how_to_correct();
-        }
-
         if record.is_held_conflict() {
             for caution in Caution::of(reader, record, &OtherVersions::of(reader, record)?)? {
                 text += &format!(" Warning: {}.", caution.remark().text);

@@ -51,8 +51,13 @@ impl Visit<'_> {
             .map(|story| self.describe_original(&story))
             .transpose()?;
         let cautions = self.cautions(message)?;
+        let parts = story.details.differs.iter().flatten().map(|part| {
+            let (english, korean) = part.names();
+            self.words.say(english, korean)
+        });
+        let differs = Vec::from_iter(parts).join(", ");
         Ok(Some(
-            context! { warning, can_replace, other_number, cautions, original },
+            context! { warning, can_replace, other_number, differs, cautions, original },
         ))
     }
 

@@ -14,6 +14,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::Reason;
 use crate::operations::messages::queue::{Page, Summary};
+use crate::operations::messages::successor::Successor;
 use crate::operations::{Queue, QueueSelection, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
@@ -278,8 +279,14 @@ impl Visit<'_> {
             }
         }
 
-        if (is_undelivered || one.status == Status::Failed) && is_resent(&reader, &one.message_id)?
-        {
+        let has_failed = is_undelivered || one.status == Status::Failed;
+        if has_failed && is_corrected(&reader, one)? {
+            happened = say!(
+                words,
+                "Corrected since. {happened}",
+                "고친 메시지 있음. {happened}"
+            );
+        } else if has_failed && is_resent(&reader, &one.message_id)? {
             happened = say!(
                 words,
                 "Sent again since. {happened}",
@@ -321,6 +328,15 @@ impl Visit<'_> {
         let meant = meant_ms(&*self.operator.read()?, &one.message_id)?;
         Ok(meant.unwrap_or(one.updated_at_ms))
     }
+}
+
+/// Whether a correction has taken the message's place.
+fn is_corrected(reader: &rusqlite::Connection, one: &Summary) -> rusqlite::Result<bool> {
+    let ids = inbox::named(reader, &one.message_id, Some(&one.source))?;
+    let Some(record) = inbox::records(reader, &ids)?.pop() else {
+        return Ok(false);
+    };
+    Ok(Successor::of(reader, &record)?.is_some_and(|successor| successor.is_correction))
 }
 
 /// Whether a message belongs to a tab or a state name.

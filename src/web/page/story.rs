@@ -5,13 +5,14 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::reasons::is_fixed;
-use super::words::{full_stop, has_generated_key, key_of};
+use super::words::{full_stop, has_generated_key, key_of, say};
 use super::{Privacy, Visit, resend};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
+use crate::operations::messages::successor::Successor;
 use crate::operations::{Action, Refusal, Show};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::resend::has_invalid_number;
@@ -49,7 +50,11 @@ impl Visit<'_> {
         if is_fixed(one, can("release")) {
             why = words.fixed(&why);
         }
-        let invalid_number = if problems.is_empty() {
+        let is_corrected = story
+            .successor
+            .as_ref()
+            .is_some_and(|one| one.is_correction);
+        let invalid_number = if problems.is_empty() || is_corrected {
             None
         } else {
             self.number_correction(one)?
@@ -78,6 +83,7 @@ impl Visit<'_> {
             can_hold => can("hold"),
             can_reschedule => can("reschedule"),
             can_resend => can("resend"),
+            successor => story.successor.as_ref().map(|one| self.describe_successor(one)),
             copy => resend::copy_id(&story),
             copy_of => resend::original_id(&story),
             conflict => self.conflict(&story, privacy)?,
@@ -92,6 +98,63 @@ impl Visit<'_> {
             steps => self.timeline(&story),
         };
         Ok(self.render("story.html", values))
+    }
+
+    /// The heading that answers whether the customer was notified, and the link to that message.
+    fn describe_successor(&self, successor: &Successor) -> Value {
+        let words = self.words;
+        let message = &successor.message;
+        let what = if successor.is_correction {
+            words.say("correction", "고친 메시지")
+        } else {
+            words.say("copy", "재발송한 메시지")
+        };
+
+        let title = match (message.status, message.delivery.as_deref()) {
+            (Status::Sent, Some("DELIVERED")) => say!(
+                words,
+                "Yes, a {what} was delivered.",
+                "{what}가 고객에게 도착했습니다."
+            ),
+            (Status::Sent, None) => {
+                say!(words, "Yes, a {what} was sent.", "{what}가 발송되었습니다.")
+            }
+            (Status::Sent | Status::Failed, _) => say!(
+                words,
+                "The {what} did not arrive either.",
+                "{what}도 도착하지 않았습니다."
+            ),
+            (Status::Sending, _) => {
+                say!(words, "A {what} is being sent.", "{what}가 발송 중입니다.")
+            }
+            (status, _) if status == Status::Error || message.in_doubt => say!(
+                words,
+                "A {what} may have been sent.",
+                "{what}가 발송되었을 수 있습니다."
+            ),
+            (Status::Pending, _) => say!(
+                words,
+                "A {what} is waiting to be sent.",
+                "{what}가 발송 대기 중입니다."
+            ),
+            (Status::Held | Status::Parked, _) => say!(
+                words,
+                "A {what} needs your decision.",
+                "{what}가 확인을 기다리고 있습니다."
+            ),
+            (Status::Error | Status::Cancelled | Status::Expired | Status::Skipped, _) => say!(
+                words,
+                "The {what} was not sent.",
+                "{what}는 발송되지 않았습니다."
+            ),
+        };
+
+        context! {
+            title,
+            id => message.message_id.as_str(),
+            is_correction => successor.is_correction,
+            to => message.recipient.as_str(),
+        }
     }
 
     /// How to correct a number that the vendor has called invalid, and the correction if one waits.

@@ -9,6 +9,7 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, Reason, ReasonCode, legacy};
 use crate::operations::messages::show::Story;
+use crate::store::inbox::actions::versions::REPLACED_BY;
 use crate::store::inbox::lists::update::OUTDATED;
 use crate::store::inbox::{Attempt, AuditEntry, Did};
 use crate::store::outbox::OWN;
@@ -21,6 +22,34 @@ struct Step {
     details: Vec<String>,
 }
 
+/// Whether `release --replace` wrote this entry. It cancels a waiting version. It marks a failed one
+/// as handled, and cancels it in the same turn so that it is not resent.
+fn is_part_of_replacement(story: &Story, action: &AuditEntry) -> bool {
+    if !story
+        .successor
+        .as_ref()
+        .is_some_and(|one| one.is_correction)
+    {
+        return false;
+    }
+    let is_in_turn = |did: Did| {
+        story
+            .audit
+            .iter()
+            .any(|other| other.did == did.as_str() && other.at_ms == action.at_ms)
+    };
+
+    match Did::parse(&action.did) {
+        Some(Did::Cancel) => {
+            let stored = story.message.reason.as_deref().unwrap_or_default();
+            reason::detail(stored).starts_with(REPLACED_BY)
+        }
+        Some(Did::LateCancel) => is_in_turn(Did::Handled),
+        Some(Did::Handled) => is_in_turn(Did::LateCancel),
+        _ => false,
+    }
+}
+
 impl Visit<'_> {
     /// The rows of the timeline. For an unfinished message, the last says what it waits for.
     pub(super) fn timeline(&self, story: &Story) -> Vec<Value> {
@@ -30,7 +59,13 @@ impl Visit<'_> {
             steps.extend(self.request_steps(&story.message.destination, attempt));
         }
         steps.extend(self.report_steps(story));
-        steps.extend(story.audit.iter().map(|action| self.action_step(action)));
+        for action in &story.audit {
+            if !is_part_of_replacement(story, action) {
+                steps.push(self.action_step(action));
+            } else if action.did != Did::Handled.as_str() {
+                steps.push(self.replacement_step(action));
+            }
+        }
         steps.sort_by_key(|step| step.at_ms);
 
         let mut last_day = words.day(words.now_ms);
@@ -197,6 +232,24 @@ impl Visit<'_> {
             details: detail.into_iter().chain(answer).collect(),
         };
         [start, outcome]
+    }
+
+    fn replacement_step(&self, action: &AuditEntry) -> Step {
+        let who = self.words.person(&action.who);
+        let note = action
+            .note
+            .clone()
+            .filter(|note| !note.starts_with(REPLACED_BY));
+        Step {
+            at_ms: action.at_ms,
+            icon: "person",
+            text: say!(
+                self.words,
+                "{who} replaced it with a correction",
+                "{who}: 고친 메시지로 대신 보내기로 결정"
+            ),
+            details: note.into_iter().collect(),
+        }
     }
 
     fn action_step(&self, action: &AuditEntry) -> Step {

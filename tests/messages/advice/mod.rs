@@ -2,10 +2,12 @@
 //!
 //! `branch.rs` builds that branch. `manual.rs` runs the manual's procedures on it, `page.rs` the
 //! page's bulk buttons, and `holds.rs` and `versions.rs` test the rules behind them.
+//! `notified.rs` asks whether a customer was notified.
 
 mod branch;
 mod holds;
 mod manual;
+mod notified;
 mod page;
 mod versions;
 

@@ -22,8 +22,12 @@ fn exchange(mut stream: impl Read + Write, request: &str, headers: &str, body: &
 
 impl Branch {
     pub fn post_to_api(&self, path: &str, body: &str) -> String {
+        self.call_api(&format!("POST {path}"), body)
+    }
+
+    pub fn call_api(&self, request: &str, body: &str) -> String {
         let socket = UnixStream::connect(self.world.path("socket")).unwrap();
-        exchange(socket, &format!("POST {path}"), "Host: localhost\r\n", body)
+        exchange(socket, request, "Host: localhost\r\n", body)
     }
 
     pub fn log_in(&self) -> Browser<'_> {

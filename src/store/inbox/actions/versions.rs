@@ -30,7 +30,7 @@ use crate::store::inbox::{
     By, Did, Fact, Record, Turn, known_key, needs_adopt, predates_adoption, records,
 };
 
-const REPLACED_BY: &str = "replaced by";
+pub(crate) const REPLACED_BY: &str = "replaced by";
 
 /// Whether the customer has a version, or will get it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -186,10 +186,14 @@ pub(crate) fn cancelled_original(inbox: &Connection, record: &Record) -> Result<
 /// Whether a cancelled message's reason names a replacement. An operator's note can look the same,
 /// so this alone decides only wording.
 pub(crate) fn is_replaced(record: &Record) -> bool {
-    record
-        .reason
-        .as_deref()
-        .is_some_and(|reason| reason.starts_with(&ReasonCode::Cancel.with(REPLACED_BY)))
+    replacement_id(record).is_some()
+}
+
+/// The id that a replaced message's reason names.
+pub(crate) fn replacement_id(record: &Record) -> Option<&str> {
+    let reason = record.reason.as_deref()?;
+    let id = reason.strip_prefix(&ReasonCode::Cancel.with(REPLACED_BY))?;
+    Some(id.trim_start())
 }
 
 impl Turn<'_> {

@@ -1,0 +1,161 @@
+//! "Was this customer notified?", after a correction or a copy has taken a message's place.
+
+use serde_json::{Value, json};
+
+use super::assert_has;
+use super::branch::{Branch, INVALID, REJECTED};
+
+fn from_api(branch: &Branch, name: &str) -> Value {
+    let response = branch.call_api(&format!("GET /v1/messages/{name}"), "");
+    serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap()
+}
+
+#[test]
+fn a_key_answers_with_the_result_of_its_correction() {
+    let branch = Branch::quiet("K");
+    let original = branch.order("order", &branch.customer(INVALID), "Ready");
+    branch.reaches(&original, "UNDELIVERED");
+    let correction = branch.order("order", &branch.customer(""), "Ready");
+    assert_eq!(from_api(&branch, "order")["successor"], Value::Null);
+
+    branch.run("onceward pause && onceward release --replace order --note 'she rang'");
+    assert!(
+        branch
+            .run("onceward show order")
+            .starts_with("A correction is waiting to be sent")
+    );
+    branch.run("onceward resume");
+    branch.reaches(&correction, "DELIVERED");
+
+    let shown = branch.run("onceward show order");
+    assert!(
+        shown.starts_with(&format!(
+            "A correction was delivered: see `onceward show {correction}`"
+        )),
+        "{shown}"
+    );
+    assert!(!shown.contains("To correct it"), "{shown}");
+
+    let story = from_api(&branch, "order");
+    assert_eq!(story["message"]["message_id"], original);
+    assert_eq!(story["message"]["delivery"], "UNDELIVERED");
+    assert_eq!(story["successor"]["message"]["message_id"], correction);
+    assert_eq!(story["successor"]["message"]["delivery"], "DELIVERED");
+
+    let browser = branch.log_in();
+    let html = browser.get("/message?id=order");
+    assert_has(
+        &html,
+        &[
+            "<h1>Yes, a correction was delivered.",
+            "See the correction",
+            &correction[3..],
+            "replaced it with a correction",
+            "she rang",
+        ],
+    );
+    assert!(!html.contains("asked to cancel"), "{html}");
+    assert_has(
+        &browser.get("/list?show=undelivered"),
+        &["Corrected since."],
+    );
+    assert_has(
+        &browser.get("/message?id=order&lang=ko"),
+        &["<h1>고친 메시지가 고객에게 도착했습니다."],
+    );
+}
+
+#[test]
+fn a_replaced_version_follows_its_correction_and_that_ones_copy() {
+    let branch = Branch::quiet("K");
+    branch.schedule("order", 120);
+    let chosen = branch.order("order", &branch.customer(REJECTED), "Second");
+    let newest = branch.order("order", &branch.customer(""), "Third");
+    branch.run(&format!("onceward release --replace {chosen}"));
+    branch.reaches(&chosen, "FAILED");
+
+    let browser = branch.log_in();
+    let html = browser.get("/message?id=order");
+    assert_has(
+        &html,
+        &[
+            "<h1>The correction did not arrive either.",
+            "replaced it with a correction",
+        ],
+    );
+    assert!(!html.contains("replaced by"), "{html}");
+    assert_eq!(from_api(&branch, &chosen)["successor"], Value::Null);
+
+    branch.world.faults(&[]);
+    branch.run(&format!("onceward resend {chosen}"));
+    let copy = branch.newest("order");
+    branch.reaches(&copy, "DELIVERED");
+    for (name, is_correction) in [("order", true), (&newest, true), (&chosen, false)] {
+        let successor = &from_api(&branch, name)["successor"];
+        assert_eq!(successor["message"]["message_id"], copy, "{name}");
+        assert_eq!(successor["is_correction"], is_correction, "{name}");
+    }
+    assert_has(
+        &browser.get(&format!("/message?id={chosen}")),
+        &["<h1>Yes, a copy was delivered."],
+    );
+}
+
+#[test]
+fn a_delivered_message_answers_for_itself() {
+    let branch = Branch::quiet("K");
+    branch.reaches(
+        &branch.order("order", &branch.customer(""), "Ready"),
+        "DELIVERED",
+    );
+    let second = branch.order("order", &branch.customer(REJECTED), "Ready");
+    branch.run(&format!("onceward release {second}"));
+    branch.reaches(&second, "FAILED");
+
+    assert_has(
+        &branch.log_in().get("/message?id=order"),
+        &["<h1>Yes, it was delivered."],
+    );
+}
+
+#[test]
+fn a_held_correction_names_the_parts_that_differ_without_a_reveal() {
+    let branch = Branch::quiet("K");
+    branch.run("onceward pause");
+    branch.order("order", "010-4000-0001", "Ready");
+    let differs = |id: &str| from_api(&branch, id)["details"]["differs"].clone();
+
+    let reworded = branch.order("order", "01040000001", "Secret words");
+    let renumbered = branch.order("order", "01040000002", "Ready");
+    let all = branch.advertise("order", "01040000003", "Secret words");
+    assert_eq!(differs(&reworded), json!(["text"]));
+    assert_eq!(differs(&renumbered), json!(["number"]));
+    assert_eq!(differs(&all), json!(["number", "text", "class", "time"]));
+
+    let browser = branch.log_in();
+    let shown = branch.run(&format!("onceward show {all}"));
+    for text in [
+        shown,
+        browser.get(&format!("/message?id={all}")),
+        browser.get(&format!("/replace?id={all}")),
+    ] {
+        assert_has(&text, &["in: number, text, class, time"]);
+        assert!(
+            !text.contains("Secret") && !text.contains("01040000003"),
+            "{text}"
+        );
+    }
+    assert_has(
+        &browser.get(&format!("/message?id={renumbered}&lang=ko")),
+        &["원본과 다른 부분: 받는 번호<"],
+    );
+    assert_eq!(
+        branch
+            .world
+            .rows("inbox", "SELECT count(*) FROM audit WHERE did = 'SHOW'"),
+        "0"
+    );
+
+    branch.run("onceward erase --to 01040000001 --yes");
+    assert_eq!(differs(&renumbered), Value::Null);
+}
