@@ -69,7 +69,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         })?;
         if plan.changed > 0 {
             let text = format!(
-                "{} Add a filter such as --since, or confirm with --yes",
+                "{} Add a filter such as --from today, or confirm with --yes",
                 plan.text
             );
             return Err(Refusal::new(Kind::Usage, text));

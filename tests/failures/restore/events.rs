@@ -18,7 +18,7 @@ fn delivery(world: &World, id: &str, expected: &str) {
 
 /// The agent is paused afterwards.
 fn undelivered(world: &World, key: &str) -> String {
-    world.faults(&["report=7308"]);
+    world.faults(&["report=3041"]);
     world.exits(0, &["resume"]);
     let id = text_to(world, "sol", key, "old");
     delivery(world, &id, "UNDELIVERED");
@@ -195,6 +195,10 @@ fn a_bulk_resend_skips_what_was_superseded_or_withdrawn() {
         "1 message was skipped, because of a cancellation. 2 messages were skipped, because a correction",
     );
     let copies = "SELECT dedup_key, status FROM inbox WHERE dedup_key GLOB '*#resend' ORDER BY id";
+    assert_eq!(inbox(&world, copies), "overtaken#resend|CANCELLED");
+
+    world.exits(0, &["cancel", &id_of(&world, "undecided#3:*")]);
+    world.exits(0, &["resend", "--undelivered"]);
     assert_eq!(
         inbox(&world, copies),
         "overtaken#resend|CANCELLED\nundecided#resend|PENDING"
@@ -207,7 +211,7 @@ fn a_batch_counts_events() {
         "{SOLAPI}\n[[template]]\nname = 'hello'\ntext = 'Hello'"
     ));
     world.write("list.csv", "Phone\n010-2000-0001\n010-2000-0002\n");
-    world.faults(&["first=2,report=7308"]);
+    world.faults(&["first=2,report=3041"]);
     let _agent = world.start();
     world.exits(
         0,

@@ -294,10 +294,11 @@ fn another_servers_content_under_the_same_key_becomes_a_conflict() {
     world.exits(0, &["resume"]);
     restore(&world);
     world.exits(0, &["adopt"]);
-    world.exits(0, &["release", "--restored", "--yes"]);
+    let said = world.exits(0, &["release", "--restored", "--yes"]);
+    assert!(said.contains("a newer version is waiting"), "{said}");
     assert_eq!(
         inbox(&world, "SELECT payload, status FROM inbox ORDER BY id"),
-        "{}|PENDING\n[1]|HELD"
+        "{}|HELD\n[1]|HELD"
     );
 }
 

@@ -26,7 +26,7 @@ use crate::support::{Agent, Done, SOON, World, load, wait};
 /// The first vendor's faults, by the ids that [`Fate`] gives to originals. Copies and corrections
 /// are delivered.
 const FAULTS: &[&str] = &[
-    "id=undelivered*,report=7308",
+    "id=undelivered*,report=3041",
     "id=rejected*,code=2000",
     "id=lost*,reset",
 ];

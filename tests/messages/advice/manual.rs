@@ -13,7 +13,17 @@ const OPERATING: &str = "docs/operators/operating.md";
 const JOBS: &str = "docs/administrators/other-software.md";
 
 /// The blocks that are not run here: a page, words that only this block has, and why.
-const EXCUSED: [(&str, &str, &str); 4] = [
+const EXCUSED: [(&str, &str, &str); 6] = [
+    (
+        "docs/reference/commands.md",
+        "onceward settle --from history.xlsx",
+        "it has the examples of the operating guide",
+    ),
+    (
+        "docs/reference/commands.md",
+        "needs `onceward settle` instead",
+        "it only mentions the command",
+    ),
     (
         "docs/tutorial.md",
         "onceward settle ORDER_READY:2",
@@ -104,7 +114,7 @@ fn each_block_that_changes_messages_is_run_or_excused() {
             .unwrap();
     let changing = |page: &str| {
         let mut found = blocks(page);
-        found.retain(|block| changes.is_match(block) && !block.contains("Usage: onceward"));
+        found.retain(|block| changes.is_match(&block.replace("Usage: onceward", "")));
         found
     };
 

@@ -2,6 +2,7 @@
 
 use super::branch::{Branch, INVALID, REJECTED};
 use super::{assert_has, on_terminal, run};
+use crate::support::{World, wait};
 
 #[test]
 fn an_id_sends_what_a_filter_skips() {
@@ -95,7 +96,7 @@ fn a_correction_that_its_job_has_withdrawn_waits_until_it_is_printed_again() {
         1,
         &format!("onceward enqueue --key by-hand --kind K --to {other} --text Corrected"),
     );
-    crate::support::wait("it is held", || branch.world.count("HELD") == 1);
+    wait("it is held", || branch.world.count("HELD") == 1);
     print(&stranger);
     assert_has(&plan(), &["2 messages would be released"]);
 
@@ -238,24 +239,27 @@ fn erase_names_the_waiting_versions_that_it_leaves() {
 
 #[test]
 fn a_reschedule_drops_no_alert_and_raises_none_for_an_operators_hold() {
-    let branch = Branch::quiet("K");
-    let original = branch.schedule("order", 120);
-    branch.order("order", &branch.customer(""), "Corrected");
-    branch.schedule("held", 120);
-    branch.run("onceward hold held && onceward reschedule held --at 5h");
+    let world = World::new();
+    world.start().stop();
 
-    let request = "INSERT INTO onceward_log (dedup_key, action, not_before_ms) VALUES ('order', 'reschedule', ?1)";
-    let shop = rusqlite::Connection::open(branch.world.path("shop.db")).unwrap();
-    shop.execute(request, [branch.world.now_ms() + 86_400_000])
-        .unwrap();
-    let rescheduled =
-        format!("SELECT count(*) FROM audit WHERE did = 'RESCHEDULE' AND target = '{original}'");
-    crate::support::wait("the key is rescheduled", || {
-        branch.world.rows("inbox", &rescheduled) == "1"
-    });
+    // All this happens before the agent can raise an alert.
+    let enqueue = "onceward enqueue --kind K --text Hello --at 2h";
+    run(&world, 0, &format!("{enqueue} --key held --to 01040000001"));
+    run(
+        &world,
+        0,
+        &format!("{enqueue} --key order --to 01040000002"),
+    );
+    run(
+        &world,
+        1,
+        &format!("{enqueue} --key order --to 01040000003"),
+    );
+    run(&world, 0, "onceward hold held");
+    run(&world, 0, "onceward reschedule held --at 5h");
+    run(&world, 0, "onceward reschedule order --at 5h");
 
-    // What an alert hook that has been unreachable so far is told.
-    let (trouble, _) = onceward::inbox::new_trouble(&branch.world.open("inbox"), 0).unwrap();
-    let causes = Vec::from_iter(trouble.iter().map(|group| group.cause.as_str()));
-    assert_eq!(causes, ["OTHER_CONTENT"]);
+    let agent = world.start();
+    world.hurry("the alert", || agent.log().contains("OTHER_CONTENT"));
+    assert!(!agent.log().contains("HOLD"), "{}", agent.log());
 }

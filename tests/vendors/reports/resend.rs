@@ -3,7 +3,7 @@
 use super::{SMS, WEBHOOK, insert, report, send, world};
 use crate::support::{World, wait};
 
-const UNDELIVERED: u16 = 4410;
+const UNDELIVERED: u16 = 4401;
 const DELIVERED: u16 = 4100;
 
 fn copy_of(world: &World, key: &str) -> Option<String> {
@@ -180,9 +180,9 @@ fn a_failure_is_explained_and_a_dry_run_predicts_the_refusal_during_an_outage() 
     let id = send(&world, "a", SMS);
     let is_offered = || succeeds(&world, &["show", "a"]).contains("onceward resend");
     assert!(!is_offered());
-    report(&world, &id, 4401);
+    report(&world, &id, UNDELIVERED);
     assert!(is_offered());
-    report(&world, &send(&world, "invalid number", SMS), UNDELIVERED);
+    report(&world, &send(&world, "invalid number", SMS), 4410);
     assert!(!succeeds(&world, &["show", "invalid number"]).contains("onceward resend"));
     let csv = succeeds(&world, &["queue", "--csv", "--state", "SENT"]);
     assert!(csv.contains("4410,") && csv.contains("number"), "{csv}");
