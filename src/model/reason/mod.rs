@@ -9,7 +9,8 @@
 //!
 //! # Invariants
 //!
-//! - **Decisions in Rust and SQL use only the code,** so that details can be reworded freely.
+//! - **Decisions in Rust and SQL use only the code,** so that details can be reworded freely. The
+//!   exception is in `holds.rs`: only their text tells the agent's own `HOLD`s from an operator's.
 //! - **Codes never change their spelling.**
 //! - **`legacy.rs` is frozen.** It classifies the prose that 0.1.0 stored without a code, and holds
 //!   the few whole values that 0.1.0 agents on a shared outbox compare.
