@@ -871,11 +871,14 @@ SELECT id, problem, updated_at_ms
                       AND copy.dedup_key > ended.dedup_key || '#' AND copy.dedup_key < ended.dedup_key || '$'  -- for the index
                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED'));
 
--- Not part of the interface. The messages that did not arrive and that somebody has given up, each with the version of its key that goes
--- instead: the newest released correction, or else the one that its cancellation names. A failure that nobody has handled is not
--- replaced, because a reused key can belong to another customer. `origin` is the message itself, or the one that it is a copy of.
+-- Not part of the interface. The messages that did not arrive, each with the version of its key that goes instead: one that was released
+-- with --replace, or a later one for the same number. Any other may be for another customer, because a key can be reused by mistake.
+-- The reason counts too, because a restore can lose the fact. `origin` is the message itself, or the one that it is a copy of.
 CREATE VIEW replacement AS
 SELECT inbox.id, coalesce(
+         (SELECT named.message_id FROM fact CROSS JOIN inbox AS named ON named.message_id = fact.value
+           WHERE subject = inbox.message_id AND fact.kind = 'REPLACED_BY' AND named.status NOT IN ('CANCELLED', 'SKIPPED')
+           ORDER BY fact.id DESC),
          (SELECT newer.message_id FROM inbox AS origin CROSS JOIN inbox AS newer INDEXED BY inbox_derived
            WHERE origin.source = inbox.source
              AND origin.dedup_key = iif(inbox.role = 'COPY', replace(inbox.parent, '#resend', ''), inbox.dedup_key)
@@ -883,14 +886,17 @@ SELECT inbox.id, coalesce(
              AND newer.role IN ('CONFLICT', 'SHARED_CONFLICT') AND newer.status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR')
              AND newer.role IS NOT NULL AND newer.dedup_key > coalesce(origin.parent, origin.dedup_key) || '#'  -- for the index
              AND newer.dedup_key < coalesce(origin.parent, origin.dedup_key) || '$'
+             AND (newer.phone = inbox.phone OR inbox.reason GLOB 'CANCEL: replaced by *'
+                  OR EXISTS (SELECT 1 FROM fact AS ended CROSS JOIN fact AS released  -- in one turn, as before format 26
+                              WHERE ended.subject = inbox.message_id AND ended.kind IN ('HANDLED', 'CANCELLED')
+                                AND released.subject = newer.message_id AND released.kind = 'RELEASED' AND released.at_ms = ended.at_ms))
            ORDER BY newer.delivery IS 'DELIVERED' DESC, newer.id DESC),
          (SELECT named.message_id FROM inbox AS named
-           WHERE inbox.reason GLOB 'CANCEL: replaced by *' AND named.message_id = substr(inbox.reason, 21))) AS replaced_by
+           WHERE inbox.reason GLOB 'CANCEL: replaced by *' AND named.message_id = substr(inbox.reason, 21)
+             AND named.status NOT IN ('CANCELLED', 'SKIPPED'))) AS replaced_by
   FROM inbox
  WHERE delivery IS NOT 'DELIVERED' AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)
-   AND (status IN ('CANCELLED', 'SKIPPED')
-        OR (status IN ('FAILED', 'EXPIRED') OR delivery = 'UNDELIVERED')
-           AND EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED'));
+   AND (status IN ('CANCELLED', 'SKIPPED', 'FAILED', 'EXPIRED') OR delivery = 'UNDELIVERED');
 
 -- ==== 13. Views of messages ======================================================================================================
 -- Times are in UTC, and days in the configured time zone.

@@ -97,10 +97,10 @@ fn successor(Successor { message, .. }: &Successor) -> String {
         .delivery
         .as_deref()
         .unwrap_or(message.status.as_str());
-    format!(
-        "{} ({result}, to {})",
-        message.message_id, message.recipient
-    )
+    match message.recipient.as_str() {
+        "" => format!("{} ({result})", message.message_id),
+        to => format!("{} ({result}, to {to})", message.message_id),
+    }
 }
 
 fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> {

@@ -18,7 +18,7 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox::actions::resend::has_invalid_number;
-use crate::store::inbox::actions::versions::OtherVersions;
+use crate::store::inbox::actions::versions::{self, OtherVersions};
 use crate::store::inbox::actions::{event_group, printed};
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{self, Record};
@@ -151,6 +151,13 @@ impl Telling<'_> {
             for caution in Caution::of(reader, record, &OtherVersions::of(reader, record)?)? {
                 text += &format!(" Warning: {}.", caution.remark().text);
             }
+        }
+        if let Some(sent) = versions::correction_gone(reader, record)? {
+            let id = &sent.message.message_id;
+            text += &format!(
+                " Another message with the same key is {}: `onceward show {id}`.",
+                sent.status
+            );
         }
 
         let members = event_group::members(reader, &record.source, &record.message.dedup_key)?;

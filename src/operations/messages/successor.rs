@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::summary::Summary;
 use crate::model::lifecycle::Status;
+use crate::store::inbox::Record;
 use crate::store::inbox::actions::{event_group, versions};
-use crate::store::inbox::{self, Fact, Record};
 
 /// A message that has taken the place of another.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -32,19 +32,29 @@ impl Successor {
                 candidates.push((copy, false));
             }
         }
-        for correction in corrections(inbox, record)? {
+        if let Some(correction) = versions::replacement(inbox, record)? {
             for version in event_group::named_by(inbox, &correction, false)? {
                 candidates.push((version, true));
             }
         }
 
+        let is_dropped = |one: &Record| {
+            matches!(one.status, Status::Cancelled | Status::Skipped) && one.doubt.is_none()
+        };
         let best = candidates
             .into_iter()
+            .filter(|(one, _)| !is_dropped(one))
             .max_by_key(|(one, _)| (progress(one), one.id));
         Ok(best.map(|(best, is_correction)| Self {
             is_correction,
             message: Summary::from(&best),
         }))
+    }
+
+    /// Whether the vendor has accepted it, and has not reported a failure.
+    pub(crate) fn has_gone(&self) -> bool {
+        self.message.status == Status::Sent
+            && self.message.delivery.as_deref() != Some("UNDELIVERED")
     }
 
     /// Its result, which comes before what `happened` to the earlier message.
@@ -72,31 +82,6 @@ impl Successor {
     }
 }
 
-/// The versions that were released in place of this one.
-fn corrections(inbox: &Connection, record: &Record) -> Result<Vec<Record>> {
-    let mut found = Vec::new();
-    for later in event_group::later_versions(inbox, record)? {
-        // The status counts too, because a restore can lose the record of a release.
-        let has_gone = matches!(later.status, Status::Sent | Status::Failed | Status::Error);
-        if has_gone || Fact::Released.is_true_of(inbox, later.message.message_id.as_str())? {
-            found.push(later);
-        }
-    }
-
-    // An operator can also choose an earlier version.
-    if let Some(id) = versions::replacement_id(record) {
-        let event = event_group::Lineage::of(inbox, record)?;
-        for named in inbox::records(inbox, &inbox::named(inbox, id, Some(&record.source))?)? {
-            let is_of_event =
-                event_group::Lineage::of(inbox, &named)?.event_key() == event.event_key();
-            if is_of_event && named.id != record.id {
-                found.push(named);
-            }
-        }
-    }
-    Ok(found)
-}
-
 /// How close a message has come to its customer.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Progress {
@@ -112,6 +97,7 @@ fn progress(record: &Record) -> Progress {
         (Status::Sent, Some("DELIVERED")) => Progress::Delivered,
         (Status::Sent, None) => Progress::Accepted,
         (Status::Sending | Status::Error, _) => Progress::Unknown,
+        _ if record.doubt.is_some() => Progress::Unknown,
         (Status::Pending | Status::Held | Status::Parked, _) => Progress::Waiting,
         (
             Status::Sent | Status::Failed | Status::Cancelled | Status::Expired | Status::Skipped,

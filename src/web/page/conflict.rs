@@ -4,6 +4,7 @@
 use minijinja::{Value, context};
 
 use super::story::text_in;
+use super::words::say;
 use super::{Privacy, Visit};
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
@@ -15,7 +16,9 @@ use crate::operations::messages::queue::Summary;
 use crate::operations::messages::show::Story;
 use crate::operations::messages::story::Choice;
 use crate::operations::{Kind, Refusal, Show};
-use crate::store::inbox::actions::versions::OtherVersions;
+use crate::store::inbox::Record;
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::versions::{self, OtherVersions};
 
 /// Whether a message reuses a key. The key has no fingerprint if the original never reached this
 /// agent, so the reason counts too.
@@ -56,9 +59,38 @@ impl Visit<'_> {
             self.words.say(english, korean)
         });
         let differs = Vec::from_iter(parts).join(", ");
+        let other_version = self.other_version(message)?;
         Ok(Some(
-            context! { warning, can_replace, other_number, differs, cautions, original },
+            context! { warning, can_replace, other_number, differs, cautions, original, other_version },
         ))
+    }
+
+    /// A link to another correction of the key that the customer may get. For an original without
+    /// one, it leads to the newest that is held.
+    pub(super) fn other_version(&self, message: &Summary) -> Result<Option<Value>, Refusal> {
+        let reader = self.operator.read()?;
+        let Ok(Found::Taken(record)) = self.operator.find(&reader, &message.message_id, None)
+        else {
+            return Ok(None);
+        };
+
+        let mut other = versions::correction_gone(&reader, &record)?;
+        if other.is_none() && !is_conflict(message) && versions::may_have_others(&reader, &record)?
+        {
+            let later = event_group::later_versions(&reader, &record)?;
+            other = later.into_iter().rfind(Record::is_held_conflict);
+        }
+
+        Ok(other.as_ref().map(Summary::from).map(|other| {
+            let (icon, state) = self.words.state(other.status, other.delivery.as_deref());
+            let to = other.recipient.as_str();
+            let text = say!(
+                self.words,
+                "Another message with this key: {state} {to}",
+                "같은 키의 다른 메시지: {state} {to}"
+            );
+            context! { icon, text, url => self.message_url(&other.message_id) }
+        }))
     }
 
     /// What staff should know before they send this correction.

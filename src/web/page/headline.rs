@@ -2,9 +2,11 @@
 //! notified.
 
 use super::Visit;
+use super::list::correction;
 use super::search::last_two;
 use super::words::say;
 use crate::model::lifecycle::Status;
+use crate::operations::Refusal;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::policy::number;
 
@@ -74,7 +76,7 @@ impl Visit<'_> {
     }
 
     /// A heading that says whether the messages were sent.
-    pub(super) fn headline(&self, page: &Page) -> String {
+    pub(super) fn headline(&self, page: &Page) -> Result<String, Refusal> {
         let words = &self.words;
         let went = count(page, |one| {
             one.status == Status::Sent && !is_undelivered(one)
@@ -93,13 +95,19 @@ impl Visit<'_> {
         };
 
         let are_all_sent = went == page.messages.len();
-        if are_all_sent && went == 1 {
+        let headline = if are_all_sent && went == 1 {
             say!(words, "Yes, it was sent.", "네, 발송했습니다.")
         } else if are_all_sent {
             say!(
                 words,
                 "Yes, all {all} were sent.",
                 "네, {all}건 모두 발송했습니다."
+            )
+        } else if went == 0 && self.are_all_corrected(page)? {
+            say!(
+                words,
+                "A correction was sent instead.",
+                "고친 메시지를 대신 발송했습니다."
             )
         } else if went > 0 {
             say!(
@@ -125,7 +133,19 @@ impl Visit<'_> {
             )
         } else {
             say!(words, "Not as far as we know.", "확인된 발송이 없습니다.")
+        };
+        Ok(headline)
+    }
+
+    /// Whether a correction has gone in place of each of these messages.
+    fn are_all_corrected(&self, page: &Page) -> Result<bool, Refusal> {
+        let reader = self.operator.read()?;
+        for one in &page.messages {
+            if !correction(&reader, one)?.is_some_and(|successor| successor.has_gone()) {
+                return Ok(false);
+            }
         }
+        Ok(page.next.is_none())
     }
 
     /// A sentence on the messages that need attention, if there are any.

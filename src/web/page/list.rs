@@ -167,7 +167,7 @@ impl Visit<'_> {
             )
         } else {
             subtitle.extend(self.need_attention(&page));
-            self.headline(&page)
+            self.headline(&page)?
         };
 
         let has_remarks = !rows.is_empty() && unread.is_none();
@@ -280,11 +280,13 @@ impl Visit<'_> {
         }
 
         let has_failed = is_undelivered || one.status == Status::Failed;
-        if has_failed && is_corrected(&reader, one)? {
+        let may_be_corrected = has_failed || one.status == Status::Cancelled;
+        if may_be_corrected && let Some(Successor { message, .. }) = correction(&reader, one)? {
+            let (_, result) = words.state(message.status, message.delivery.as_deref());
             happened = say!(
                 words,
-                "Corrected since. {happened}",
-                "고친 메시지 있음. {happened}"
+                "Corrected since: {result}. {happened}",
+                "고친 메시지: {result}. {happened}"
             );
         } else if has_failed && is_resent(&reader, &one.message_id)? {
             happened = say!(
@@ -330,13 +332,16 @@ impl Visit<'_> {
     }
 }
 
-/// Whether a correction has taken the message's place.
-fn is_corrected(reader: &rusqlite::Connection, one: &Summary) -> rusqlite::Result<bool> {
+/// The correction that has taken the message's place.
+pub(super) fn correction(
+    reader: &rusqlite::Connection,
+    one: &Summary,
+) -> rusqlite::Result<Option<Successor>> {
     let ids = inbox::named(reader, &one.message_id, Some(&one.source))?;
     let Some(record) = inbox::records(reader, &ids)?.pop() else {
-        return Ok(false);
+        return Ok(None);
     };
-    Ok(Successor::of(reader, &record)?.is_some_and(|successor| successor.is_correction))
+    Ok(Successor::of(reader, &record)?.filter(|successor| successor.is_correction))
 }
 
 /// Whether a message belongs to a tab or a state name.

@@ -84,6 +84,7 @@ impl Visit<'_> {
             can_reschedule => can("reschedule"),
             can_resend => can("resend"),
             successor => story.successor.as_ref().map(|one| self.describe_successor(one)),
+            other_version => self.other_version(one)?,
             copy => resend::copy_id(&story),
             copy_of => resend::original_id(&story),
             conflict => self.conflict(&story, privacy)?,

@@ -188,8 +188,13 @@ impl Visit<'_> {
             "REJECTED" => (
                 "cross",
                 say!(words, "Rejected", "거절됨"),
-                // The vendor's own answer follows, and says more than this code.
-                why().filter(|_| attempt.reason_code != Some(ReasonCode::VendorRejected)),
+                match attempt.reason_code {
+                    // In English, the vendor's own answer follows, and says more.
+                    Some(ReasonCode::VendorRejected) => {
+                        words.rejection(reason).filter(|_| words.ko)
+                    }
+                    _ => why(),
+                },
             ),
             "NOT_SENT" => (
                 "again",

@@ -57,7 +57,7 @@ fn a_key_answers_with_the_result_of_its_correction() {
     assert!(!html.contains("asked to cancel"), "{html}");
     assert_has(
         &browser.get("/list?show=undelivered"),
-        &["Corrected since."],
+        &["Corrected since: Delivered."],
     );
     assert_has(
         &browser.get("/message?id=order&lang=ko"),
@@ -158,4 +158,68 @@ fn a_held_correction_names_the_parts_that_differ_without_a_reveal() {
 
     branch.run("onceward erase --to 01040000001 --yes");
     assert_eq!(differs(&renumbered), Value::Null);
+}
+
+/// A key can be reused by mistake, for another customer.
+#[test]
+fn a_version_for_another_number_is_linked_but_answers_only_if_it_replaced() {
+    let branch = Branch::quiet("K");
+    let original = branch.order("order", &branch.customer(REJECTED), "Ready");
+    branch.reaches(&original, "FAILED");
+    let other = branch.order("order", &branch.customer(""), "Ready");
+    branch.run(&format!("onceward release {other}"));
+    branch.reaches(&other, "DELIVERED");
+    branch.run(&format!("onceward handled {original}"));
+    let held = branch.order("order", &branch.customer(""), "Third");
+
+    assert_eq!(from_api(&branch, "order")["successor"], Value::Null);
+    let browser = branch.log_in();
+    for id in [&original, &held] {
+        assert_has(&branch.run(&format!("onceward show {id}")), &[&other]);
+        assert_has(
+            &browser.get(&format!("/message?id={id}")),
+            &["Another message with this key: Delivered", &other[3..]],
+        );
+    }
+    assert_has(
+        &browser.get(&format!("/release?id={held}")),
+        &["Another message with this key: Delivered"],
+    );
+}
+
+#[test]
+fn the_old_number_finds_the_correction_even_while_that_is_held() {
+    let branch = Branch::quiet("K");
+    let wrong = branch.customer(INVALID);
+    let original = branch.order("order", &wrong, "Ready");
+    branch.reaches(&original, "UNDELIVERED");
+    let correction = branch.order("order", &branch.customer(""), "Ready");
+    branch.run("onceward pause && onceward release --replace order");
+    branch.run(&format!("onceward hold {correction}"));
+
+    let replaced_by = "SELECT replaced_by FROM v_record WHERE dedup_key = 'order'";
+    assert_eq!(branch.world.rows("inbox", replaced_by), correction);
+
+    branch.run(&format!("onceward release {correction} && onceward resume"));
+    branch.reaches(&correction, "DELIVERED");
+    assert_has(
+        &branch.log_in().get(&format!("/list?q={wrong}")),
+        &["A correction was sent instead."],
+    );
+}
+
+#[test]
+fn a_replacement_by_an_earlier_release_is_recognised() {
+    let branch = Branch::quiet("K");
+    let original = branch.order("order", &branch.customer(REJECTED), "Ready");
+    branch.reaches(&original, "FAILED");
+    let correction = branch.order("order", &branch.customer(""), "Ready");
+    branch.run("onceward release --replace order");
+    branch.reaches(&correction, "DELIVERED");
+
+    let inbox = branch.world.open("inbox");
+    let deleted = inbox.execute("DELETE FROM fact WHERE kind = 'REPLACED_BY'", []);
+    assert_eq!(deleted, Ok(1));
+    let successor = &from_api(&branch, "order")["successor"];
+    assert_eq!(successor["message"]["message_id"], correction);
 }

@@ -18,13 +18,14 @@
 //! - **The other versions are stopped in the turn that releases the correction.** No claim can come
 //!   in between, because only the dispatcher writes.
 
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, OptionalExtension, Result};
 
 use super::event_group::{self, Lineage};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::ReasonCode;
+use crate::store::db::migrate::INBOX;
 use crate::store::inbox::doubt::{has_provably_failed, was_never_requested};
 use crate::store::inbox::{
     By, Did, Fact, Record, Turn, known_key, needs_adopt, predates_adoption, records,
@@ -186,14 +187,38 @@ pub(crate) fn cancelled_original(inbox: &Connection, record: &Record) -> Result<
 /// Whether a cancelled message's reason names a replacement. An operator's note can look the same,
 /// so this alone decides only wording.
 pub(crate) fn is_replaced(record: &Record) -> bool {
-    replacement_id(record).is_some()
+    let reason = record.reason.as_deref().unwrap_or_default();
+    reason.starts_with(&ReasonCode::Cancel.with(REPLACED_BY))
 }
 
-/// The id that a replaced message's reason names.
-pub(crate) fn replacement_id(record: &Record) -> Option<&str> {
-    let reason = record.reason.as_deref()?;
-    let id = reason.strip_prefix(&ReasonCode::Cancel.with(REPLACED_BY))?;
-    Some(id.trim_start())
+/// The version that goes instead of a message that did not arrive, as the views name it.
+pub(crate) fn replacement(inbox: &Connection, record: &Record) -> Result<Option<Record>> {
+    // Read-only commands do not migrate.
+    if INBOX.version(inbox)? < 26 {
+        return Ok(None);
+    }
+
+    let id: Option<i64> = inbox
+        .prepare_cached(
+            "SELECT inbox.id FROM replacement CROSS JOIN inbox ON message_id = replaced_by WHERE replacement.id = ?1",
+        )?
+        .query_row([record.id], |row| row.get(0))
+        .optional()?;
+    Ok(records(inbox, id.as_slice())?.pop())
+}
+
+/// The newest other correction of the key that is queued, was sent or may have arrived, unless it is
+/// this message's [`replacement`].
+pub(crate) fn correction_gone(inbox: &Connection, record: &Record) -> Result<Option<Record>> {
+    if !may_have_others(inbox, record)? || replacement(inbox, record)?.is_some() {
+        return Ok(None);
+    }
+
+    let mut others = OtherVersions::of(inbox, record)?.all;
+    others.retain(|(other, standing)| {
+        other.is_conflict() && !matches!(standing, Standing::OnHold | Standing::Failed)
+    });
+    Ok(others.pop().map(|(other, _)| other))
 }
 
 impl Turn<'_> {
@@ -216,6 +241,9 @@ impl Turn<'_> {
         };
 
         for (record, _) in &others.all {
+            let message_id = record.message.message_id.as_str();
+            self.establish(Fact::ReplacedBy, message_id, replacement.as_str())?;
+
             let problem = match record.status {
                 Status::Failed => ProblemKind::Rejected,
                 Status::Sent => ProblemKind::Undelivered,
@@ -226,7 +254,6 @@ impl Turn<'_> {
                 }
                 _ => continue,
             };
-            let message_id = record.message.message_id.as_str();
             self.handle(message_id, problem, &by.doing(Did::Handled))?;
 
             // Prevent a resend, which would duplicate the replacement, perhaps at a wrong number.

@@ -19,6 +19,8 @@ crate::base::named::named_enum! {
         Copied = "COPIED",
         /// An operator has released it.
         Released = "RELEASED",
+        /// `release --replace` has released the version with the id in the value instead.
+        ReplacedBy = "REPLACED_BY",
         /// Its outcome was unknown at some time.
         WasUnknown = "WAS_UNKNOWN",
         /// It was queued again although a vendor may have had it.
