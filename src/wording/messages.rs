@@ -25,7 +25,11 @@ impl Trouble {
             Status::Parked => Self::Parked,
             Status::Failed => Self::Rejected,
             Status::Expired => Self::Expired,
-            _ => Self::Undelivered,
+            Status::Sent
+            | Status::Pending
+            | Status::Sending
+            | Status::Cancelled
+            | Status::Skipped => Self::Undelivered,
         }
     }
 
@@ -68,14 +72,18 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "업체에 발송 여부를 확인한 뒤 ‘답변 기록’을 눌러 주세요.",
         ),
         (Held, Some(OtherContent)) => (
-            "Choose “Compare” to see which is right. If the new one is, and the original has not reached the customer, choose “Send this one instead”. If it is not needed, choose “Do not send”.",
-            "‘원본과 비교’를 눌러 어느 쪽이 맞는지 확인해 주세요. 새 메시지가 맞고 원본이 전달되지 않았다면 ‘이 메시지로 대신 보내기’를, 새 메시지가 필요 없다면 ‘보내지 않기’를 눌러 주세요.",
+            "Choose “Compare” to see which is right. If the new one is, and the original has not reached the customer, choose “Send this one instead”. If both are needed, choose “Send this one too”. If it is not needed, choose “Do not send”.",
+            "‘원본과 비교’를 눌러 어느 쪽이 맞는지 확인해 주세요. 새 메시지가 맞고 원본이 전달되지 않았다면 ‘이 메시지로 대신 보내기’를, 둘 다 필요하다면 ‘이 메시지도 보내기’를, 새 메시지가 필요 없다면 ‘보내지 않기’를 눌러 주세요.",
         ),
         (Held, Some(Adopted | Reassigned | MayBeSent)) => (
             "Ask your administrator before you send it.",
             "보내기 전에 서버 담당자에게 문의해 주세요.",
         ),
-        (Held, _) => (
+        (Held, None) => (
+            "Read why it is on hold, and decide whether to send it. If it may have been sent already, ask your administrator first.",
+            "사유를 확인한 뒤 ‘보내기’ 또는 ‘보내지 않기’를 눌러 주세요. 이미 발송되었을 수 있는 메시지는 먼저 서버 담당자에게 문의해 주세요.",
+        ),
+        (Held, Some(_)) => (
             "Decide whether to send it.",
             "보낼지 결정한 뒤 ‘보내기’ 또는 ‘보내지 않기’를 눌러 주세요.",
         ),
@@ -85,8 +93,8 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "메시지를 요청한 프로그램이나 명단에서 번호를 고치고, 이 메시지는 ‘보내지 않기’로 정리해 주세요.",
         ),
         (Rejected | Undelivered, Some(InvalidRecipient)) => (
-            "Correct the number in the application or list that it came from. If you tell the customer another way, mark it as handled.",
-            "메시지를 요청한 프로그램이나 명단에서 번호를 고쳐 주세요. 고객에게 따로 알렸다면 ‘처리 완료’를 눌러 주세요.",
+            "Correct the number in the application or list that it came from. If the correction is then put on hold, open it and choose “Send this one instead”. If you tell the customer another way, mark it as handled.",
+            "메시지를 요청한 프로그램이나 명단에서 번호를 고쳐 주세요. 고친 메시지가 확인 대기에 올라오면 열어서 ‘이 메시지로 대신 보내기’를 눌러 주세요. 고객에게 따로 알렸다면 ‘처리 완료’를 눌러 주세요.",
         ),
         (Parked, _) => (
             "Contact your administrator. Choose “Send” once the cause is fixed, or “Do not send” if it is not needed.",
@@ -94,7 +102,7 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
         ),
         (Rejected | Undelivered, None) => (
             "Open the message to see why, and what you can do. If you tell the customer another way, mark it as handled.",
-            "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요.",
+            "메시지를 열어 사유와 고친 메시지가 있는지 확인해 주세요. 고객에게 따로 알렸다면 ‘처리 완료’를 눌러 주세요.",
         ),
         (Rejected | Undelivered, Some(RecipientBlocked)) => (
             "Tell the customer another way only if they must know. Then mark it as handled.",

@@ -170,11 +170,18 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Some messages from {name} may not have been sent",
             "{name}의 일부 메시지가 발송되지 않았을 수 있습니다"
         )),
-        JobFailed => ask_admin(say!(
-            language,
-            "Job “{name}” failed",
-            "‘{name}’ 자동 작업이 실패했습니다"
-        )),
+        JobFailed => (
+            say!(
+                language,
+                "Job “{name}” failed",
+                "‘{name}’ 자동 작업이 실패했습니다"
+            ),
+            say!(
+                language,
+                "Its new messages may be missing. {tell}",
+                "이 작업의 새 메시지가 나가지 않을 수 있습니다. {tell}"
+            ),
+        ),
         JobOverdue => ask_admin(say!(
             language,
             "Job “{name}” is overdue",

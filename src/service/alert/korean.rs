@@ -192,9 +192,12 @@ pub(super) fn outage(problem: &Problem, summary: &Summary, zone: &TimeZone) -> S
 
 /// One post. However many alerts it has, it ends with the link or with a single command.
 pub(super) fn message(alerts: &[&Alert], page: Option<&str>, host: &str) -> String {
-    // Staff get the same sentence for problems that differ only for the administrator.
-    let mut texts = Vec::from_iter(alerts.iter().map(|alert| alert.korean.as_str()));
-    texts.dedup();
+    // Staff get the same sentence for troubles that differ only for the administrator.
+    let repeats = alerts.chunk_by(|one, next| one.korean == next.korean);
+    let texts = Vec::from_iter(repeats.map(|same| match same.len() {
+        1 => same[0].korean.clone(),
+        times => format!("{} (같은 알림 {times}회)", same[0].korean),
+    }));
 
     let open = Vec::from_iter(alerts.iter().filter(|alert| alert.next != Next::Nothing));
     let Some(first) = open.first() else {

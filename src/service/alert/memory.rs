@@ -11,7 +11,7 @@
 //! **The history does not depend on `[alert] language`.** Its names are English, and each text that
 //! it keeps has both languages. Changing the language therefore neither repeats nor loses an alert.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
@@ -65,6 +65,10 @@ pub struct Memory {
     /// The command for the last of them.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     summary_command: String,
+    /// The starts and ends of problems that have waited long enough, but are not delivered yet. A
+    /// reload does not make them wait again.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    due: BTreeSet<String>,
     /// When each unreported start or end of a problem was first seen.
     #[serde(skip)]
     differs: BTreeMap<String, Instant>,
@@ -277,6 +281,7 @@ impl Memory {
 
             if let Some(known) = known.filter(|known| known.lasts) {
                 self.differs.remove(&problem.name);
+                self.due.remove(&problem.name);
                 if known.told_ms.is_some() && known.is_quiet(REPEAT_EVERY.max(interval), now_ms) {
                     news.push(News::repeating(problem));
                 }
@@ -284,7 +289,9 @@ impl Memory {
             }
 
             let since = *self.differs.entry(problem.name.clone()).or_insert(now);
-            if now.saturating_duration_since(since) >= problem.after && is_quiet(known) {
+            let has_waited = now.saturating_duration_since(since) >= problem.after;
+            if (has_waited || self.due.contains(&problem.name)) && is_quiet(known) {
+                self.due.insert(problem.name.clone());
                 news.push(News::of(problem));
             }
         }
@@ -297,7 +304,8 @@ impl Memory {
             }
 
             let since = *self.differs.entry(name.clone()).or_insert(now);
-            if now.saturating_duration_since(since) >= RESOLVED_AFTER {
+            if now.saturating_duration_since(since) >= RESOLVED_AFTER || self.due.contains(name) {
+                self.due.insert(name.clone());
                 news.push(News::event(name.clone(), known.resolution()));
             }
         }
@@ -305,6 +313,7 @@ impl Memory {
         let is_reported = |name: &str| self.known.get(name).is_some_and(|known| known.lasts);
         self.differs
             .retain(|name, _| is_ongoing(name) || is_reported(name));
+        self.due.retain(|name| self.differs.contains_key(name));
         news
     }
 
@@ -326,6 +335,7 @@ impl Memory {
                 ..Known::default()
             };
             self.differs.remove(&one.name);
+            self.due.remove(&one.name);
         }
 
         self.known.retain(|_, known| {
@@ -337,6 +347,30 @@ impl Memory {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_alert_that_is_due_stays_due_after_a_reload() {
+        let after = Duration::from_secs(30);
+        let outage = [Lasting {
+            name: "outage".into(),
+            alert: Alert::remark("down", "중단"),
+            resolved: "down".into(),
+            korean_resolved: "해결".into(),
+            after,
+        }];
+        let start = crate::base::clock::mono();
+        let mut memory = Memory::default();
+        assert_eq!(memory.news(&outage, Duration::ZERO, start, 0), []);
+        let due = memory.news(&outage, Duration::ZERO, start + after, 0);
+
+        let stored = serde_json::to_string(&memory).expect("stored");
+        let mut memory: Memory = serde_json::from_str(&stored).expect("loaded");
+        assert_eq!(due.len(), 1);
+        assert_eq!(memory.news(&outage, Duration::ZERO, start + after, 0), due);
+
+        memory.heard(&due, Duration::ZERO, 0);
+        assert_eq!(memory.news(&[], Duration::ZERO, start + after, 0), []);
+    }
 
     #[test]
     fn a_hook_hears_at_once_and_then_once_in_an_interval_also_after_a_restart() {

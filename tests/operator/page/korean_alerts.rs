@@ -245,8 +245,9 @@ fn changing_the_language_neither_repeats_nor_loses_an_alert() {
 
     world.exits(0, &["source", "remove", "--job", "shipped"]);
     alert(world, "[해결] “‘shipped’ 자동 작업이 실패했습니다”");
-    assert_eq!(alerts(world).matches("shipped").count(), 3);
-    assert_eq!(alerts(world).matches("‘답변 기록’").count(), 2);
+    let all = alerts(world);
+    assert_eq!(all.matches("shipped").count(), 3, "{all}");
+    assert_eq!(all.matches("‘답변 기록’").count(), 2, "{all}");
 }
 
 #[test]
