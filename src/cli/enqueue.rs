@@ -48,7 +48,7 @@ Examples:
   onceward enqueue --key ORDER_READY:1843 --kind ORDER_READY --to 01012345678 \\
       --template order_ready --var name=Kim --var no=1843 --dry-run
   onceward enqueue messages.jsonl --wait
-  onceward enqueue --job shipped --overdue 15m -- sqlite3 -readonly shop.db '.read shipped.sql'
+  onceward enqueue --job shipped --overdue 15m -- ./print-shipped-orders
 
 Each line of a file is a JSON object with the outbox columns: dedup_key, kind, recipient, payload, and optionally class, \
 destination, ordering_key, priority, not_before_ms, expires_at_ms, traceparent.")]
@@ -121,6 +121,7 @@ struct Tally {
     previewed: Option<HashMap<String, String>>,
     /// In a dry run: the agent has used older settings than the file has.
     needs_reload: bool,
+    has_shown_request: bool,
 }
 
 impl Tally {
@@ -241,10 +242,15 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         return Err(Refusal::new(Kind::Usage, text));
     }
 
-    if tally.needs_reload {
+    if tally.needs_reload && !context.has_mistakes() {
         errln!(
             "Warning: the settings have changed, and the agent still uses the old ones. Run `onceward reload`, and repeat this."
         );
+    }
+    // Without an agent, the messages were checked against the intact sections only.
+    if tally.bad > 0 && context.settings.has_syntax_error() && !context.has_agent() {
+        let text = "the syntax error in the settings may be the cause. Fix it, and try again";
+        return Err(Refusal::new(Kind::Settings, text));
     }
     if tally.bad > 0 {
         return Err(Refusal::new(Kind::BadData, ""));
@@ -436,13 +442,16 @@ fn put(
             );
         }
 
-        // In a file, a payload for a built-in vendor is already its own preview.
-        let preview = previews.next().flatten().filter(|preview| {
-            preview.is_neutral
-                || preview.request.is_some()
-                || line.is_none()
-                || !preview.notes.is_empty()
-        });
+        // In a file, a vendor-specific payload is already its own preview. Scripts read the summary
+        // of such a file from standard output, so one sample of its requests goes beside that.
+        let mut preview = previews.next().flatten();
+        let plain = preview
+            .take_if(|preview| !preview.is_neutral && line.is_some() && preview.notes.is_empty());
+        if let Some(request) = plain.and_then(|preview| preview.request)
+            && !std::mem::replace(&mut tally.has_shown_request, true)
+        {
+            errln!("The first request, for {}:\n{request}", message.dedup_key);
+        }
         if let Some(preview) = &preview {
             print_preview(&message.dedup_key, preview);
         }
@@ -489,7 +498,7 @@ fn put(
                 let key = &message.dedup_key;
                 let text = format!(
                     "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
-                     '{key}'`. If it corrects a message that has not been sent, `onceward release --replace '{key}'` sends it instead"
+                     '{key}'`. If it corrects a message that has not reached the customer, `onceward release --replace '{key}'` sends it instead"
                 );
                 print_at_line(line, Refusal::new(Kind::No, text));
             }

@@ -23,7 +23,7 @@ pub(super) fn sections(text: &str) -> Option<String> {
     for (index, section) in split(text).into_iter().enumerate() {
         // The lines above the first header can have keys such as `agent.state_dir`.
         let is_preamble = index == 0;
-        if is_preamble || is_vital_header(&section) {
+        if is_vital_header(&section) || is_preamble && section.lines().any(is_vital_key) {
             vital += &section;
             intact += &section;
         } else if DeTable::parse(&section).is_ok() {
@@ -68,6 +68,10 @@ fn is_vital_header(section: &str) -> bool {
     is_match!(r#"^\s*\[[\[\s"']*(agent|listen)\b"#, section)
 }
 
+fn is_vital_key(line: &str) -> bool {
+    is_match!(r#"^[^\w#]*(agent|listen)[\s"']*[.=]"#, line)
+}
+
 /// Whether a line may belong to `[agent]` or `[listen]`, and only a damaged header has put it into
 /// another section.
 fn may_be_vital(line: &str) -> bool {
@@ -96,6 +100,7 @@ mod tests {
             ("[[template]]", "[[template]", "Hello"),
             ("'a'", "['a'", "Hello"),
             ("[relay]", "[relay", "poll"),
+            ("# Settings", "Settings of the agent", "Settings"),
         ] {
             let intact = sections(&FILE.replace(from, to)).expect(to);
 
@@ -117,7 +122,7 @@ mod tests {
             ("[listen]", "[listen]\n[retry"),
             ("socket = '/", "[socket = '/"),
             ("[relay]", "[agent]"),
-            ("# Settings", "Settings"),
+            ("# Settings", "agent.region = 'KR"),
         ] {
             assert_eq!(sections(&FILE.replace(from, to)), None, "{to}");
         }

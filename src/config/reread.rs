@@ -47,6 +47,11 @@ impl Settings {
         settings
     }
 
+    /// Whether sections were left out, because the file is not valid TOML.
+    pub(crate) fn has_syntax_error(&self) -> bool {
+        toml::de::DeTable::parse(self.text.as_str()).is_err()
+    }
+
     /// Whether the file has been edited since these settings were read from it.
     pub(crate) fn is_outdated(&self) -> bool {
         text(&self.file_as_named).is_ok_and(|current| current != self.text.as_str())

@@ -103,3 +103,13 @@ fn a_member_of_the_group_can_pause_despite_a_syntax_error() {
     let paused = "SELECT name FROM destination WHERE paused_at_ms IS NOT NULL";
     assert_eq!(world.rows("inbox", paused), "ALL");
 }
+
+/// Exit code 65 would tell an application to give its message up.
+#[test]
+fn without_an_agent_a_broken_section_is_not_blamed_on_the_message() {
+    let world = World::new();
+    add_template(&world, r#""Ready"#);
+
+    let command = "enqueue --kind K --key it --to 01020000001 --template ready";
+    world.exits(78, &Vec::from_iter(command.split(' ')));
+}

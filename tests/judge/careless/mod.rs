@@ -39,6 +39,7 @@ const SCENES: &[Scene] = &[
     ("kill", Branch::kill_while_sending),
     ("failover", Branch::fail_over),
     ("reload", Branch::reload_while_sending),
+    ("break the settings", Branch::break_the_settings),
     ("long outage", Branch::stay_offline),
     ("hold", Branch::hold_for_a_wrong_price),
     ("hold all, then undo that", Branch::hold_all_and_undo),
@@ -393,6 +394,23 @@ impl Branch {
 
     fn reload_while_sending(&mut self) {
         self.world.exits(0, &["resume"]);
+        self.world.exits(0, &["reload"]);
+    }
+
+    /// The agent keeps its settings, and the brake still works. In an earlier release, it does not.
+    fn break_the_settings(&mut self) {
+        if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
+            return;
+        }
+        let intact = std::fs::read_to_string(self.world.path("onceward.toml")).unwrap();
+        let broken = format!("{intact}\n[[template]]\nname = \"unclosed\n");
+        self.world.write("onceward.toml", &broken);
+
+        self.world.exits(78, &["reload"]);
+        self.send();
+        self.pause();
+
+        self.world.write("onceward.toml", &intact);
         self.world.exits(0, &["reload"]);
     }
 
