@@ -106,7 +106,7 @@ pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
         &selected.names,
         &selected.selection,
         selected.request.note.as_deref(),
-        &context.settings.agent.timezone,
+        &context.settings,
     );
 
     let has_held = Cell::new(false);
@@ -117,7 +117,12 @@ pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
     });
 
     if has_held.get() && !dry_run {
-        errln!("To undo this: {way_back}");
+        let input = if selected.names == ["-"] {
+            ", with the same input"
+        } else {
+            ""
+        };
+        errln!("To undo this{input}: {way_back}");
     }
     result
 }

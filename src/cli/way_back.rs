@@ -3,6 +3,7 @@
 use jiff::tz::TimeZone;
 
 use crate::base::clock;
+use crate::config::Settings;
 use crate::model::reason::legacy;
 use crate::operations::Selection;
 use crate::operations::messages::summary::batch_of;
@@ -14,12 +15,17 @@ pub(super) fn command(
     names: &[String],
     selection: &Selection,
     note: Option<&str>,
-    zone: &TimeZone,
+    settings: &Settings,
 ) -> String {
-    let note = quoted(note.unwrap_or(legacy::NO_NOTE));
-    let mut command = format!("onceward release --operator-hold={note}");
+    let mut command = "onceward".to_owned();
+    if std::env::args_os().any(|word| word.as_encoded_bytes().starts_with(b"--config")) {
+        command += &format!(" --config {}", quoted(&settings.file.to_string_lossy()));
+    }
 
-    for (flag, value) in filters(selection, zone) {
+    let note = quoted(note.unwrap_or(legacy::NO_NOTE));
+    command += &format!(" release --operator-hold={note}");
+
+    for (flag, value) in filters(selection, &settings.agent.timezone) {
         let Some(value) = value else { continue };
         let separator = if value.starts_with('-') { '=' } else { ' ' };
         command += &format!(" --{flag}{separator}{}", quoted(&value));

@@ -8,6 +8,7 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::held::is_scheduled;
+use crate::operations::messages::skips::Bulk;
 use crate::operations::messages::vendor_check::can_be_verified;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
@@ -37,6 +38,8 @@ pub(crate) struct Review {
     /// asked.
     in_doubt: u32,
     unverifiable: u32,
+    /// Messages that only the restore holds, but that `release --restored` skips.
+    skipped: u32,
     /// Messages on hold for other reasons.
     other_holds: u32,
     /// Messages in ERROR.
@@ -61,7 +64,7 @@ pub(crate) fn unfinished_steps(
     let review = Review::read(operator, reader, STATUS_LIMIT)?;
     let is_done = review.period.is_none()
         && review.unadopted.is_empty()
-        && review.scheduled + review.due == 0
+        && review.scheduled + review.due + review.skipped == 0
         && !review.is_cut;
     Ok(if is_done { Vec::new() } else { review.steps() })
 }
@@ -100,6 +103,14 @@ impl Review {
                     continue;
                 }
 
+                if Bulk::Restored
+                    .skip(reader, record, &operator.settings)?
+                    .is_some()
+                {
+                    review.skipped += 1;
+                    continue;
+                }
+
                 let seems_scheduled = is_scheduled(record, now.ms);
                 if seems_scheduled && now.trusted {
                     review.scheduled += 1;
@@ -117,8 +128,8 @@ impl Review {
             }
         }
 
-        review.other_holds =
-            inbox::on_hold(reader)?.saturating_sub(review.scheduled + review.due + shared);
+        review.other_holds = inbox::on_hold(reader)?
+            .saturating_sub(review.scheduled + review.due + review.skipped + shared);
         review.unknown = inbox::count(reader, Status::Error)?
             .iter()
             .map(|(_, count)| count)
@@ -149,7 +160,7 @@ impl Review {
         }));
         if let Some(period) = &self.period {
             steps.push(format!("Repeat the opt-outs and list uploads from the missing period ({period}) in their original order. Run every job once, including any added since the backup. New rows from lists and jobs are held."));
-            steps.push("Only then repeat that period's cancellations and erasures, because a job or an upload would bring their messages back.".into());
+            steps.push("Only then repeat that period's cancellations, holds, new send times and erasures, because a job or an upload would bring their messages back.".into());
         }
         if self.unverifiable > 0 {
             steps.push(format!(
@@ -173,6 +184,12 @@ impl Review {
             steps.push(format!(
                 "Release {} {due}: `onceward release --restored`",
                 messages(self.due)
+            ));
+        }
+        if self.skipped > 0 {
+            steps.push(format!(
+                "Decide on {} skipped, and named, by `onceward release --restored --dry-run`. If a correction is to go instead, cancel the message by its ID, and then release the correction.",
+                messages(self.skipped)
             ));
         }
         if self.other_holds > 0 && !self.is_cut {

@@ -4,6 +4,7 @@
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
+use super::lift::OperatorHold;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::fingerprint;
@@ -14,6 +15,9 @@ use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::actions::printed;
 use crate::store::inbox::actions::versions::OtherVersions;
 use crate::store::inbox::{self, Record};
+
+/// Times are shown to the minute.
+const MINUTE_MS: u64 = 60_000;
 
 /// A part in which a correction can differ from its original.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -65,6 +69,10 @@ impl Part {
 
         let old = &original.message;
         let new = &record.message;
+        let time_differs = match (future_ms(old), future_ms(new)) {
+            (Some(old), Some(new)) => old.abs_diff(new) >= MINUTE_MS,
+            (old, new) => old != new,
+        };
         let parts = [
             (Self::Number, number(old) != number(new)),
             (
@@ -75,7 +83,7 @@ impl Part {
                 Self::Class,
                 original.outgoing().class != record.outgoing().class,
             ),
-            (Self::Time, future_ms(old) != future_ms(new)),
+            (Self::Time, time_differs),
             (Self::Kind, old.kind != new.kind),
         ];
         let differing = parts.into_iter().filter(|(_, differs)| *differs);
@@ -105,6 +113,8 @@ pub enum Caution {
     Earlier,
     /// Its job now prints another version of its key.
     NoLongerPrinted,
+    /// An operator has put a version that it replaces on hold.
+    OriginalOnHold,
 }
 
 impl Caution {
@@ -133,6 +143,14 @@ impl Caution {
         if printed::is_withdrawn(inbox, record)? {
             found.push(Self::NoLongerPrinted);
         }
+
+        let any_hold = OperatorHold::default();
+        if others
+            .waiting()
+            .any(|other| any_hold.is_among(&other.holds()))
+        {
+            found.push(Self::OriginalOnHold);
+        }
         Ok(found)
     }
 
@@ -152,6 +170,11 @@ impl Caution {
                 "NO_LONGER_PRINTED",
                 "the job no longer prints this correction, so the change may have been undone",
                 "프로그램에 지금 저장된 내용은 이 메시지와 다릅니다. 고친 내용을 되돌렸을 수 있습니다"
+            ),
+            Self::OriginalOnHold => remark!(
+                "ORIGINAL_ON_HOLD",
+                "somebody has put a version that it replaces on hold, and that hold does not stop the correction",
+                "담당자가 원본을 확인 대기로 돌려 두었습니다. 대신 보내면 이 메시지는 기다리지 않고 발송됩니다"
             ),
         }
     }

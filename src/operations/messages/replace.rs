@@ -16,7 +16,7 @@ use super::batch::{Changed, for_each_match};
 use super::change::{Action, Change};
 use super::denial::{Denial, unverified};
 use super::run::Run;
-use super::skips::{Bulk, newer_version};
+use super::skips::Bulk;
 use super::vendor_check::VendorCheck;
 use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
@@ -26,6 +26,7 @@ use crate::model::reason::ReasonCode;
 use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::event_group::{self, Lineage};
+use crate::store::inbox::actions::printed;
 use crate::store::inbox::actions::versions::{Obstacle, OtherVersions};
 use crate::store::outbox::shared::Among;
 
@@ -192,15 +193,21 @@ impl Replace {
         };
 
         let mut seen = HashSet::<Event>::new();
+        let mut withdrawn = Vec::new();
         // The matches come newest first.
         for_each_match(operator, &selection, |records| {
             let reader = operator.read()?;
             for record in records.iter().filter(|record| record.is_held_conflict()) {
-                if !seen.insert(event_of(&reader, record)?) {
+                let event = event_of(&reader, record)?;
+                let id = record.message.message_id.to_string();
+                if printed::is_withdrawn(&reader, record)? {
+                    withdrawn.push((event, id));
+                    continue;
+                }
+                if !seen.insert(event) {
                     continue;
                 }
 
-                let id = record.message.message_id.to_string();
                 match needs_a_person(&reader, record, &operator.settings)? {
                     None => ids.push(id),
                     Some(why) => changed.refuse(&id, why),
@@ -208,6 +215,13 @@ impl Replace {
             }
             Ok(())
         })?;
+
+        // Of a key with no other correction, the newest is then skipped and named.
+        for (event, id) in withdrawn {
+            if seen.insert(event) {
+                ids.push(id);
+            }
+        }
 
         ids.reverse();
         Ok(ids)
@@ -221,7 +235,7 @@ fn needs_a_person(
     record: &Record,
     settings: &Settings,
 ) -> rusqlite::Result<Option<String>> {
-    if let Some(newer) = newer_version(inbox, record, settings)? {
+    if let Some(newer) = Bulk::Replace.newer_version(inbox, record, settings)? {
         return Ok(Some(format!(
             "the filter leaves out a newer version, {newer}"
         )));

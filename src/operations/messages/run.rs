@@ -12,6 +12,7 @@ use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
 use super::change::{Action, Change, with_holds};
 use super::denial::{Denial, Reasons, unfitting};
+use super::earlier_holds::EarlierHolds;
 use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
 use super::lift::Lift;
@@ -39,6 +40,7 @@ pub(super) struct Run<'a> {
     edits: EditCheck,
     reasons: Reasons,
     early: EarlyReminders,
+    earlier_holds: EarlierHolds,
     versions: Versions,
     canceller: Canceller<'a>,
     /// What [`Run::matching`] was asked for.
@@ -67,6 +69,7 @@ impl<'a> Run<'a> {
             edits,
             reasons: Reasons::default(),
             early: EarlyReminders::default(),
+            earlier_holds: EarlierHolds::default(),
             versions: Versions::new(rule),
             canceller,
             selection: None,
@@ -116,6 +119,10 @@ impl<'a> Run<'a> {
             states: wanted(self.states()),
             ..filter.filter.clone()
         });
+
+        if change.action == Action::Hold && !wanted(&[Status::Held]).is_empty() {
+            self.earlier_holds = EarlierHolds::among(operator, filter, change.note.as_deref())?;
+        }
 
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         match stop_in_outbox(operator, change, &narrower, &self.by)? {
@@ -273,6 +280,7 @@ impl<'a> Run<'a> {
         }
 
         self.early.summarize(&mut self.changed);
+        self.earlier_holds.summarize(&mut self.changed);
         self.versions
             .summarize(&mut self.changed, self.change.dry_run);
         self.changed

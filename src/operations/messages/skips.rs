@@ -26,14 +26,14 @@ use crate::store::inbox::{Fact, Record};
 
 /// A bulk action that follows the rule.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Bulk {
+pub(crate) enum Bulk {
     Resend,
     Replace,
     Restored,
 }
 
 /// Why a bulk action leaves a message unchanged.
-pub(super) enum Skip {
+pub(crate) enum Skip {
     NewerVersion(MessageId),
     FirstRunCancelled,
     NoLongerPrinted,
@@ -43,7 +43,7 @@ pub(super) enum Skip {
 }
 
 impl Bulk {
-    pub(super) fn skip(
+    pub(crate) fn skip(
         self,
         inbox: &Connection,
         record: &Record,
@@ -52,7 +52,7 @@ impl Bulk {
         if self == Self::Resend && record.is_copy() {
             return Ok(Some(Skip::Copy));
         }
-        if let Some(newer) = newer_version(inbox, record, settings)? {
+        if let Some(newer) = self.newer_version(inbox, record, settings)? {
             return Ok(Some(Skip::NewerVersion(newer)));
         }
         if let Some(original) = versions::cancelled_original(inbox, record)?
@@ -67,32 +67,41 @@ impl Bulk {
             Self::Restored => None,
         })
     }
-}
 
-/// The newest waiting version that came after this message.
-pub(super) fn newer_version(
-    inbox: &Connection,
-    record: &Record,
-    settings: &Settings,
-) -> Result<Option<MessageId>> {
-    if !versions::may_have_others(inbox, record)? {
-        return Ok(None);
+    /// The newest waiting version that came after this message.
+    pub(super) fn newer_version(
+        self,
+        inbox: &Connection,
+        record: &Record,
+        settings: &Settings,
+    ) -> Result<Option<MessageId>> {
+        if !versions::may_have_others(inbox, record)? {
+            return Ok(None);
+        }
+
+        // Such a route prefers a first text that can still go to any later one for its recipient.
+        let is_preferred = record.status.is_waiting()
+            && record.relation.is_none()
+            && route::keeps_first(settings, &record.message.kind);
+        let identity = |Record { message, .. }: &Record| {
+            first::identity(&message.kind, &message.recipient, &message.payload)
+        };
+
+        let mut later = event_group::later_versions(inbox, record)?;
+        later.retain(|other| other.status.is_waiting());
+        if is_preferred {
+            later.retain(|other| identity(other) != identity(record));
+        }
+
+        // A job can go back to an earlier correction, which then is the one to send.
+        for newer in later.into_iter().rev() {
+            let is_withdrawn = newer.is_held_conflict() && printed::is_withdrawn(inbox, &newer)?;
+            if self != Self::Replace || !is_withdrawn {
+                return Ok(Some(newer.message.message_id));
+            }
+        }
+        Ok(None)
     }
-
-    // Such a route prefers a first text that can still go to any later one for its recipient.
-    let is_preferred = record.status.is_waiting()
-        && record.relation.is_none()
-        && route::keeps_first(settings, &record.message.kind);
-    let identity = |Record { message, .. }: &Record| {
-        first::identity(&message.kind, &message.recipient, &message.payload)
-    };
-
-    let mut later = event_group::later_versions(inbox, record)?;
-    later.retain(|other| other.status.is_waiting());
-    if is_preferred {
-        later.retain(|other| identity(other) != identity(record));
-    }
-    Ok(later.pop().map(|newer| newer.message.message_id))
 }
 
 /// Whether a new job has held the message, and nobody has released it since.

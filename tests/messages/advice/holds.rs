@@ -173,3 +173,22 @@ fn the_flags_that_status_prints_select_the_same_in_resend_and_handled() {
         );
     }
 }
+
+#[test]
+fn a_bulk_hold_warns_of_the_earlier_holds_that_it_meets() {
+    let branch = Branch::quiet("K");
+    for key in ["unexplained", "explained", "free"] {
+        branch.schedule(key, 120);
+    }
+    branch.run("onceward hold unexplained && onceward hold explained --note theirs");
+
+    let said = branch.run("onceward --config onceward.toml hold --all --kind K");
+    assert_has(
+        &said,
+        &[
+            "1 match keeps an earlier hold with another note",
+            "1 match was already on hold with the same note",
+            "onceward.toml release --operator-hold=",
+        ],
+    );
+}

@@ -141,6 +141,10 @@ fn a_restore_does_not_send_an_original_whose_correction_waits() {
             "{original}: skipped, because a newer version is waiting"
         )],
     );
+
+    let steps = branch.run("onceward adopt");
+    assert_has(&steps, &["Decide on 1 message that is skipped"]);
+    assert!(!steps.contains("Release 1 message"), "{steps}");
     branch.sends(&[&other]);
 }
 
@@ -262,4 +266,34 @@ fn a_reschedule_drops_no_alert_and_raises_none_for_an_operators_hold() {
     let agent = world.start();
     world.hurry("the alert", || agent.log().contains("OTHER_CONTENT"));
     assert!(!agent.log().contains("HOLD"), "{}", agent.log());
+}
+
+#[test]
+fn a_job_can_go_back_to_an_earlier_correction() {
+    let branch = Branch::quiet("K");
+    let [first, wanted, stranger] = ["", "", ""].map(|digits| branch.customer(digits));
+    let print = |to: &str| branch.job("shipped", &[("order", to, "Shipped")]);
+    branch.run("onceward pause");
+    print(&first);
+    branch.run("onceward release --job shipped");
+
+    print(&wanted);
+    let correction = branch.newest("order");
+    print(&stranger);
+    print(&wanted);
+
+    branch.run("onceward release --all --replace --yes && onceward resume");
+    branch.sends(&[&correction]);
+}
+
+#[test]
+fn replacing_a_message_that_a_colleague_has_held_gets_a_warning() {
+    let branch = Branch::quiet("K");
+    branch.schedule("order", 120);
+    branch.run("onceward hold order --note 'asked not to be told yet'");
+    branch.order("order", &branch.customer(""), "Corrected");
+
+    let done = on_terminal(&branch.world, "onceward release --replace order", "n");
+    assert_has(&done.text(), &["that hold does not stop the correction"]);
+    assert_eq!(branch.world.count("HELD"), 2);
 }
