@@ -3,8 +3,8 @@
 use crate::support::{World, ports};
 
 #[test]
-fn a_missing_accepted_and_a_template_in_a_url_are_warnings() {
-    let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://VENDOR/{{recipient}}'\naccepted = { status = [200] }";
+fn a_missing_accepted_and_single_braces_in_a_url_are_warnings() {
+    let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://VENDOR/{recipient}'\naccepted = { status = [200] }";
     let said = World::with(other).exits(0, &["check"]);
     for (warning, name) in [
         ("`accepted` is not set", "gateway"),

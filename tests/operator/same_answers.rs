@@ -122,7 +122,7 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 25] = [
+const COMMANDS_ALONE: [&str; 26] = [
     "why_stopped",
     "note_unused",
     "enqueue_job",
@@ -133,6 +133,7 @@ const COMMANDS_ALONE: [&str; 25] = [
     "remove_job",
     "change_new_job",
     "account_for_period",
+    "steps_before_adopt",
     "begin_contact",
     "follow_contact",
     "reload",

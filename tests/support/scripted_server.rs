@@ -428,6 +428,7 @@ impl Authority {
     }
 
     /// A client's certificate and key in PEM, valid for so many days from now.
+    #[expect(clippy::disallowed_methods, reason = "servers go by the real clock")]
     pub fn client(&self, days: u64) -> (String, String) {
         let mut params = CertificateParams::new(Vec::new()).unwrap();
         params.not_after = (SystemTime::now() + Duration::from_secs(days * 86_400)).into();

@@ -69,6 +69,7 @@ fn its_replaced_versions_stay_replaced() {
 
 #[test]
 #[ignore = "needs sqlite3"]
+#[expect(clippy::disallowed_methods, reason = "nothing has the fixture open")]
 fn its_job_files_go_on() {
     let world = world_with_mirror(RELEASE);
     let store = world.path("store.db");

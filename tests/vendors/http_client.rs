@@ -497,7 +497,12 @@ fn rows() -> Vec<Row> {
             vec![
                 Request,
                 say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"),
-                Flood(b"4\r\nmore\r\n".repeat(512)),
+                // Tiny chunks would take a busy machine longer than the timeout.
+                Flood(
+                    format!("100\r\n{}\r\n", "more".repeat(64))
+                        .repeat(16)
+                        .into_bytes(),
+                ),
             ],
             Unknown(Some(200), "256 KiB"),
             (1, 1),

@@ -132,7 +132,7 @@ mod tests {
     fn a_secret_is_found_in_its_usual_encodings_and_in_part() {
         let known = ["Token a/b+c&d=0123456789".to_owned(), "pin7".to_owned()];
         for (text, shown) in [
-            ("bad key a/b+c&d=0123456789.", "bad key ****."),
+            ("bad key: 'a/b+c&d=0123456789'.", "bad key: '****'."),
             ("?k=a%2fb%2bc%26d%3d0123456789&x=1", "?k=****&x=1"),
             ("<b>a&#x2f;b+c&amp;d=0123456789</b>", "<b>****</b>"),
             ("YS9iK2MmZD0wMTIzNDU2Nzg5", "****"),
