@@ -86,11 +86,7 @@ END
     printf '\nDebian keeps the Apache License in /usr/share/common-licenses/Apache-2.0.\n'
     printf 'The licences of the libraries in the programs are in libraries.gz.\n'
   } > "$doc/copyright"
-  cargo tree --locked --package "$1" --edges normal --prefix none --format '{p}' | sort -u | while read -r name number _; do
-    for file in "$crates"/registry/src/*/"$name-${number#v}"/{LICEN[CS]E,COPYING,NOTICE}*; do
-      [ ! -f "$file" ] || { printf '\n==== %s %s: %s\n\n' "$name" "$number" "${file##*/}"; cat "$file"; }
-    done
-  done > "$doc/libraries"
+  packaging/list-notices "$1" "$cpu-unknown-linux-gnu" > "$doc/libraries" || fail "the notices of the libraries are incomplete"
   gzip -9n "$doc"/{changelog,changelog.Debian,libraries}
 }
 
