@@ -14,8 +14,8 @@ const KOREAN: &str = "docs/tutorial.ko.md";
 const NOBODY: u32 = 65_534;
 
 /// `init` writes the sandbox's default address, which must be replaced like those in the commands.
-const USE_THE_RESERVED_PORT: &str = r#"
-    sed -i "s/127.0.0.1:7790/$SANDBOX/" "$ONCEWARD_CONFIG"
+pub(crate) const USE_THE_RESERVED_PORT: &str = r#"
+    sed -i "s/127[.]0[.]0[.]1:7790/$SANDBOX/" "$ONCEWARD_CONFIG"
     grep -q "$SANDBOX" "$ONCEWARD_CONFIG"
 "#;
 const WAIT_UNTIL_READY: &str = r#"
@@ -46,7 +46,7 @@ const AFTER_BLOCKS: [(&str, &str); 4] = [
 ];
 
 /// The page's code blocks, each beginning with the line that names its language.
-fn blocks(page: &str) -> Vec<String> {
+pub(crate) fn blocks(page: &str) -> Vec<String> {
     let text = fs::read_to_string(manual::path(page)).expect("text");
     text.split("```")
         .skip(1)
@@ -55,7 +55,9 @@ fn blocks(page: &str) -> Vec<String> {
         .collect()
 }
 
-fn script(sandbox: &str, page: &str) -> String {
+/// The commands of a page's blocks in one language. After a block that contains the first text of
+/// a pair in `after_blocks`, the second one runs.
+pub(crate) fn script(page: &str, language: &str, after_blocks: &[(&str, &str)]) -> String {
     let mut script = String::from(
         r#"exec > "$OUT/terminal" 2>&1
            set -eu
@@ -63,14 +65,12 @@ fn script(sandbox: &str, page: &str) -> String {
            test "$(id -u)" != 0
 "#,
     );
-    for commands in blocks(ENGLISH)
+    for commands in blocks(page)
         .iter()
-        .filter_map(|block| block.strip_prefix("sh\n"))
+        .filter_map(|block| block.strip_prefix(&format!("{language}\n")))
     {
-        script += &commands
-            .replace("127.0.0.1:7790", sandbox)
-            .replace("127.0.0.1:7780", page);
-        for (_, step) in AFTER_BLOCKS
+        script += commands;
+        for (_, step) in after_blocks
             .iter()
             .filter(|(after, _)| commands.contains(after))
         {
@@ -80,9 +80,8 @@ fn script(sandbox: &str, page: &str) -> String {
     script
 }
 
-/// Runs the tutorial in `out/home`, and leaves the terminal's output and the fetched pages in
-/// `out`.
-fn run(out: &Path) -> bool {
+/// Runs a script in `out/home`, and leaves the terminal's output and the fetched pages in `out`.
+pub(crate) fn run(script: &str, out: &Path) -> bool {
     let home = out.join("home");
     fs::create_dir(&home).expect("created");
     // The build directory may be closed to other users.
@@ -102,9 +101,13 @@ fn run(out: &Path) -> bool {
         .chain(tools);
 
     let [sandbox, page] = [(); 2].map(|()| ports::reserve().to_string());
+    let script = script
+        .replace("127.0.0.1:7790", &sandbox)
+        .replace("127.0.0.1:7780", &page);
+
     let mut shell = Command::new("timeout");
     shell
-        .args(["180", "bash", "-c", &script(&sandbox, &page)])
+        .args(["180", "bash", "-c", &script])
         .current_dir(&home)
         .env_clear();
     shell
@@ -134,7 +137,7 @@ fn both_languages_have_the_same_commands_and_output() {
 #[ignore = "needs sqlite3 and curl"]
 fn an_unprivileged_user_sends_a_message_and_opens_the_page() {
     let out = tempfile::tempdir().expect("a folder");
-    let succeeded = run(out.path());
+    let succeeded = run(&script(ENGLISH, "sh", &AFTER_BLOCKS), out.path());
     let read = |name: &str| fs::read_to_string(out.path().join(name)).expect(name);
     let terminal = read("terminal");
     println!("{terminal}");

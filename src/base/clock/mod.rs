@@ -2,7 +2,7 @@
 //!
 //! A machine can start with a wrong wall clock, and correct it later. Messages that depend on the
 //! time therefore wait for a *trusted clock*, one that is known to be right (see "The clock" in
-//! `docs/reference/limits.md`). The clock is trusted when the kernel reports that it is
+//! `docs/operators/offline.md`). The clock is trusted when the kernel reports that it is
 //! synchronised, when the clock of a database server or a vendor agrees, or after ten minutes
 //! without a jump. Each call of [`now`] detects jumps by comparing the wall clock with [`mono`].
 //!

@@ -73,7 +73,7 @@ procedures! {
     clear_limits: OPERATING, "--over-limit";
     stop_a_list: "docs/operators/lists.md", "onceward hold --batch";
     release_a_first_run: JOBS, "onceward release --job";
-    preview_a_backlog: "docs/reference/limits.md", "--older-than";
+    preview_a_backlog: "docs/operators/offline.md", "--older-than";
 }
 
 fn blocks(page: &str) -> Vec<String> {
