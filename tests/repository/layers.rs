@@ -1,6 +1,7 @@
 //! Each module imports only from those before it. `src/lib.rs` declares the top-level modules in
 //! that order.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -254,6 +255,144 @@ fn only_the_store_has_sql() {
 
     found.retain(|file| !file.starts_with(src.join("store")));
     assert!(found.is_empty(), "{found:?}");
+}
+
+/// Each way to create a `Sending` or a `NotSentProof` outside tests, and the only file that may use
+/// it. The promise rests on these files. `for_tests` is for nobody.
+const CREATORS_OF_PROOFS: &[(&str, &str)] = &[
+    ("src/adapters/mod.rs", "NotSentProof::vendor_only"),
+    ("src/engine/dispatcher/turn.rs", "Sending::committed"),
+    (
+        "src/engine/worker/mod.rs",
+        "NotSentProof::before_the_request",
+    ),
+    ("src/net/client/mod.rs", "NotSentProof::vendor_only"),
+];
+
+/// The file that defines both types, and so can fill their private fields.
+const HOME_OF_PROOFS: &str = "src/model/message.rs";
+
+fn without_tests_and_comments(code: &str) -> String {
+    let comment = Regex::new(r"(?m)^\s*//.*").unwrap();
+    comment.replace_all(&without_tests(code), "").into_owned()
+}
+
+/// Whatever could create a proof: an associated function or a struct literal, and an alias or an
+/// `impl`, which would hide those behind another name.
+fn creations(code: &str) -> BTreeSet<String> {
+    let proof = r"\b(Sending|NotSentProof)\b";
+    let ways = [
+        format!(r"{proof}>?::\w+"),
+        format!(r"{proof}\s*\{{\s*(\w+\s*(:[^:]|,)|\.\.)"),
+        format!(r"{proof} as \w+"),
+        format!(r"\btype \w+[^=;]*=\s*[\w:]*{proof}"),
+        format!(r"\bimpl\b([^{{;]* for)? [\w:]*{proof}"),
+    ];
+
+    let code = without_tests_and_comments(code);
+    let way = Regex::new(&ways.join("|")).unwrap();
+    way.find_iter(&code)
+        .map(|found| found.as_str().to_owned())
+        .collect()
+}
+
+#[test]
+fn only_the_named_files_create_a_sending_or_a_not_sent_proof() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+
+    let mut found = BTreeSet::new();
+    for file in ["src", "crates"]
+        .iter()
+        .flat_map(|folder| source_files(&root.join(folder)))
+    {
+        let name = file.strip_prefix(root).unwrap().display().to_string();
+        if name == HOME_OF_PROOFS || name.ends_with("/tests.rs") || name.contains("/tests/") {
+            continue;
+        }
+        for way in creations(&fs::read_to_string(&file).unwrap()) {
+            found.insert((name.clone(), way));
+        }
+    }
+
+    let allowed = CREATORS_OF_PROOFS
+        .iter()
+        .map(|(file, way)| (file.to_string(), way.to_string()));
+    assert_eq!(found, allowed.collect());
+}
+
+/// The functions in which a proof is built, by a struct literal or through another function.
+fn constructors(code: &str) -> Vec<String> {
+    let code = without_tests_and_comments(code);
+    let item =
+        Regex::new(r"(?ms)^(impl|fn|const|static|pub[^ ]* (fn|const|static))\b.*?^\}").unwrap();
+    let own_impl = Regex::new(r"^impl.* (Sending|NotSentProof) \{").unwrap();
+    let function = Regex::new(r"\bfn ").unwrap();
+    let by_self = Regex::new(r"\bSelf(::| \{)").unwrap();
+
+    let mut names = Vec::new();
+    for item in item.find_iter(&code) {
+        let is_own = own_impl.is_match(item.as_str());
+        for body in function.split(item.as_str()).skip(1) {
+            if is_own && by_self.is_match(body) || !creations(body).is_empty() {
+                names.push(body.split(['(', '<']).next().unwrap().to_owned());
+            }
+        }
+    }
+    names
+}
+
+#[test]
+fn the_proofs_have_no_further_constructor() {
+    let home = Path::new(env!("CARGO_MANIFEST_DIR")).join(HOME_OF_PROOFS);
+    let code = fs::read_to_string(home).unwrap();
+    let known = [
+        "vendor_only",
+        "for_tests",
+        "before_the_request",
+        "committed",
+        "for_tests",
+    ];
+    assert_eq!(constructors(&code), known);
+
+    let derived = r"derive\(.*(Default|Deserialize).*\n(#.*\n)*pub struct (Sending|NotSentProof) ";
+    assert!(!Regex::new(derived).unwrap().is_match(&code));
+
+    for added in [
+        "impl Default for NotSentProof {\n    fn new_way() -> Self {\n        Self { _private: () }\n    }\n}",
+        "impl Outcome {\n    fn new_way() -> Self {\n        retry(NotSentProof { _private: () })\n    }\n}",
+        "pub(crate) fn new_way() -> Sending {\n    Sending::for_tests(id())\n}",
+    ] {
+        assert_eq!(constructors(added), ["new_way"], "{added}");
+    }
+}
+
+#[test]
+fn the_creation_of_a_proof_is_found_however_it_is_written() {
+    for code in [
+        "let sending = Sending::committed(id, report);",
+        "let sending = message::Sending::for_tests(id);",
+        "proof.unwrap_or_else(NotSentProof::for_tests)",
+        "<NotSentProof>::vendor_only()",
+        "NotSentProof { _private: () }",
+        "Sending {\n    message_id,\n    report: None,\n}",
+        "Sending { ..other }",
+        "use crate::model::message::{Outcome, NotSentProof as Proof};",
+        "type Permit = message::Sending;",
+        "impl Sending { fn again() -> Self { Self::for_tests(id) } }",
+        "impl Default for NotSentProof {}",
+        "#[cfg(test)]\nmod tests {\n}\nfn f() { NotSentProof::for_tests() }",
+    ] {
+        assert_eq!(creations(code).len(), 1, "{code}");
+    }
+
+    for code in [
+        "fn send(sending: &Sending, proof: NotSentProof) {}",
+        "if status == Status::Sending { count += 1 }",
+        "/// See [`Sending::finish`].",
+        "#[cfg(test)]\nmod tests {\n    fn f() { NotSentProof::for_tests() }\n}",
+    ] {
+        assert!(creations(code).is_empty(), "{code}");
+    }
 }
 
 fn without_tests(code: &str) -> String {
