@@ -15,6 +15,7 @@ use super::{JobRun, Session, Succeeded};
 use crate::base::clock;
 use crate::lists::{ListOptions, ListReport, PreviewList, RowRemark};
 use crate::model::job_warning;
+use crate::model::remark_code;
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::table::{Cell, Row, Sheet};
 use crate::store::inbox::jobs::{self, Digest};
@@ -125,10 +126,9 @@ impl SendJob {
         let key = |digest: &Digest| format!("{}:{}", self.options.key(), hex::encode(digest));
 
         // A past appointment needs no reminder, but a missed send time is a lost message.
-        let late = report
-            .left_out
-            .iter()
-            .filter(|row| row.remark.code == "TOO_LATE" && self.options.before.is_none());
+        let late = report.left_out.iter().filter(|row| {
+            row.remark.code == remark_code::TOO_LATE && self.options.before.is_none()
+        });
         // In reverse, so that the map keeps the first problem of each row.
         let problems = report.problems.iter().chain(late).rev();
         let problems = BTreeMap::from_iter(problems.map(|problem| (problem.row, problem)));
@@ -148,7 +148,7 @@ impl SendJob {
 
             // A missed message stays missed when its row is gone, so its key gets a suffix that
             // keeps later runs from ending the record.
-            let suffix = if problem.remark.code == "TOO_LATE" {
+            let suffix = if problem.remark.code == remark_code::TOO_LATE {
                 unused::MISSED
             } else {
                 ""
@@ -170,8 +170,14 @@ fn findings(
     let is_misread = options.format.is_none()
         && is_misread(file, &options.sheets(file, operator.settings.agent.region)?);
     // A query may select past appointments, free slots and rows that a condition excludes.
-    let is_expected =
-        |row: &RowRemark| ["TOO_LATE", "FREE_SLOT", "EXCLUDED"].contains(&row.remark.code.as_str());
+    let is_expected = |row: &RowRemark| {
+        [
+            remark_code::TOO_LATE,
+            remark_code::FREE_SLOT,
+            remark_code::EXCLUDED,
+        ]
+        .contains(&row.remark.code.as_str())
+    };
     let leaves_out_rows = !report.unreminded.is_empty() || !report.left_out.iter().all(is_expected);
 
     let mut findings = Findings {

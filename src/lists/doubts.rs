@@ -9,6 +9,7 @@ use super::schedule;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time;
 use crate::model::message::Class;
+use crate::model::remark_code;
 use crate::spreadsheet::table::{Flaw, Row};
 
 /// Maximum number of rows that one warning names.
@@ -230,7 +231,7 @@ impl Doubt {
     #[rustfmt::skip]
     fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
-            Self::Struck => ("STRUCK_ROWS", "rows that are struck through are left out", "취소선이 있는 행은 보내지 않습니다"),
+            Self::Struck => (remark_code::STRUCK_ROWS, "rows that are struck through are left out", "취소선이 있는 행은 보내지 않습니다"),
             Self::Footer => ("FOOTER_ROWS", "these rows will be sent, although they look like a footer. Delete any that is not a customer",
                              "안내문이나 합계처럼 보이지만 발송합니다. 고객이 아닌 행은 지워 주세요"),
             Self::StaysQueued => ("STAYS_QUEUED", "hidden and excluded rows keep their earlier messages, which will be sent. To cancel one, delete its row and update",

@@ -77,6 +77,7 @@ pub(crate) use self::single::SingleMessage;
 pub(crate) use self::statuses::SeenValues;
 pub(crate) use self::survey::{Column, Survey};
 use crate::base::text::remark::Remark;
+use crate::model::remark_code;
 use crate::operations::{Kind, Refusal};
 
 /// Why a whole list was refused.
@@ -120,7 +121,7 @@ pub(crate) fn explain(remark: &Remark) -> String {
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
         "RELATED_REMINDERS" => ". To cancel them too, add --cancel-related",
-        "RELATIVE_DAY" => " (--expires sending-day)",
+        remark_code::RELATIVE_DAY => " (--expires sending-day)",
         "STATUS_CHANGED" => ". To cancel one, delete its row and update",
         "CANCELS_MOST" => " with --cancel-most",
         _ => "",

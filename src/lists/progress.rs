@@ -13,6 +13,7 @@ use super::report::Counts;
 use super::{BatchName, ListOptions, SeenValues, members};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
+use crate::model::reports::Delivery;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::lists::batches::{MemberQuery, PREFIX};
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
@@ -126,7 +127,7 @@ pub(crate) struct BatchRow {
     pub(crate) dedup_key: String,
     pub(crate) row: SheetRow,
     pub(crate) status: Status,
-    pub(crate) delivery: Option<&'static str>,
+    pub(crate) delivery: Option<Delivery>,
     pub(crate) reason: Option<String>,
     pub(crate) not_before_ms: i64,
 }
@@ -214,9 +215,9 @@ impl ShowBatch {
         let with_state = |(dedup_key, row): (String, SheetRow)| {
             let known = members.get(&RowKey::parse(&dedup_key)?)?;
             let delivery = if known.is_delivered {
-                Some("DELIVERED")
+                Some(Delivery::Delivered)
             } else if known.is_undelivered {
-                Some("UNDELIVERED")
+                Some(Delivery::Undelivered)
             } else {
                 None
             };

@@ -14,6 +14,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::ingest::render;
 use crate::model::mark::{self, Identity, Mark, MarkKind, Time};
 use crate::model::message::Message;
+use crate::model::remark_code;
 use crate::spreadsheet::list::mailing;
 use crate::spreadsheet::table::Row;
 
@@ -262,7 +263,7 @@ impl Plan<'_> {
 
 pub(super) fn not_a_customer() -> Remark {
     remark!(
-        "NOT_A_CUSTOMER",
+        remark_code::NOT_A_CUSTOMER,
         "the row is a heading, a comment, a total or a footer",
         "제목, 메모 또는 합계 행입니다"
     )

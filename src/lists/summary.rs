@@ -8,6 +8,7 @@ use super::plan::Plan;
 use super::report::{RowRemark, Sample};
 use super::update::Update;
 use crate::ingest::render;
+use crate::model::remark_code;
 use crate::operations::text::words;
 
 impl Plan<'_> {
@@ -39,7 +40,7 @@ impl Plan<'_> {
         let composer = self.composer;
         let sheet = self.composer.mailing.sheet();
 
-        let is_hidden = |remark: &&RowRemark| remark.remark.code == "HIDDEN";
+        let is_hidden = |remark: &&RowRemark| remark.remark.code == remark_code::HIDDEN;
         let listed = self.report.left_out.iter().filter(is_hidden);
         let listed = BTreeSet::from_iter(listed.map(|remark| remark.row));
         let mut hidden = BTreeMap::from_iter(
@@ -60,7 +61,7 @@ impl Plan<'_> {
                 .remove(&remark.row)
                 .or_else(|| sheet.rows_from(remark.row).next());
             if let Some(row) = row
-                && remark.remark.code != "NOT_A_CUSTOMER"
+                && remark.remark.code != remark_code::NOT_A_CUSTOMER
             {
                 let booking = composer.booking(&row);
                 remark.name = booking.name;

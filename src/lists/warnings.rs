@@ -11,6 +11,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::ingest::{render, route};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
+use crate::model::remark_code;
 use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox;
 use crate::store::outbox::batches::Written;
@@ -164,7 +165,7 @@ impl Plan<'_> {
         let count = self.composer.mailing.sheet().hidden_rows().count();
         (count > 0).then(|| {
             remark!(
-                "HIDDEN_ROWS",
+                remark_code::HIDDEN_ROWS,
                 "hidden or filtered rows are left out: {count}",
                 "숨겨졌거나 필터로 가려진 {count}개 행은 보내지 않습니다"
             )
@@ -328,7 +329,7 @@ impl Plan<'_> {
         let (word, _) = self.relative_days().into_iter().next()?;
         self.to_send().chain(self.to_change()).any(may_be_late).then(|| {
             remark!(
-                "RELATIVE_DAY",
+                remark_code::RELATIVE_DAY,
                 "the text says {word:?}, which will be wrong if an outage delays it to a later day. Make each message expire at the end of its sending day",
                 "내용에 ‘{word}’이(가) 있어, 장애 등으로 늦게 발송되면 날짜가 틀린 안내가 됩니다. 발송 기한을 ‘보내는 날까지’로 정해 주세요"
             )

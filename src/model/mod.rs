@@ -13,6 +13,7 @@ pub mod message;
 pub mod problem;
 pub mod reason;
 pub mod recipient;
+pub(crate) mod remark_code;
 pub mod reports;
 pub(crate) mod revision;
 pub(crate) mod transcript;

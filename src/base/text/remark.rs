@@ -13,7 +13,7 @@ pub(crate) struct Remark {
 }
 
 macro_rules! remark {
-    ($code:literal, $english:literal, $korean:literal) => {
+    ($code:expr, $english:literal, $korean:literal) => {
         $crate::base::text::remark::Remark {
             code: $code.to_owned(),
             text: format!($english),

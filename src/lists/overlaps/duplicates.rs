@@ -25,6 +25,7 @@ use crate::model::content::Number;
 use crate::model::lifecycle::Status;
 use crate::model::mark::{self, MarkKind};
 use crate::model::reason::{self, ReasonCode};
+use crate::model::remark_code;
 
 /// What a message or a mark of another batch is about.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -281,7 +282,7 @@ impl Plan<'_> {
             self.digest.update(format!("without {row}").as_bytes());
             self.report.duplicates += 1;
             let remark = remark!(
-                "IN_OTHER_BATCH",
+                remark_code::IN_OTHER_BATCH,
                 "the list {batch} already has this reminder",
                 "‘{batch}’ 명단에 같은 알림이 이미 있습니다"
             );

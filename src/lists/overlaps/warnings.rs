@@ -10,6 +10,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::lists::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::report::Overlap;
+use crate::model::remark_code;
 
 /// The upcoming appointments that another batch has for one number, by name.
 pub(super) type Visits = BTreeMap<Option<u64>, BTreeSet<DateTime>>;
@@ -69,7 +70,7 @@ impl Plan<'_> {
 
             if *left_out > 0 {
                 all.push(remark!(
-                    "IN_OTHER_BATCH",
+                    remark_code::IN_OTHER_BATCH,
                     "rows are left out because the list {batch} has their reminders: {left_out}. If this is the same sheet, update that list instead",
                     "{left_out}개 행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
                 ));

@@ -52,6 +52,7 @@ use crate::ingest::render;
 use crate::model::content::MessageType;
 use crate::model::mark;
 use crate::model::message::{Class, Message};
+use crate::model::remark_code;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
 use crate::policy::Policy;
@@ -192,7 +193,7 @@ impl<'a> Plan<'a> {
 
         for row in composer.mailing.titles() {
             let remark = remark!(
-                "NOT_A_CUSTOMER",
+                remark_code::NOT_A_CUSTOMER,
                 "the row is above the headings",
                 "열 제목보다 위에 있는 행입니다"
             );
@@ -211,7 +212,7 @@ impl<'a> Plan<'a> {
         }
 
         for row in composer.mailing.sheet().hidden_rows() {
-            let remark = remark!("HIDDEN", "the row is hidden", "숨겨진 행입니다");
+            let remark = remark!(remark_code::HIDDEN, "the row is hidden", "숨겨진 행입니다");
             plan.keep(&row, remark);
         }
 
@@ -253,14 +254,14 @@ impl<'a> Plan<'a> {
         self.report.too_late += 1;
         if self.is_upcoming(row) {
             let remark = remark!(
-                "TOO_LATE",
+                remark_code::TOO_LATE,
                 "it is too late for a reminder, but the appointment is still ahead. Contact the customer yourself",
                 "예약은 남아 있지만 알림을 보내기에는 늦었습니다. 고객에게 따로 알려 주세요"
             );
             self.report.leave_out_upcoming(row.row, remark);
         } else {
             let remark = remark!(
-                "TOO_LATE",
+                remark_code::TOO_LATE,
                 "it is too late to send this row",
                 "이미 지난 예약입니다"
             );

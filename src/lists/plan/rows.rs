@@ -9,6 +9,7 @@ use crate::lists::reading::{Skip, not_a_customer};
 use crate::lists::schedule::Timing;
 use crate::model::mark;
 use crate::model::message::Message;
+use crate::model::remark_code;
 use crate::spreadsheet::table::Row;
 use crate::store::outbox::OWN;
 
@@ -27,7 +28,7 @@ impl Plan<'_> {
             }
             Some(Skip::FreeSlot) => {
                 let remark = remark!(
-                    "FREE_SLOT",
+                    remark_code::FREE_SLOT,
                     "the row has neither a name nor a number",
                     "이름과 번호가 없는 빈 시간입니다"
                 );
@@ -226,7 +227,7 @@ impl Plan<'_> {
     fn count_repeat(&mut self, row: u32, repeat: u32) {
         self.report.repeated += 1;
         let remark = remark!(
-            "REPEATED",
+            remark_code::REPEATED,
             "the row repeats row {row}",
             "{row}행과 같아 한 번만 보냅니다"
         );
@@ -261,21 +262,21 @@ fn why_excluded(heading: &str, value: &str) -> Remark {
 
     if value.is_empty() {
         remark!(
-            "EXCLUDED",
+            remark_code::EXCLUDED,
             "{heading} is empty",
             "{heading} 칸이 비어 있습니다"
         )
     } else if value.contains(char::is_numeric) {
         // It is not shown, because it may be a phone number.
         remark!(
-            "EXCLUDED",
+            remark_code::EXCLUDED,
             "{heading} has a value that this list does not send",
             "{heading} 값이 보내지 않기로 한 값입니다"
         )
     } else {
         let value = format!("{:.40}", value.escape_debug().to_string());
         remark!(
-            "EXCLUDED",
+            remark_code::EXCLUDED,
             "{heading} is {value}",
             "{heading} 값이 ‘{value}’입니다"
         )

@@ -16,7 +16,7 @@ macro_rules! codes {
         }
 
         impl ReasonCode {
-            #[cfg(test)]
+            #[cfg(any(test, feature = "postgres"))]
             pub(crate) const ALL: &[Self] = &[$(Self::$name),*];
 
             /// The spelling in databases and JSON.

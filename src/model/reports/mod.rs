@@ -64,6 +64,13 @@ impl Delivery {
             Self::Undelivered => "UNDELIVERED",
         }
     }
+
+    /// Reads the stored form, which public fields keep as text.
+    pub(crate) fn parse(stored: &str) -> Option<Self> {
+        [Self::Delivered, Self::Undelivered]
+            .into_iter()
+            .find(|delivery| delivery.as_str() == stored)
+    }
 }
 
 /// The new status of a message that has a report, if it gets one. The vendor had the message, so it
@@ -85,10 +92,6 @@ impl ToSql for Delivery {
 
 impl FromSql for Delivery {
     fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
-        match value.as_str()? {
-            "DELIVERED" => Ok(Self::Delivered),
-            "UNDELIVERED" => Ok(Self::Undelivered),
-            _ => Err(FromSqlError::InvalidType),
-        }
+        Self::parse(value.as_str()?).ok_or(FromSqlError::InvalidType)
     }
 }

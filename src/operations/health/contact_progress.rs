@@ -8,7 +8,7 @@ use crate::config::DestinationSettings;
 use crate::model::content::MessageType;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{self, ReasonCode};
-use crate::model::reports::{LookedUp, LookupQuery};
+use crate::model::reports::{Delivery, LookedUp, LookupQuery};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::store::inbox::{Attempt, KeptReport, Record};
 
@@ -79,7 +79,7 @@ impl Progress<'_> {
     fn judge_alimtalk(&self, verdicts: &mut Verdicts) {
         let (grade, text) = match self.sender_refusal() {
             Some(why) => (Grade::Bad, why),
-            None if self.record.delivery.as_deref() == Some("DELIVERED") => (
+            None if self.record.is_delivered() => (
                 Grade::Ok,
                 "Kakao accepted the channel and the template. The fallback was not tested",
             ),
@@ -97,7 +97,7 @@ impl Progress<'_> {
                 Grade::Bad,
                 format!("{why}. Register the number with the vendor, or correct `from`"),
             ),
-            None if self.record.delivery.as_deref() == Some("DELIVERED") => (
+            None if self.record.is_delivered() => (
                 Grade::Ok,
                 "the vendor and the network accepted it".to_owned(),
             ),
@@ -172,8 +172,8 @@ impl Progress<'_> {
             .unwrap_or_default();
         let seconds = self.report_wait().as_secs();
 
-        let (grade, text) = match (self.record.delivery.as_deref(), &self.report_error) {
-            (Some("DELIVERED"), _) => (Grade::Ok, "the vendor reported the message as delivered".to_owned()),
+        let (grade, text) = match (self.record.delivery(), &self.report_error) {
+            (Some(Delivery::Delivered), _) => (Grade::Ok, "the vendor reported the message as delivered".to_owned()),
             (Some(_), _) if self.sender_refusal().is_some() => (Grade::Ok, "reports arrive".to_owned()),
             (Some(_), _) => {
                 (Grade::Bad, format!("reports arrive, but the message was not delivered: {said}"))

@@ -180,8 +180,7 @@ impl<'a> Canceller<'a> {
 
         let mut failed = 0;
         for_each_match(self.operator, &ended, |mut records| {
-            records
-                .retain(|record| !record.wiped && record.delivery.as_deref() != Some("DELIVERED"));
+            records.retain(|record| !record.wiped && !record.is_delivered());
             let has_failed =
                 |record: &&Record| record.status == Status::Failed || record.delivery.is_some();
             failed += records.iter().filter(has_failed).count() as u32;

@@ -101,7 +101,7 @@ impl ExportRow {
     /// Builds a row. An undelivered message gets the code and the reason of its report, because its
     /// own code only says that it was accepted.
     fn with_report(mut record: Record, inbox: &Connection) -> rusqlite::Result<Self> {
-        if record.delivery.as_deref() == Some("UNDELIVERED") {
+        if record.is_undelivered() {
             let reports = inbox::reports(inbox, &record.message.message_id)?;
             if let Some(report) = reports
                 .into_iter()

@@ -120,7 +120,7 @@ fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
         inbox,
         record.message.message_id.as_str(),
         record.status,
-        record.delivery.as_deref(),
+        record.delivery(),
     )
 }
 

@@ -12,6 +12,7 @@ use super::summary::{Summary, batch_of};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
+use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
@@ -267,9 +268,9 @@ impl Telling<'_> {
     }
 
     fn delivery(&self) -> &'static str {
-        match self.record.delivery.as_deref() {
-            Some("DELIVERED") => " It was delivered.",
-            Some("UNDELIVERED") => " It was not delivered: see the report.",
+        match self.record.delivery() {
+            Some(Delivery::Delivered) => " It was delivered.",
+            Some(Delivery::Undelivered) => " It was not delivered: see the report.",
             _ => "",
         }
     }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::summary::Summary;
 use crate::model::lifecycle::Status;
+use crate::model::reports::Delivery;
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::{event_group, versions};
 
@@ -53,14 +54,13 @@ impl Successor {
 
     /// Whether the vendor has accepted it, and has not reported a failure.
     pub(crate) fn has_gone(&self) -> bool {
-        self.message.status == Status::Sent
-            && self.message.delivery.as_deref() != Some("UNDELIVERED")
+        self.message.status == Status::Sent && !self.message.is_undelivered()
     }
 
     /// Its result, which comes before what `happened` to the earlier message.
     pub(super) fn lead(&self, happened: &str) -> String {
-        let result = match (self.message.status, self.message.delivery.as_deref()) {
-            (Status::Sent, Some("DELIVERED")) => "was delivered",
+        let result = match (self.message.status, self.message.delivery()) {
+            (Status::Sent, Some(Delivery::Delivered)) => "was delivered",
             (Status::Sent, Some(_)) => "was not delivered",
             (Status::Sent, None) => "was accepted by the vendor",
             (Status::Failed, _) => "was rejected",
@@ -93,8 +93,8 @@ enum Progress {
 }
 
 fn progress(record: &Record) -> Progress {
-    match (record.status, record.delivery.as_deref()) {
-        (Status::Sent, Some("DELIVERED")) => Progress::Delivered,
+    match (record.status, record.delivery()) {
+        (Status::Sent, Some(Delivery::Delivered)) => Progress::Delivered,
         (Status::Sent, None) => Progress::Accepted,
         (Status::Sending | Status::Error, _) => Progress::Unknown,
         _ if record.doubt.is_some() => Progress::Unknown,

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{self, ReasonCode};
+use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::Operator;
 use crate::operations::opt_outs::verdict;
@@ -128,6 +129,18 @@ pub(super) fn with_opt_outs<'a>(
 }
 
 impl Summary {
+    pub(crate) fn delivery(&self) -> Option<Delivery> {
+        self.delivery.as_deref().and_then(Delivery::parse)
+    }
+
+    pub(crate) fn is_delivered(&self) -> bool {
+        self.delivery() == Some(Delivery::Delivered)
+    }
+
+    pub(crate) fn is_undelivered(&self) -> bool {
+        self.delivery() == Some(Delivery::Undelivered)
+    }
+
     pub(super) fn add_sheet_row(&mut self, inbox: &rusqlite::Connection) -> rusqlite::Result<()> {
         self.sheet_row = sheet_rows::of_key(inbox, &self.dedup_key)?;
         Ok(())

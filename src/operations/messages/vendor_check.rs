@@ -5,8 +5,9 @@
 //! message, and stores what it learns in the inbox. It decides nothing from the answers itself:
 //! after each step, it asks `src/store/inbox/doubt/objection.rs` again.
 //!
-//! A failed lookup at the message's destination or its fallback refuses the message. Other
-//! destinations that could send it are asked too, but their failures are ignored.
+//! A failed lookup at the message's destination or its fallback refuses the message. If its history
+//! is incomplete, other destinations that could have sent it are asked too, but their failures are
+//! ignored.
 //!
 //! # Invariants
 //!

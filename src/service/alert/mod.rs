@@ -470,9 +470,7 @@ fn reported_cause(inbox: &Connection, group: &Explained) -> Option<ReasonCode> {
 
     let id = MessageId::new(group.examples.first_id()?);
     let reports = inbox::reports(inbox, &id).ok()?;
-    let report = reports
-        .iter()
-        .rfind(|report| report.delivery.as_deref() == Some("UNDELIVERED"))?;
+    let report = reports.iter().rfind(|report| report.is_undelivered())?;
     report.reason_code
 }
 

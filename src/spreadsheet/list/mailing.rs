@@ -19,6 +19,7 @@ pub(crate) use super::value::{check_readable, value, without_text_mark};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::content::Number;
 use crate::model::recipient::{Recipient, RecipientError, Region};
+use crate::model::remark_code;
 use crate::spreadsheet::table::{Row, Sheet, column_name};
 
 /// What the user says about the file.
@@ -77,7 +78,7 @@ impl<'a> Mailing<'a> {
             Ok(layout) => (layout, None),
             Err(remark) => {
                 let may_be_empty = choices.allows_only_headings
-                    && (remark.code == "NO_NUMBERS" || choices.sheet.is_some());
+                    && (remark.code == remark_code::NO_NUMBERS || choices.sheet.is_some());
                 match phone_column::only_headings(sheets, choices, region) {
                     Some((layout, column)) if may_be_empty => (layout, Some(column)),
                     _ => return Err(remark),
@@ -423,7 +424,7 @@ impl<'a> Mailing<'a> {
     pub(crate) fn number(&self, row: &Row<'_>, region: Region) -> Result<Number, Remark> {
         let text = match value(row, self.phone_column) {
             // `explain_number` has its own words for this.
-            Err(remark) if remark.code == "DIGITS_LOST" => {
+            Err(remark) if remark.code == remark_code::DIGITS_LOST => {
                 row.text_in(self.phone_column).unwrap_or_default()
             }
             text => text?,

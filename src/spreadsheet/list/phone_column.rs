@@ -11,6 +11,7 @@ use super::mailing::Choices;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::Region;
+use crate::model::remark_code;
 use crate::spreadsheet::table::Sheet;
 
 /// The phone column is detected from this many rows.
@@ -102,7 +103,7 @@ pub(super) fn only_headings<'a>(
 
 fn no_numbers() -> Remark {
     remark!(
-        "NO_NUMBERS",
+        remark_code::NO_NUMBERS,
         "the file has no phone numbers",
         "파일에 전화번호가 없습니다"
     )
@@ -159,7 +160,7 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
                 ("has no phone numbers", "전화번호가 아닙니다")
             };
             Err(remark!(
-                "NO_NUMBERS",
+                remark_code::NO_NUMBERS,
                 "the phone column {name} {english}. Fill it in, or choose another phone column",
                 "전화번호 열 {name}이(가) {korean}. 번호를 채우거나 다른 전화번호 열을 지정해 주세요"
             ))

@@ -3,6 +3,7 @@
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::damage::is_garbled;
+use crate::model::remark_code;
 use crate::spreadsheet::table::{Cell, Flaw, Row};
 
 /// What exports write for a missing value. The case matters: `Nan` and `Null` are names.
@@ -145,7 +146,7 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
         )
     {
         return Err(remark!(
-            "DIGITS_LOST",
+            remark_code::DIGITS_LOST,
             "the spreadsheet has shortened the number to {text}. Format the column as text and enter it again",
             "엑셀에서 숫자가 {text}(으)로 줄었습니다. 열을 텍스트 형식으로 바꾸고 다시 입력해 주세요"
         ));

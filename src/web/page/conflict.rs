@@ -82,7 +82,7 @@ impl Visit<'_> {
         }
 
         Ok(other.as_ref().map(Summary::from).map(|other| {
-            let (icon, state) = self.words.state(other.status, other.delivery.as_deref());
+            let (icon, state) = self.words.state(other.status, other.delivery());
             let to = other.recipient.as_str();
             let text = say!(
                 self.words,
@@ -167,9 +167,7 @@ impl Visit<'_> {
     fn describe_original(&self, story: &Story) -> Result<Value, Refusal> {
         let message = &story.message;
         let details = &story.details;
-        let (icon, state) = self
-            .words
-            .state(message.status, message.delivery.as_deref());
+        let (icon, state) = self.words.state(message.status, message.delivery());
         let payload = if details.wiped {
             None
         } else {
@@ -190,8 +188,7 @@ impl Visit<'_> {
 
     fn conflict_warning(&self, original: Option<&Summary>) -> &'static str {
         let certain = original.filter(|original| !original.in_doubt);
-        let is_undelivered =
-            certain.is_some_and(|original| original.delivery.as_deref() == Some("UNDELIVERED"));
+        let is_undelivered = certain.is_some_and(|original| original.is_undelivered());
 
         match certain.map(|original| original.status) {
             Some(Status::Sent) if is_undelivered => self.words.say(

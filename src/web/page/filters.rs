@@ -11,14 +11,15 @@ use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::recipient;
+use crate::model::reports::Delivery;
 use crate::operations::text::days;
 use crate::operations::{Filter, Kind, Refinement, Refusal, Selection};
 use crate::store::inbox::queries::usage::deleted_until_ms;
 
 /// The values of `show` in the form, after those of the tabs.
-const STATES: [(&str, Status, Option<&str>); 9] = [
-    ("delivered", Status::Sent, Some("DELIVERED")),
-    ("undelivered", Status::Sent, Some("UNDELIVERED")),
+const STATES: [(&str, Status, Option<Delivery>); 9] = [
+    ("delivered", Status::Sent, Some(Delivery::Delivered)),
+    ("undelivered", Status::Sent, Some(Delivery::Undelivered)),
     ("failed", Status::Failed, None),
     ("error", Status::Error, None),
     ("held", Status::Held, None),

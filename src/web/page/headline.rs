@@ -6,6 +6,7 @@ use super::list::correction;
 use super::search::last_two;
 use super::words::say;
 use crate::model::lifecycle::Status;
+use crate::model::reports::Delivery;
 use crate::operations::Refusal;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::policy::number;
@@ -15,7 +16,7 @@ impl Visit<'_> {
     pub(super) fn state_heading(&self, show: &str) -> &'static str {
         let words = self.words;
         match show {
-            "delivered" => words.state(Status::Sent, Some("DELIVERED")).1,
+            "delivered" => words.state(Status::Sent, Some(Delivery::Delivered)).1,
             "undelivered" => words.say(
                 "These messages were not delivered.",
                 "도착하지 않은 메시지입니다.",
@@ -79,12 +80,12 @@ impl Visit<'_> {
     pub(super) fn headline(&self, page: &Page) -> Result<String, Refusal> {
         let words = &self.words;
         let went = count(page, |one| {
-            one.status == Status::Sent && !is_undelivered(one)
+            one.status == Status::Sent && !one.is_undelivered()
         });
         let waits = count(page, |one| {
             matches!(one.status, Status::Pending | Status::Sending)
         });
-        let undelivered = count(page, is_undelivered);
+        let undelivered = count(page, Summary::is_undelivered);
 
         let more = if page.next.is_some() { "+" } else { "" };
         let all = format!("{}{}", page.messages.len(), more);
@@ -170,10 +171,6 @@ impl Visit<'_> {
 
 fn count(page: &Page, fits: fn(&Summary) -> bool) -> usize {
     page.messages.iter().filter(|one| fits(one)).count()
-}
-
-fn is_undelivered(message: &Summary) -> bool {
-    message.delivery.as_deref() == Some("UNDELIVERED")
 }
 
 fn is_unknown(message: &Summary) -> bool {

@@ -260,10 +260,10 @@ impl Visit<'_> {
     fn list_row(&self, one: &Summary) -> Result<Value, Refusal> {
         let words = self.words;
         let reader = self.operator.read()?;
-        let (icon, state) = words.state(one.status, one.delivery.as_deref());
+        let (icon, state) = words.state(one.status, one.delivery());
 
         let mut happened = words.happened(one, &self.overview);
-        let is_undelivered = one.delivery.as_deref() == Some("UNDELIVERED");
+        let is_undelivered = one.is_undelivered();
         if is_undelivered {
             let report = inbox::reports(&reader, &MessageId::new(&one.message_id))?
                 .into_iter()
@@ -282,7 +282,7 @@ impl Visit<'_> {
         let has_failed = is_undelivered || one.status == Status::Failed;
         let may_be_corrected = has_failed || one.status == Status::Cancelled;
         if may_be_corrected && let Some(Successor { message, .. }) = correction(&reader, one)? {
-            let (_, result) = words.state(message.status, message.delivery.as_deref());
+            let (_, result) = words.state(message.status, message.delivery());
             happened = say!(
                 words,
                 "Corrected since: {result}. {happened}",
@@ -295,7 +295,7 @@ impl Visit<'_> {
                 "재발송함. {happened}"
             );
         }
-        let delivery = one.delivery.as_deref();
+        let delivery = one.delivery();
         if is_result_handled(&reader, &one.message_id, one.status, delivery)? {
             happened = say!(words, "Handled. {happened}", "처리 완료. {happened}");
         }
@@ -348,12 +348,8 @@ pub(super) fn correction(
 fn is_shown(message: &Summary, show: &str) -> bool {
     let states = states_of(show);
     match show {
-        "delivered" => {
-            message.status == Status::Sent && message.delivery.as_deref() == Some("DELIVERED")
-        }
-        "undelivered" => {
-            message.status == Status::Sent && message.delivery.as_deref() == Some("UNDELIVERED")
-        }
+        "delivered" => message.status == Status::Sent && message.is_delivered(),
+        "undelivered" => message.status == Status::Sent && message.is_undelivered(),
         _ => states.is_empty() || states.contains(&message.status),
     }
 }

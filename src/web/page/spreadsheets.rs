@@ -202,7 +202,7 @@ impl Spreadsheet {
             // Unlike the page, the file keeps the word of earlier releases, which formulas may
             // count.
             Status::Failed => words.say("Refused", "거절"),
-            status => words.state(status, message.delivery.as_deref()).1,
+            status => words.state(status, message.delivery()).1,
         };
         let reason = message
             .reason

@@ -10,6 +10,7 @@ use super::{Privacy, Visit, resend};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::ReasonCode;
+use crate::model::reports::Delivery;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
 use crate::operations::messages::successor::Successor;
@@ -35,10 +36,7 @@ impl Visit<'_> {
             .payload
             .as_deref()
             .and_then(|payload| serde_json::from_str(payload).ok());
-        let delivered = story
-            .reports
-            .iter()
-            .find(|report| report.delivery.as_deref() == Some("DELIVERED"));
+        let delivered = story.reports.iter().find(|report| report.is_delivered());
         let problems = self.problems_of(&one.message_id)?;
         let is_overdue =
             can("release") && self.way_to_send(&one.message_id)? == Some(Action::ReleaseNow);
@@ -111,8 +109,8 @@ impl Visit<'_> {
             words.say("copy", "재발송한 메시지")
         };
 
-        let title = match (message.status, message.delivery.as_deref()) {
-            (Status::Sent, Some("DELIVERED")) => say!(
+        let title = match (message.status, message.delivery()) {
+            (Status::Sent, Some(Delivery::Delivered)) => say!(
                 words,
                 "Yes, a {what} was delivered.",
                 "{what}가 고객에게 도착했습니다."
@@ -160,7 +158,7 @@ impl Visit<'_> {
 
     /// How to correct a number that the vendor has called invalid, and the correction if one waits.
     fn number_correction(&self, one: &Summary) -> Result<Option<Value>, Refusal> {
-        let is_undelivered = one.delivery.as_deref() == Some("UNDELIVERED");
+        let is_undelivered = one.is_undelivered();
         if one.status != Status::Failed && !is_undelivered {
             return Ok(None);
         }

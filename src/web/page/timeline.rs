@@ -8,6 +8,7 @@ use super::words::{has_generated_key, say};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, Reason, ReasonCode, legacy};
+use crate::model::reports::Delivery;
 use crate::operations::messages::show::Story;
 use crate::store::inbox::actions::versions::REPLACED_BY;
 use crate::store::inbox::lists::update::OUTDATED;
@@ -116,10 +117,10 @@ impl Visit<'_> {
                 .map(|code| words.explain(Reason { code, detail: text }));
             let details = meaning.into_iter().chain(code).collect();
 
-            let (icon, text, details) = match report.delivery.as_deref() {
+            let (icon, text, details) = match report.delivery() {
                 // Some vendors report a delivery twice.
-                Some("DELIVERED") if has_arrived => continue,
-                Some("DELIVERED") => {
+                Some(Delivery::Delivered) if has_arrived => continue,
+                Some(Delivery::Delivered) => {
                     has_arrived = true;
                     let text = say!(words, "It was delivered", "고객에게 도착");
                     ("delivered", text, Vec::new())

@@ -11,6 +11,7 @@ use crate::model::condition::DestinationCondition;
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
+use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::status::Overview;
@@ -131,10 +132,14 @@ impl Words {
     }
 
     /// The icon and the name of a message's state.
-    pub fn state(&self, status: Status, delivery: Option<&str>) -> (&'static str, &'static str) {
+    pub fn state(
+        &self,
+        status: Status,
+        delivery: Option<Delivery>,
+    ) -> (&'static str, &'static str) {
         let (icon, english, korean) = match (status, delivery) {
-            (Status::Sent, Some("DELIVERED")) => ("delivered", "Delivered", "도착"),
-            (Status::Sent, Some("UNDELIVERED")) => ("cross", "Not delivered", "미도착"),
+            (Status::Sent, Some(Delivery::Delivered)) => ("delivered", "Delivered", "도착"),
+            (Status::Sent, Some(Delivery::Undelivered)) => ("cross", "Not delivered", "미도착"),
             (Status::Sent, _) => ("check", "Sent", "발송"),
             (Status::Pending, _) => ("clock", "Waiting", "대기"),
             (Status::Sending, _) => ("arrow", "Sending", "발송 중"),

@@ -259,9 +259,7 @@ impl Lineage {
     }
 
     pub(crate) fn delivered(&self) -> Option<&Record> {
-        self.records
-            .iter()
-            .find(|record| record.delivery.as_deref() == Some("DELIVERED"))
+        self.records.iter().find(|record| record.is_delivered())
     }
 
     pub(crate) fn is_delivered(&self) -> bool {

@@ -5,6 +5,7 @@ use rusqlite::{Connection, Result};
 
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
+use crate::model::reports::Delivery;
 use crate::store::inbox::{By, Fact, Turn};
 
 fn is_handled(inbox: &Connection, message_id: &str, problem: ProblemKind) -> Result<bool> {
@@ -20,12 +21,12 @@ pub(crate) fn is_result_handled(
     inbox: &Connection,
     message_id: &str,
     status: Status,
-    delivery: Option<&str>,
+    delivery: Option<Delivery>,
 ) -> Result<bool> {
     let problem = match (status, delivery) {
         (Status::Failed, _) => ProblemKind::Rejected,
         (Status::Expired, _) => ProblemKind::Expired,
-        (Status::Sent, Some("UNDELIVERED")) => ProblemKind::Undelivered,
+        (Status::Sent, Some(Delivery::Undelivered)) => ProblemKind::Undelivered,
         (Status::Sent, None) => ProblemKind::NoResult,
         _ => return Ok(false),
     };

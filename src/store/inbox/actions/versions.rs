@@ -48,7 +48,7 @@ pub(crate) enum Standing {
 
 impl Standing {
     pub(crate) fn of(inbox: &Connection, record: &Record) -> Result<Self> {
-        let is_undelivered = record.delivery.as_deref() == Some("UNDELIVERED");
+        let is_undelivered = record.is_undelivered();
         let (standing, is_certain) = match record.status {
             Status::Sent if !is_undelivered => return Ok(Self::Sent),
             Status::Sending | Status::Error => return Ok(Self::MayHaveArrived),

@@ -144,9 +144,8 @@ pub(crate) fn was_never_requested(inbox: &Connection, id: i64) -> rusqlite::Resu
 /// Whether the vendor has confirmed that this message failed on every channel. Its copies are
 /// messages of their own.
 pub(crate) fn has_provably_failed(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    let is_doubtful = record.doubt.is_some()
-        || record.delivery.as_deref() == Some("DELIVERED")
-        || record.may_have_fallen_back();
+    let is_doubtful =
+        record.doubt.is_some() || record.is_delivered() || record.may_have_fallen_back();
     Ok(!is_doubtful && History::read(inbox, record.id)?.proves_failure(record))
 }
 

@@ -7,6 +7,7 @@ use crate::model::content::{MessageType, Rendered};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Reason, ReasonCode};
+use crate::model::reports::Delivery;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::{Lossy, NamedRow, from_row};
 use crate::store::inbox::actions::event_group;
@@ -60,6 +61,18 @@ pub struct Record {
 }
 
 impl Record {
+    pub(crate) fn delivery(&self) -> Option<Delivery> {
+        self.delivery.as_deref().and_then(Delivery::parse)
+    }
+
+    pub(crate) fn is_delivered(&self) -> bool {
+        self.delivery() == Some(Delivery::Delivered)
+    }
+
+    pub(crate) fn is_undelivered(&self) -> bool {
+        self.delivery() == Some(Delivery::Undelivered)
+    }
+
     /// The record of a message that is still only in its outbox.
     pub(crate) fn not_ingested(message: Message, source: &str) -> Self {
         Self {
@@ -182,6 +195,20 @@ pub struct KeptReport {
     /// Onceward's reason code for this report, parsed from its stored text. `code` is the vendor's
     /// own.
     pub reason_code: Option<ReasonCode>,
+}
+
+impl KeptReport {
+    pub(crate) fn delivery(&self) -> Option<Delivery> {
+        self.delivery.as_deref().and_then(Delivery::parse)
+    }
+
+    pub(crate) fn is_delivered(&self) -> bool {
+        self.delivery() == Some(Delivery::Delivered)
+    }
+
+    pub(crate) fn is_undelivered(&self) -> bool {
+        self.delivery() == Some(Delivery::Undelivered)
+    }
 }
 
 /// An entry in the audit log.

@@ -7,6 +7,7 @@ use rusqlite::{Connection, Row, params};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::legacy;
+use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
 
 /// The outbox reason of a message that the vendor accepted but could not deliver.
@@ -18,9 +19,9 @@ pub fn reason_in_outbox<'a>(
     delivery: Option<&str>,
     reason: Option<&'a str>,
 ) -> Option<&'a str> {
-    match (status, delivery) {
+    match (status, delivery.and_then(Delivery::parse)) {
         (Status::Pending | Status::Sending, _) => None,
-        (Status::Sent, Some("UNDELIVERED")) => Some(UNDELIVERED),
+        (Status::Sent, Some(Delivery::Undelivered)) => Some(UNDELIVERED),
         _ => reason,
     }
 }

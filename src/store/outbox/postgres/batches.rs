@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use tokio_postgres::types::Type;
 
 use super::insert::commit_durably;
-use super::people::STATUS;
+use super::people::inbox_status;
 use super::{BEGIN, Server};
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
@@ -68,11 +68,12 @@ impl Server {
         query: MemberQuery<'_>,
         visit: &mut dyn FnMut(Member),
     ) -> Result<(), DbError> {
+        let status = inbox_status();
         let sql = format!(
             "SELECT dedup_key, message.*
                FROM (SELECT dedup_key FROM onceward.outbox_key WHERE dedup_key > $1 AND dedup_key < $2 ORDER BY 1 LIMIT 2000) AS used
                LEFT JOIN LATERAL (
-                 SELECT {STATUS} AS status, CASE WHEN $3 AND recipient <> '' THEN payload END AS payload, not_before_ms,
+                 SELECT {status} AS status, CASE WHEN $3 AND recipient <> '' THEN payload END AS payload, not_before_ms,
                         expires_at_ms, reason, reason LIKE 'UNDELIVERED:%' AS is_undelivered
                    FROM onceward.outbox WHERE dedup_key = used.dedup_key LIMIT 1) AS message ON true
               ORDER BY dedup_key"

@@ -7,6 +7,7 @@ use super::{BEGIN, MESSAGE, Server, like, patterns, read};
 use crate::config::Route;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{self, ReasonCode};
+use crate::model::reports::Delivery;
 use crate::store::db::DbError;
 use crate::store::inbox::Selection;
 use crate::store::inbox::doubt::Cause;
@@ -16,11 +17,18 @@ use crate::store::outbox::shared::SharedStore;
 pub use crate::store::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 
-/// Derives a message's inbox status from its row. See
+/// An SQL expression that derives a message's inbox status from its row. See
 /// [`reason_in_outbox`](crate::store::inbox::reason_in_outbox).
-pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
-                           WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
-                           WHEN reason ~ '^(HOLD|LIMIT_[A-Z_]+|ROW_CHANGED|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
+pub(super) fn inbox_status() -> String {
+    let holds = ReasonCode::ALL.iter().filter(|code| code.is_hold());
+    let holds = Vec::from_iter(holds.map(|code| code.as_str())).join("|");
+
+    format!(
+        "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
+              WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
+              WHEN reason ~ '^({holds}):' THEN 'HELD' ELSE 'PARKED' END"
+    )
+}
 
 /// An SQL condition: the row is unclaimed, or agent `$1` has claimed it but not yet marked it
 /// PUBLISHED. The redundant terms let PostgreSQL use the partial indexes.
@@ -142,11 +150,12 @@ impl Server {
             Among::WaitingInLine => (FREE, "id"),
         };
 
+        let status = inbox_status();
         let (kinds, destinations) = patterns(routes);
         let mut rows = self.rows_with_ids(
             &format!("{free} AND ($2 IS NULL OR recipient <> '' AND right(recipient, 4) = ANY (ARRAY({ODD_TAILS}) || $2) AND {may_match})
              AND (dedup_key LIKE $4 OR dedup_key LIKE $5) AND kind LIKE $6 AND (created_at_ms < $7) IS NOT TRUE
-             AND {STATUS} = ANY ($8) AND (NOT $10 OR reason LIKE 'UNDELIVERED:%')
+             AND {status} = ANY ($8) AND (NOT $10 OR reason LIKE 'UNDELIVERED:%')
              AND ($11 = '' OR onceward.goes_to(destination, kind, $12, $13) = $11)
              AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') AND id < $14
              AND ($15 IS NULL OR greatest(created_at_ms, not_before_ms) < $15)
@@ -255,8 +264,9 @@ impl Server {
         values: &[(&(dyn ToSql + Sync), Type)],
         this: &str,
     ) -> Result<Vec<(i64, SharedRow)>, DbError> {
+        let status = inbox_status();
         let sql = format!(
-            "SELECT {MESSAGE}, {STATUS} AS inbox_status, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' AS is_claimed
+            "SELECT {MESSAGE}, {status} AS inbox_status, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' AS is_claimed
                FROM onceward.outbox WHERE {condition}"
         );
         let rows = self.ask(&sql, values)?;
@@ -318,7 +328,7 @@ fn shared_row(
             .get::<_, Option<i64>>("updated_at_ms")
             .unwrap_or(taken_at_ms),
         reason: if did_not_arrive { None } else { reason },
-        delivery: did_not_arrive.then(|| "UNDELIVERED".into()),
+        delivery: did_not_arrive.then(|| Delivery::Undelivered.as_str().into()),
         wiped: message.recipient.is_empty(),
         ..Record::not_ingested(message, source)
     };

@@ -7,15 +7,24 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use crate::lists::{Line, ListOptions, ListReport, RowRemark};
+use crate::model::remark_code;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
 use crate::web::page::words::say;
 
 /// The warnings that the preview omits, because it names their rows instead.
-const WARNINGS_OF_LEFT_OUT_ROWS: [&str; 3] = ["HIDDEN_ROWS", "STRUCK_ROWS", "IN_OTHER_BATCH"];
+const WARNINGS_OF_LEFT_OUT_ROWS: [&str; 3] = [
+    remark_code::HIDDEN_ROWS,
+    remark_code::STRUCK_ROWS,
+    remark_code::IN_OTHER_BATCH,
+];
 /// The remarks on left-out rows for which nobody misses a message.
-const HARMLESS_ROWS: [&str; 3] = ["NOT_A_CUSTOMER", "FREE_SLOT", "REPEATED"];
+const HARMLESS_ROWS: [&str; 3] = [
+    remark_code::NOT_A_CUSTOMER,
+    remark_code::FREE_SLOT,
+    remark_code::REPEATED,
+];
 
 impl Visit<'_> {
     pub(super) fn preview(

@@ -6,6 +6,7 @@ use onceward_wire::Answer;
 
 use super::form::Statuses;
 use crate::lists::{ListError, ListOptions, SENDING_DAY};
+use crate::model::remark_code;
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
@@ -55,7 +56,10 @@ impl Visit<'_> {
         // preview shows this proposal, and its form confirms it.
         if report.queued.is_none()
             && form.expires.is_none()
-            && report.warnings.iter().any(|one| one.code == "RELATIVE_DAY")
+            && report
+                .warnings
+                .iter()
+                .any(|one| one.code == remark_code::RELATIVE_DAY)
         {
             form.expires = Some(SENDING_DAY.to_owned());
             report = upload(&form)?;

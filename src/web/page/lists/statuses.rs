@@ -3,8 +3,9 @@
 //! neither. It gets a yes and a no instead of a tick box, and there is no preview until one of them
 //! is chosen: a box that nobody noticed would cancel the reminder of a confirmed appointment.
 //!
-//! The proposed values are those that the list has sent before, or else a word such as `Booked`, or
-//! the most frequent value.
+//! The proposed values are those that the list has sent before. Otherwise, a list of appointments
+//! proposes a word such as `Booked`, or else the most frequent value, and any other list proposes
+//! every value that is not void. A column of consent has no such default.
 
 use std::collections::BTreeMap;
 

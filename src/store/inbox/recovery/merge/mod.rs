@@ -27,6 +27,7 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{self, Holds, ReasonCode};
+use crate::model::reports::Delivery;
 use crate::model::revision::Revision;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::actions::relation::{Role, conflict_key};
@@ -112,7 +113,7 @@ impl Stored {
         };
         (
             status,
-            self.delivery.as_deref() == Some("DELIVERED"),
+            self.delivery.as_deref().and_then(Delivery::parse) == Some(Delivery::Delivered),
             self.delivery.is_some(),
         )
     }
