@@ -19,6 +19,12 @@ fn shell(command: &str, arguments: &[&Path]) {
     assert!(done.expect("it runs").success(), "{command} {arguments:?}");
 }
 
+/// Whether the agent has suspended sending for this `reason` of the metric `onceward_held`.
+fn is_suspended_for(world: &World, reason: &str) -> bool {
+    let series = format!("onceward_held{{reason=\"{reason}\"}} 1");
+    world.command(&["metrics"]).out.contains(&series)
+}
+
 /// An application's own database, in WAL mode or not.
 fn shop(world: &World, journal: &str) -> PathBuf {
     let path = world.path("shop.db");
@@ -203,7 +209,8 @@ fn f26_an_old_copy_of_the_databases_sends_nothing_until_adopt() {
     );
     agent.stop();
     let agent = world.start(); // it does not forget
-    std::thread::sleep(Duration::from_secs(2));
+    wait("it refuses again", || is_suspended_for(&world, "adopt"));
+    assert_eq!(world.status(&later), "PENDING");
     assert_eq!((world.requests(&new), world.requests(&later)), (0, 1));
     adopt(&world);
     // What was not sent when the copy was made may have been sent since; what is new is new.
@@ -267,11 +274,13 @@ fn f06_what_comes_while_an_outbox_is_taken_over_is_sent_by_one_agent() {
         .env("ONCEWARD_WAIT_AT", until(&second, "adopt-before-last-step"))
         .spawn();
     wait("the second has read what is there", || {
-        second.status(&old) == "SENT"
+        second.path("go.reached").exists()
     });
-    std::thread::sleep(Duration::from_millis(300));
+    assert_eq!(second.status(&old), "SENT");
     let new = order(&shop, "new");
-    std::thread::sleep(Duration::from_secs(1)); // the first would send it now
+    first.hurry("the first refuses the outbox", || {
+        slow.log().contains("belongs to another agent")
+    });
     second.write("go", "");
     assert!(
         adopt
@@ -357,7 +366,10 @@ fn f32_a_database_that_is_moved_away_stops_the_sending() {
             agent.log().contains("moved or deleted")
         });
         world.skip(Duration::from_secs(3_600));
-        std::thread::sleep(Duration::from_secs(2));
+        wait("it refuses to send", || match database {
+            "inbox" => agent.log().contains("alert: inbox.db cannot be read"),
+            _ => is_suspended_for(&world, "database"),
+        });
         assert_eq!(world.requests(&later), 0, "{database}.db is away");
         shell("mv", &[&world.path("moved"), &world.database(database)]);
         world.ends(&later, "SENT", 1);

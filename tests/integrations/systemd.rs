@@ -62,7 +62,7 @@ fn calls_of_an_agent() -> BTreeSet<String> {
         .spawn()
         .expect("strace runs");
     let is_sent = world.vendor.ledger().wait_for(1, wait_limit());
-    world.command(&["check"]);
+    world.exits(0, &["check"]);
     kill_process(Pid::from_child(&agent), Signal::TERM).expect("signalled");
     let output = agent.wait_with_output().expect("the agent ends");
     assert!(is_sent && output.status.success(), "{output:?}");

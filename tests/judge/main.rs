@@ -79,7 +79,7 @@ fn a_careless_operator_causes_no_duplicate_and_no_unwanted_message() {
 
 #[test]
 #[ignore = "needs restic"]
-fn nor_does_one_who_restores_off_site_copies() {
+fn a_careless_operator_who_restores_off_site_copies_causes_no_duplicate_and_no_unwanted_message() {
     play_rounds(careless::round_with_offsite_copies);
 }
 

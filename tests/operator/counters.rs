@@ -45,7 +45,7 @@ fn counters_survive_retention() {
         let _agent = world.start();
         wait("both messages are deleted", || {
             world.skip(Duration::from_secs(86_400));
-            world.command(&["purge"]);
+            world.exits(0, &["purge"]);
             world.count("SENT") == 0
         });
         assert_unchanged(&world, &before);

@@ -226,7 +226,7 @@ fn an_opt_out_after_erasure_binds_every_server_until_one_removes_it() {
     let _owner = owner.start();
     insert(&server, "order", 1);
     wait("it is sent", || server.count("SENT") == 1);
-    owner.command(&["erase", "--to", "01000000001", "--yes"]);
+    owner.exits(0, &["erase", "--to", "01000000001", "--yes"]);
     let id = column(owner, "order:1", "message_id");
     assert_eq!(
         post(owner, &json!({"MSGID": "x", "REFKEY": id, "RESULT": 6626})),

@@ -445,6 +445,7 @@ impl World {
     }
 
     /// Runs a command to its end.
+    #[must_use]
     pub fn command(&self, arguments: &[&str]) -> Done {
         let output = self.program(arguments).output().expect("it runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -552,6 +553,18 @@ pub struct Done {
 }
 
 impl Done {
+    /// Asserts the exit code.
+    #[track_caller]
+    pub fn exited(&self, code: i32) {
+        assert_eq!(self.code, code, "{}", self.text());
+    }
+
+    /// The same for a command that races with an agent.
+    #[track_caller]
+    pub fn exited_with_one_of(&self, codes: &[i32]) {
+        assert!(codes.contains(&self.code), "{}: {}", self.code, self.text());
+    }
+
     /// All of it, for people.
     pub fn text(&self) -> String {
         format!("{}{}", self.out, self.error)

@@ -185,7 +185,7 @@ fn its_backup_is_restored_in_doubt() {
 
 #[test]
 #[ignore = "needs restic"]
-fn so_is_its_off_site_snapshot() {
+fn its_off_site_snapshot_is_restored_in_doubt() {
     restore_off_site_snapshot(RELEASE);
 }
 

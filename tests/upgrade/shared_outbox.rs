@@ -215,8 +215,8 @@ fn a_future_version_stops_only_that_source() {
             "{command:?}: {output}"
         );
     }
-    world.command(&["cancel", "after"]);
-    world.command(&["suppress", "add", "01000000009"]);
+    world.exits(66, &["cancel", "after"]);
+    world.exits(0, &["suppress", "add", "01000000009"]);
     assert_eq!(server.dump(), before);
     server.sql(&format!(
         "UPDATE onceward.schema_version SET version = {POSTGRES_VERSION}"

@@ -38,7 +38,7 @@ fn the_file_is_read_after_its_release_was_deleted() {
 }
 
 #[test]
-fn so_it_is_if_release_0_5_0_has_stored_the_path_and_after_a_restore() {
+fn a_path_stored_by_release_0_5_0_outlives_its_deleted_release_and_a_restore() {
     let shop = add_from_inside_a_release();
     shop.open("inbox")
         .execute("DELETE FROM meta WHERE key GLOB 'link target*'", [])

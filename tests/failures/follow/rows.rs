@@ -78,7 +78,7 @@ fn an_invalid_row_commits_and_is_parked() {
     );
 
     // Only the row without a key has all of its content.
-    shop.command(&["release", "--all", "--state", "PARKED", "--yes"]);
+    shop.exits(1, &["release", "--all", "--state", "PARKED", "--yes"]);
     wait("it is sent", || shop.count("SENT") == 2);
     assert_eq!(shop.count("PARKED"), 9);
 }

@@ -306,7 +306,7 @@ fn retention_empties_the_mirror_and_an_unpruned_log_is_not_sent_again() {
     wait("the keys are forgotten", || {
         shop.skip(Duration::from_millis(DAY_MS as u64));
         shop.insert(&shop.now_ms().to_string()); // days without a message do not count
-        shop.command(&["purge"]);
+        shop.exits(0, &["purge"]);
         shop.mirror("SELECT (SELECT count(*) FROM outbox), count(*) FROM log_row") == "0|8"
     });
     shop.sql("UPDATE onceward_log SET id = id + 100; UPDATE sqlite_sequence SET seq = 112");

@@ -180,7 +180,7 @@ fn a_postponed_message_keeps_its_time_and_is_held() {
 }
 
 #[test]
-fn so_does_one_of_a_source_that_is_newer_than_the_backup() {
+fn a_postponed_message_of_a_source_newer_than_the_backup_keeps_its_time() {
     side_by_side([false, true], |is_followed| {
         let app = App::new(is_followed);
         let world = &app.world;
@@ -278,7 +278,7 @@ fn a_move_sends_nothing_that_was_cancelled_since_the_backup() {
                 world.exits(1, &["release", "cancelled"]);
                 app.rename("away.db", "shop.db");
                 world.exits(0, &["adopt"]);
-                world.command(&["release", "--restored", "--yes"]);
+                world.exits(0, &["release", "--restored", "--yes"]);
             } else {
                 world.exits(0, &["adopt", "--moved"]);
             }

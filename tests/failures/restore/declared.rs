@@ -35,7 +35,7 @@ fn an_applications_key_that_looks_like_a_copy_is_none() {
         "A"
     );
     assert_eq!(listed(&world, &["--key", "A"]), "A#resend#resend\nA");
-    world.command(&["cancel", "A"]);
+    world.exits(1, &["cancel", "A"]);
     assert_eq!(
         inbox(&world, "SELECT status, role, parent FROM inbox"),
         "FAILED||\nPENDING||\nCANCELLED|COPY|A"

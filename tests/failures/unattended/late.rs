@@ -307,7 +307,9 @@ fn in_a_shared_outbox_a_close_deadline_overtakes_the_backlog_and_old_rows_can_be
     world.exits(0, &["pause"]);
     let _agent = world.start();
     wait("the old ones are cancelled", || {
-        world.command(&["cancel", "--all", "--older-than", "1d"]);
+        world
+            .command(&["cancel", "--all", "--older-than", "1d"])
+            .exited_with_one_of(&[0, 1, 75]);
         world.count("CANCELLED") == 5
     });
     world.exits(0, &["resume"]);

@@ -332,7 +332,9 @@ fn no_order_goes_twice_after_a_dead_disk() {
     );
 
     shop.world.exits(0, &["adopt", "--accounted", "--yes"]);
-    shop.world.command(&["release", "--restored", "--yes"]);
+    shop.world
+        .command(&["release", "--restored", "--yes"])
+        .exited_with_one_of(&[0, 1]);
     shop.world
         .hurry("all have gone", || shop.world.count("SENT") == 3);
     assert_eq!(shop.texts().len(), 3);

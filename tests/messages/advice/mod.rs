@@ -50,6 +50,7 @@ fn run(world: &World, code: i32, line: &str) -> String {
 }
 
 /// Runs a command line on a terminal, where somebody types `answer`.
+#[must_use]
 fn on_terminal(world: &World, line: &str, answer: &str) -> Done {
     let mut script = Command::new(programs::find("script"));
     script.args(["-qec", &with_functions(line), "/dev/null"]);
@@ -66,6 +67,7 @@ fn on_terminal(world: &World, line: &str, answer: &str) -> Done {
     finish(child.wait_with_output().unwrap())
 }
 
+#[must_use]
 fn finish(output: std::process::Output) -> Done {
     Done {
         code: output.status.code().unwrap_or(-1),

@@ -115,7 +115,8 @@ fn a_mark_counts_in_any_brackets_and_after_any_tag() {
 fn rescheduling_to_the_night_mentions_the_advertising_hours() {
     let shop = Shop::new(&format!("{MARKS}\n{SALE}"));
     let _agent = shop.world.start();
-    shop.enqueue(&["--dest", "biz", "--template", "sale", "--at", "2h"]);
+    shop.enqueue(&["--dest", "biz", "--template", "sale", "--at", "2h"])
+        .exited(0);
     wait("it is ingested", || shop.world.count("PENDING") == 1);
     for (time, waits) in [("23:30", true), ("15:00", false)] {
         assert_eq!(

@@ -49,6 +49,7 @@ impl Shop {
         )
     }
 
+    #[must_use]
     pub fn enqueue(&self, flags: &[&str]) -> Done {
         self.world.command(
             &[

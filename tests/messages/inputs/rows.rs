@@ -7,7 +7,8 @@ use crate::support::{World, wait};
 #[track_caller]
 fn assert_nothing_can_be_released(world: &World, invalid: i64) {
     expect(world, &["drain"], 0, &[]);
-    world.command(&["release", "--all", "--yes", "--now"]);
+    let release = ["release", "--all", "--yes", "--now"];
+    expect(world, &release, 1, &["No status was changed"]);
     assert_eq!(
         (
             world.count("PARKED") + world.count("HELD"),
@@ -120,7 +121,7 @@ fn rows_in_postgres_follow_the_same_rules() {
         world.count("SENT") + world.count("PARKED") == 2
     });
     // Fetches the row that would not be due for centuries.
-    world.command(&["hold", "order:2"]);
+    world.exits(1, &["hold", "order:2"]);
     assert_nothing_can_be_released(&world, 2);
     assert_eq!(world.vendor.ledger().totals().arrived, 1);
 }

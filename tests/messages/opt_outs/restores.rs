@@ -96,7 +96,7 @@ fn opt_outs_keep_their_meaning_when_the_region_changes() {
         if let Some(name) = lost {
             lose(&world, name);
             world.run(&["init"]);
-            world.command(&["adopt"]);
+            world.exits(0, &["adopt"]);
         }
         let _agent = world.start();
         let recipients = [

@@ -36,6 +36,7 @@ pub(super) fn sheet(world: &World, visits: &[Visit<'_>]) -> String {
 }
 
 /// `flags` can replace the batch, the text and the lead time.
+#[must_use]
 pub(super) fn run(world: &World, csv: &str, flags: &[&str]) -> Done {
     world.write("week.csv", csv);
     let file = world.path("week.csv").display().to_string();
@@ -671,7 +672,7 @@ fn the_end_of_a_day_is_not_taken_for_the_next_days_appointment() {
         "--yes",
         "--json",
     ];
-    run(&world, &csv, &flags);
+    run(&world, &csv, &flags).exited(0);
     messages(&world);
     agent.stop();
     // As release 0.3.0 leaves it.

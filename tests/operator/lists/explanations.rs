@@ -10,6 +10,7 @@ const CHO: &str = "Cho,010-2000-0013,2035-12-29 09:30,Booked";
 const DAN: &str = "Dan,010-2000-0014,2035-12-29 11:00,Booked";
 
 #[track_caller]
+#[must_use]
 fn update(world: &World, rows: &[&str]) -> Done {
     let csv = format!("Name,Phone,Visit,Status\n{}\n", rows.join("\n"));
     let flags = "--at-column Visit --before 1d --at 10:00 --where Status=Booked --update --cancel-most --yes";
@@ -32,7 +33,7 @@ fn field(world: &World, column: &str, number: &str) -> String {
 fn release_now_warns_that_no_later_reminder_goes() {
     let world = clinic_on_26_december_2035();
     let _agent = world.start();
-    update(&world, &[ANN, BOB, CHO]);
+    update(&world, &[ANN, BOB, CHO]).exited(0);
 
     let ann = field(&world, "message_id", "0011");
     let warning =
@@ -67,7 +68,7 @@ fn release_now_warns_that_no_later_reminder_goes() {
 fn a_cancelled_reminder_has_its_true_reason_and_is_not_counted() {
     let world = clinic_on_26_december_2035();
     let _agent = world.start();
-    update(&world, &[ANN, BOB, CHO, DAN]);
+    update(&world, &[ANN, BOB, CHO, DAN]).exited(0);
 
     // A command gets no question about a new status.
     let confirmed = BOB.replace("Booked", "Confirmed");

@@ -515,7 +515,8 @@ fn if_a_text_quotes_only_the_time_a_hold_follows_its_key_cell_and_no_new_wording
             &world,
             &sheet(&world, visits).replace("Name", "Who"),
             &flags,
-        );
+        )
+        .exited(0);
         messages(&world)
     };
     let visits = [

@@ -15,6 +15,7 @@ fn sample(name: &str) -> String {
     )
 }
 
+#[must_use]
 fn preview(world: &World, file: &str, text: &str, flags: &[&str]) -> Done {
     world.command(
         &[
@@ -34,6 +35,7 @@ fn preview(world: &World, file: &str, text: &str, flags: &[&str]) -> Done {
     )
 }
 
+#[must_use]
 fn preview_bytes(world: &World, bytes: impl AsRef<[u8]>, text: &str, flags: &[&str]) -> Done {
     std::fs::write(world.path("list.csv"), bytes).expect("written");
     preview(

@@ -63,6 +63,7 @@ fn patients(numbers: Range<u32>) -> String {
 }
 
 /// Uploads a file to the batch `flu`.
+#[must_use]
 fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
     world.write("list.csv", csv);
     let file = world.path("list.csv").display().to_string();

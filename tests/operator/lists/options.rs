@@ -77,7 +77,7 @@ fn options_that_mean_the_same_are_not_new() {
 fn times_at_which_nothing_could_be_sent_are_not_saved() {
     let world = clinic("");
     let _agent = world.start();
-    upload(&world, &patients(0..1), &["--yes"]);
+    upload(&world, &patients(0..1), &["--yes"]).exited(0);
     wait_until_sent(&world, 1);
     let stored = || world.rows("inbox", "SELECT value FROM meta WHERE key GLOB 'batch:*'");
     let before = stored();
@@ -102,7 +102,7 @@ fn times_at_which_nothing_could_be_sent_are_not_saved() {
         0,
         "Saved the new options",
     );
-    upload(&world, &patients(0..2), &["--yes"]);
+    upload(&world, &patients(0..2), &["--yes"]).exited(0);
     wait_until_sent(&world, 2);
 }
 
@@ -110,7 +110,7 @@ fn times_at_which_nothing_could_be_sent_are_not_saved() {
 fn a_deadline_that_passes_before_its_confirmation_is_reported() {
     let world = clinic("");
     let _agent = world.start();
-    upload(&world, &patients(0..1), &["--yes"]);
+    upload(&world, &patients(0..1), &["--yes"]).exited(0);
     wait_until_sent(&world, 1);
     let preview = json(&upload(
         &world,

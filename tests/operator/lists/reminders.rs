@@ -42,6 +42,7 @@ pub(super) fn sheet(world: &World, rows: &[(u32, i64)]) -> String {
     )
 }
 
+#[must_use]
 pub(super) fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
     world.write("week.csv", csv);
     let file = world.path("week.csv").display().to_string();
@@ -486,7 +487,7 @@ fn an_update_survives_a_restore_and_the_loss_of_the_inbox() {
             }
         }
         world.exits(0, &["restore", &backup]);
-        world.command(&["adopt"]);
+        world.exits(0, &["adopt"]);
         let waiting =
             "SELECT payload ->> 'text' FROM inbox WHERE status IN ('PENDING', 'HELD') ORDER BY 1";
         let expected = [(1, 3), (2, 3), (4, 2)]
@@ -509,7 +510,7 @@ fn a_bulk_cancel_also_keeps_removed_rows_from_returning() {
     let _agent = world.start();
     begin(&world, &all);
     update(&world, &all[2..]);
-    world.command(&["cancel", "--batch", "week", "--to", "010-2000-0001"]);
+    world.exits(0, &["cancel", "--batch", "week", "--to", "010-2000-0001"]);
     assert_eq!(changes(&update(&world, &all)), ["return Patient2"]);
 }
 
@@ -775,7 +776,9 @@ fn a_shared_outbox_takes_times_but_no_update() {
         1,
         "shared outbox",
     );
-    world.command(&["erase", "--to", "010-2000-0001", "--yes"]);
+    world
+        .command(&["erase", "--to", "010-2000-0001", "--yes"])
+        .exited_with_one_of(&[0, 75]);
     assert_eq!(
         world.ask("inbox", "SELECT count(*) FROM sheet_row"),
         Some(0)

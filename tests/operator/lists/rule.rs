@@ -175,9 +175,9 @@ fn marks_lose_their_names_with_an_erasure_and_end_after_their_appointment() {
     send(&world, &[("Bob", 1, "1 14:00")], &[]);
     messages(&world);
     let robert = sheet(&world, &[("Robert", 1, "1 14:00")]);
-    run(&world, &robert, &["--update", "--yes"]);
+    run(&world, &robert, &["--update", "--yes"]).exited(0);
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
-    run(&world, &robert, &["--update", "--yes"]);
+    run(&world, &robert, &["--update", "--yes"]).exited(0);
     assert_eq!(
         world.rows(
             "inbox",

@@ -126,7 +126,7 @@ fn the_preview_counts_types_and_opt_outs_and_warns_about_limits() {
     let _agent = world.start();
     world.insert_with("other", &[("payload", r#"'{"text":"Hi"}'"#)]);
     wait_until_sent(&world, 1);
-    world.command(&["suppress", "add", "+821020000002"]);
+    world.exits(0, &["suppress", "add", "+821020000002"]);
     let csv = format!(
         "Id,Phone,Name\n1,01020000001,A\n2,01020000001,A\n3,01020000001,B\n4,01020000002,C\n5,01020000003,{}",
         "가".repeat(50)

@@ -3,6 +3,7 @@
 use super::{run, unknown};
 use crate::support::{Done, World};
 
+#[must_use]
 fn settle(world: &World, list: &str, flags: &[&str]) -> Done {
     let path = world.path("list.csv");
     std::fs::write(&path, encoding_rs::EUC_KR.encode(list).0).unwrap();
@@ -106,7 +107,8 @@ fn a_result_that_its_remark_contradicts_settles_nothing() {
         ("실패(대체발송 성공)", "ERROR"),
         ("실패(결번)", "FAILED"),
     ] {
-        settle(&world, &format!("메시지 ID,결과\now-a,{result}"), &[]);
+        let code = if status == "ERROR" { 65 } else { 0 };
+        settle(&world, &format!("메시지 ID,결과\now-a,{result}"), &[]).exited(code);
         assert_eq!(world.status("ow-a"), status, "{result}");
     }
 }
@@ -128,8 +130,9 @@ fn a_list_without_a_result_column_needs_a_choice() {
             "--failed-values",
             "invalid number",
         ],
-    );
-    settle(&world, "ow-b", &["--assume-sent"]);
+    )
+    .exited(0);
+    settle(&world, "ow-b", &["--assume-sent"]).exited(0);
     assert_eq!(
         [world.status("ow-a"), world.status("ow-b")],
         ["FAILED", "SENT"]
@@ -153,7 +156,8 @@ fn result_codes_are_those_of_the_messages_own_vendor() {
         &world,
         "refkey,result\now-a,4100\now-b,4410\now-c,4100",
         &[],
-    );
+    )
+    .exited(65);
     assert_eq!(
         keys.map(|key| world.status(&format!("ow-{key}"))),
         ["SENT", "FAILED", "ERROR"]
@@ -171,11 +175,13 @@ fn a_result_that_its_counts_contradict_settles_nothing() {
         ("Delivered,Failures", "failed,1,0", "ERROR"),
         ("성공,실패", "완료,1,0", "SENT"),
     ] {
+        let code = if status == "ERROR" { 65 } else { 0 };
         settle(
             &world,
             &format!("메시지 ID,상태,{headings}\now-a,{cells}"),
             &[],
-        );
+        )
+        .exited(code);
         assert_eq!(world.status("ow-a"), status, "{cells}");
     }
 }

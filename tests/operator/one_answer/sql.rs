@@ -349,7 +349,7 @@ fn the_group_can_read_once_it_is_allowed_to() {
 
     let world = &scene.world;
     answer(Command::new("chmod").args(["-R", "g+rX"]).arg(&folder));
-    world.command(&["status"]);
+    world.exits(0, &["status"]);
     assert!(can_read(world), "granted while the agent is stopped");
     let agent = world.start();
     assert!(can_read(world), "while it runs");
@@ -366,7 +366,7 @@ fn the_group_can_read_once_it_is_allowed_to() {
         &["check"],
         &["init"],
     ] {
-        world.command(command);
+        world.exits(0, command);
         assert!(can_read(world), "after {command:?}");
     }
     assert!(

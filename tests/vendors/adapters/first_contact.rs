@@ -14,6 +14,7 @@ name = 'plain'
 text = 'Hello'";
 const ALIMTALK: [&str; 4] = ["--template", "ready", "--var", "name=Kim"];
 
+#[must_use]
 fn contact(world: &World) -> Done {
     contact_with(world, &[])
 }

@@ -195,7 +195,7 @@ fn a_check_of_everything_risks_no_message_after_unknown_outcomes() {
         "only the breaker's own trials"
     );
     world.faults(&[]);
-    world.command(&["check", "gateway"]);
+    world.exits(0, &["check", "gateway"]);
     wait("the rest is sent", || {
         world.count("SENT") + world.count("ERROR") == 30
     });

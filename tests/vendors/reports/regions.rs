@@ -32,7 +32,7 @@ fn opt_outs_searches_and_erasure_use_the_region_of_the_payload() {
                 .contains(&id)
         );
         if is_erased {
-            world.command(&["erase", "--to", ABROAD, "--yes"]);
+            world.exits(0, &["erase", "--to", ABROAD, "--yes"]);
             assert_eq!(
                 world.ask("inbox", "SELECT recipient = '' FROM inbox"),
                 Some(true)

@@ -65,7 +65,8 @@ fn only_proven_failures_are_copied_and_only_once() {
     assert_eq!(world.command(&["resend", "--all"]).code, 64);
     assert_eq!(copy_of(&world, "refused"), None);
     for _ in 0..2 {
-        world.command(&["resend", "--since", "1h"]);
+        // The exit code reports the two messages that the customer may have.
+        world.exits(1, &["resend", "--since", "1h"]);
         for key in ["refused", "undelivered"] {
             let copy = copy_of(&world, key).expect("a copy");
             wait("the copy is sent", || world.status(&copy) == "SENT");

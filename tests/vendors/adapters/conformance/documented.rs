@@ -331,8 +331,10 @@ fn solapi_fails_a_group_over_its_daily_quota_and_the_backlog_is_spared() {
             .contains("ACCOUNT_LIMIT")
     });
     insert(&scene.world, "01000000002", &text());
-    wait("it is ingested", || scene.world.count("PENDING") == 1);
-    std::thread::sleep(Duration::from_secs(1));
+    wait("it waits for the destination", || {
+        let sql = "SELECT count(*) FROM wait_reason WHERE waits_for = 'DESTINATION'";
+        scene.world.ask("inbox", sql) == Some(1)
+    });
     assert_eq!(
         (scene.world.count("PENDING"), scene.requests("POST ")),
         (1, 1)
