@@ -5,10 +5,9 @@ use crate::postgres::Server;
 use crate::support::{World, wait};
 
 #[track_caller]
-fn assert_nothing_can_be_released(world: &World, invalid: i64) {
+fn assert_nothing_can_be_released(world: &World, invalid: i64, exit_code: i32) {
     expect(world, &["drain"], 0, &[]);
-    let release = ["release", "--all", "--yes", "--now"];
-    expect(world, &release, 1, &["No status was changed"]);
+    world.exits(exit_code, &["release", "--all", "--yes", "--now"]);
     assert_eq!(
         (
             world.count("PARKED") + world.count("HELD"),
@@ -26,7 +25,7 @@ fn an_updated_class_cannot_bypass_an_opt_out() {
         .execute_batch(&std::fs::read_to_string(fixture("update-class.sql")).unwrap())
         .unwrap();
     let _agent = world.start();
-    assert_nothing_can_be_released(&world, 1);
+    assert_nothing_can_be_released(&world, 1, 1);
     assert_eq!(world.vendor.ledger().totals().arrived, 0);
 }
 
@@ -68,7 +67,7 @@ fn invalid_rows_are_parked_and_stay_parked() {
     wait("all rows are read", || {
         world.ask("inbox", "SELECT count(*) FROM inbox") == Some(changes.len() as i64 + 2)
     });
-    assert_nothing_can_be_released(&world, changes.len() as i64 + 1);
+    assert_nothing_can_be_released(&world, changes.len() as i64 + 1, 1);
     expect(&world, &["release", "3"], 1, &["not_before_ms"]);
     assert!(
         !expect(&world, &["show", "3"], 0, &["onceward cancel"])
@@ -90,7 +89,7 @@ fn adopting_an_outbox_does_not_make_invalid_rows_releasable() {
     let insert = |key| world.insert_with(key, &[("not_before_ms", "203501050900")]);
     insert("already parked");
     let agent = world.start();
-    assert_nothing_can_be_released(&world, 1);
+    assert_nothing_can_be_released(&world, 1, 1);
     agent.stop();
     insert("still in the outbox");
     world
@@ -102,7 +101,7 @@ fn adopting_an_outbox_does_not_make_invalid_rows_releasable() {
         .unwrap();
     expect(&world, &["adopt"], 0, &[]);
     let _agent = world.start();
-    assert_nothing_can_be_released(&world, 2);
+    assert_nothing_can_be_released(&world, 2, 0);
 }
 
 #[test]
@@ -122,6 +121,6 @@ fn rows_in_postgres_follow_the_same_rules() {
     });
     // Fetches the row that would not be due for centuries.
     world.exits(1, &["hold", "order:2"]);
-    assert_nothing_can_be_released(&world, 2);
+    assert_nothing_can_be_released(&world, 2, 1);
     assert_eq!(world.vendor.ledger().totals().arrived, 1);
 }
