@@ -319,6 +319,34 @@ fn a_late_cancel_follows_a_reassigned_message() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
+fn a_reassigned_key_conflict_still_waits_for_its_review() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    let first = worlds[0].start();
+    server.insert("order", 1);
+    wait("the original is sent", || server.count("SENT") == 1);
+    server.sql("INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) VALUES ('order:1', 'K', '01020000009', '{\"other\": 1}')");
+    let held = "SELECT message_id FROM onceward.outbox WHERE status = 'PUBLISHED' AND reason LIKE 'OTHER_CONTENT:%'";
+    wait("its row is held", || !server.sql(held).is_empty());
+    let conflict = server.sql(held);
+    first.kill();
+
+    let _heir = worlds[1].start();
+    wait("it is registered", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "2"
+    });
+    reassign(&server, &worlds[0], &worlds[1]);
+    wait("the heir has it", || worlds[1].count("ERROR") == 1);
+
+    succeeds(
+        &worlds[1],
+        &["settle", &conflict, "--not-sent", "--note", "asked"],
+    );
+    assert_eq!(worlds[1].status(&conflict), "HELD");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
 fn a_late_cancel_of_an_unowned_message_leaves_nothing_to_release() {
     let server = Server::start();
     let world = &agents(1, server.port, "")[0];

@@ -120,9 +120,9 @@ impl Server {
             let doubtful = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $2, claimed_at_ms = onceward.now_ms(),
-                            reason = concat_ws('; ', $3, substring(reason FROM '(?:^|; )((?:HOLD|ROW_CHANGED|LIMIT_[A-Z_]+): .*)'))
+                            reason = concat_ws('; ', $3, substring(reason FROM $4))
                       WHERE claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')",
-                    &[(from, Type::TEXT), (to, Type::TEXT), (&reason, Type::TEXT)],
+                    &[(from, Type::TEXT), (to, Type::TEXT), (&reason, Type::TEXT), (&kept_holds(), Type::TEXT)],
                 )
                 .await?;
 
@@ -136,4 +136,13 @@ impl Server {
             Ok(Reassigned::Done { doubtful, held: held + claimed, free })
         })
     }
+}
+
+/// A pattern for the end of a reason, from its first hold that outlasts a reassignment.
+fn kept_holds() -> String {
+    let holds = ReasonCode::ALL
+        .iter()
+        .filter(|code| code.is_hold() && !code.implies_doubt());
+    let codes = Vec::from_iter(holds.map(|code| code.as_str())).join("|");
+    format!("(?:^|; )((?:{codes}): .*)")
 }
