@@ -189,6 +189,29 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
 
     let input = job::only_file(&args.input)?.map(Input::open);
     let context = &Context::load(settings)?;
+    enqueue(context, input, args).map_err(|refusal| blame_settings(context, refusal))
+}
+
+/// Without an agent, messages are checked against the intact sections only. Their producer must not
+/// give them up for that.
+fn blame_settings(context: &Context, refusal: Refusal) -> Refusal {
+    if refusal.kind != Kind::BadData || !context.settings.has_syntax_error() || context.has_agent()
+    {
+        return refusal;
+    }
+
+    let advice = "The syntax error in the settings may be the cause. Fix it, and try again";
+    Refusal::new(
+        Kind::Settings,
+        format!("{}\n{advice}", refusal.text).trim_start(),
+    )
+}
+
+fn enqueue(
+    context: &Context,
+    input: Option<Result<Input, Refusal>>,
+    args: Args,
+) -> Result<(), Refusal> {
     let wait = args.wait;
     let json = args.json;
     let dry_run = args.dry_run;
@@ -246,11 +269,6 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         errln!(
             "Warning: the settings have changed, and the agent still uses the old ones. Run `onceward reload`, and repeat this."
         );
-    }
-    // Without an agent, the messages were checked against the intact sections only.
-    if tally.bad > 0 && context.settings.has_syntax_error() && !context.has_agent() {
-        let text = "the syntax error in the settings may be the cause. Fix it, and try again";
-        return Err(Refusal::new(Kind::Settings, text));
     }
     if tally.bad > 0 {
         return Err(Refusal::new(Kind::BadData, ""));
