@@ -370,6 +370,7 @@ fn f32_a_database_that_is_moved_away_stops_the_sending() {
             "inbox" => agent.log().contains("alert: inbox.db cannot be read"),
             _ => is_suspended_for(&world, "database"),
         });
+        std::thread::sleep(Duration::from_secs(2)); // no sign shows that it has seen the new time
         assert_eq!(world.requests(&later), 0, "{database}.db is away");
         shell("mv", &[&world.path("moved"), &world.database(database)]);
         world.ends(&later, "SENT", 1);

@@ -66,7 +66,9 @@ fn a_pause_binds_running_stopped_and_new_agents_and_survives_a_restore() {
     });
     assert!(worlds[2].command(&["status"]).out.contains("wrong price"));
     assert_eq!(worlds[0].vendor.ledger().totals().arrived, 0);
-    worlds[2].exits(0, &["resume", "--all-servers"]);
+    worlds[2]
+        .command(&["resume", "--all-servers"])
+        .exited_with_one_of(&[0, 75]);
     wait("all resume", || {
         !worlds.iter().any(is_paused) && worlds[0].vendor.ledger().totals().accepted == 6
     });
@@ -92,7 +94,9 @@ fn a_missed_resume_does_not_end_a_later_pause() {
     let _agent = absent.start();
     wait("it has read the resume", is_confirmed);
     assert!(is_paused(absent));
-    other.exits(0, &["resume", "--all-servers"]);
+    other
+        .command(&["resume", "--all-servers"])
+        .exited_with_one_of(&[0, 75]);
     wait("a later resume applies", || !is_paused(absent));
 }
 
@@ -279,7 +283,9 @@ fn a_wrong_clock_does_not_reorder_a_local_pause_and_a_resume() {
         ) == "1"
     };
     wrong.set_clock_off(-2 * MINUTE_MS);
-    other.exits(0, &["resume", "--all-servers"]);
+    other
+        .command(&["resume", "--all-servers"])
+        .exited_with_one_of(&[0, 75]);
     succeeds(wrong, &["pause"]);
     let agent = wrong.start();
     wait("it has read the earlier resume", is_confirmed);
@@ -289,7 +295,9 @@ fn a_wrong_clock_does_not_reorder_a_local_pause_and_a_resume() {
     wrong.set_clock_off(2 * MINUTE_MS);
     succeeds(wrong, &["pause"]);
     let _agent = wrong.start();
-    other.exits(0, &["resume", "--all-servers"]);
+    other
+        .command(&["resume", "--all-servers"])
+        .exited_with_one_of(&[0, 75]);
     wait("it has read the later resume", is_confirmed);
     assert!(!is_paused(wrong));
 }

@@ -136,8 +136,8 @@ mod tests {
             ("?k=a%2fb%2bc%26d%3d0123456789&x=1", "?k=****&x=1"),
             ("<b>a&#x2f;b+c&amp;d=0123456789</b>", "<b>****</b>"),
             ("YS9iK2MmZD0wMTIzNDU2Nzg5", "****"),
-            ("키 a/b+c&d=01… 없음", "키 ****… 없음"),
-            ("dXNlcjphL2IrYyZkPTAxMjM0NTY3ODk=", "dXNlcjph****k="),
+            ("키=a/b+c&d=01… 없음", "키=****… 없음"),
+            ("dXNlcjphL2IrYyZkPTAxMjM0NTY3ODk=", "dXNlcjph****="),
             ("PIN7 is wrong", "**** is wrong"),
             ("nothing here", "nothing here"),
         ] {

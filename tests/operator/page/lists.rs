@@ -321,6 +321,7 @@ fn a_week_of_appointments_changes_and_each_patient_gets_one_current_reminder() {
         // Seoul's 09:00 is midnight in UTC
         let until_nine_fifty_nine = (59 * 60_000 - world.now_ms()).rem_euclid(DAY_MS);
         world.skip(Duration::from_millis(until_nine_fifty_nine as u64));
+        std::thread::sleep(Duration::from_secs(2)); // for a message that would go too early
         let ten_ms = world.now_ms() / DAY_MS * DAY_MS + 3_600_000;
         let next = "SELECT min(due_ms) FROM inbox WHERE status IN ('PENDING', 'SENDING')";
         assert_eq!(world.ask("inbox", next), Some(ten_ms), "day {days}");

@@ -86,7 +86,7 @@ fn korean_text_passes_an_nginx_that_demands_a_certificate() {
         );
 
         for number in 0..30 {
-            world.insert(&format!("refused-{number}"));
+            insert_json(&world, &format!("refused-{number}"), &json!({"text": "x"}));
         }
         let agent = world.start();
         assert!(super::wait_until_closed(&world).contains("refuses the client certificate"));
