@@ -57,7 +57,7 @@ impl Context {
     }
 
     /// Whether some of the settings are invalid, and have been left out.
-    pub fn has_mistakes(&self) -> bool {
+    pub(crate) fn has_mistakes(&self) -> bool {
         self.mistakes.is_some()
     }
 
