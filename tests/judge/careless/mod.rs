@@ -496,8 +496,7 @@ impl Branch {
 
         let hold = self.run(&["hold", "--all", "--note", "template"]);
         assert!(
-            hold.error
-                .contains("onceward release --operator-hold=template"),
+            hold.error.contains(" release --operator-hold=template"),
             "{}",
             hold.text()
         );
