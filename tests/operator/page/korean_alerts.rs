@@ -239,6 +239,12 @@ fn changing_the_language_neither_repeats_nor_loses_an_alert() {
     alert(world, "결과 미확인 1건");
     assert!(!alerts(world).contains("자동 작업"), "{}", alerts(world));
 
+    // A skip would time out a hook that is still exiting, and its alert would be retried.
+    let failing = r#"SELECT count(*) FROM meta WHERE value LIKE '%"failure":%'"#;
+    wait("the delivery is recorded", || {
+        world.ask("inbox", failing) == Some(0)
+    });
+
     world.skip(25 * 60 * MINUTE);
     alert(world, "[미해결] ‘shipped’ 자동 작업이 실패했습니다");
     alert(world, "하루가 넘도록 처리되지 않은");
