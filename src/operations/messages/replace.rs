@@ -7,7 +7,7 @@
 //! Versions that have expired, or have provably failed on every channel, are marked as handled and
 //! can no longer be resent.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -193,7 +193,7 @@ impl Replace {
         };
 
         let mut seen = HashSet::<Event>::new();
-        let mut withdrawn = Vec::new();
+        let mut withdrawn = BTreeMap::<Event, String>::new();
         // The matches come newest first.
         for_each_match(operator, &selection, |records| {
             let reader = operator.read()?;
@@ -201,7 +201,12 @@ impl Replace {
                 let event = event_of(&reader, record)?;
                 let id = record.message.message_id.to_string();
                 if printed::is_withdrawn(&reader, record)? {
-                    withdrawn.push((event, id));
+                    withdrawn.entry(event).or_insert(id);
+                    continue;
+                }
+
+                // Only the job's own list shows that an earlier correction is wanted again.
+                if withdrawn.contains_key(&event) && !printed::is_current(&reader, record)? {
                     continue;
                 }
                 if !seen.insert(event) {

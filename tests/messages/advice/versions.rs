@@ -297,3 +297,24 @@ fn replacing_a_message_that_a_colleague_has_held_gets_a_warning() {
     assert_has(&done.text(), &["that hold does not stop the correction"]);
     assert_eq!(branch.world.count("HELD"), 2);
 }
+
+#[test]
+fn a_withdrawn_correction_does_not_revive_one_that_its_job_never_printed() {
+    let branch = Branch::quiet("K");
+    let [first, stale, stranger] = ["", "", ""].map(|digits| branch.customer(digits));
+    let print = |to: &str| branch.job("shipped", &[("order", to, "Shipped")]);
+    branch.run("onceward pause");
+    print(&first);
+    let original = branch.newest("order");
+    branch.run("onceward release --job shipped");
+
+    let by_hand = format!("onceward enqueue --key order --kind K --to {stale} --text Shipped");
+    run(&branch.world, 1, &by_hand);
+    wait("it is held", || branch.world.count("HELD") == 1);
+    print(&stranger);
+    print(&first);
+
+    let said = branch.run("onceward release --all --replace --yes && onceward resume");
+    assert_has(&said, &["1 message was skipped"]);
+    branch.sends(&[&original]);
+}

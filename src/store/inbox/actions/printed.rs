@@ -25,6 +25,12 @@ pub(crate) fn is_withdrawn(inbox: &Connection, record: &Record) -> Result<bool> 
     Fact::NoLongerPrinted.is_true_of(inbox, record.message.message_id.as_str())
 }
 
+/// Whether a job has printed it, and still does.
+pub(crate) fn is_current(inbox: &Connection, record: &Record) -> Result<bool> {
+    let was_printed = Fact::Printed.is_true_of(inbox, record.message.message_id.as_str())?;
+    Ok(was_printed && !is_withdrawn(inbox, record)?)
+}
+
 /// What changes if `job` has printed `key` with exactly these `fingerprints`.
 pub(crate) fn updates(
     inbox: &Connection,
