@@ -16,6 +16,8 @@ fn a_request_becomes_one_call_and_one_result_although_each_program_is_killed() {
         .split_once("[[destination]]")
         .expect("a destination");
     let acquirer = acquirer.replace("env:VENDOR_SECRET", "file:password");
+    // The sandbox stands in for the example's acquirer, and approves with its own code.
+    let acquirer = acquirer.replace(r#"["APPROVED"]"#, "[1000]");
     let world = World::new();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
     let (own_paths, _) = settings.split_once("[[route]]").expect("a route");
