@@ -8,7 +8,7 @@ use crate::folder::{Folder, program};
 use crate::goal;
 use crate::sink::{sink, wait_total};
 
-/// About a tenth above the figure in `performance.md`.
+/// About a tenth above the usual count, which varies between runs (`performance.md`).
 const THOUSANDS_MAX: f64 = 645.0;
 /// Relative to the program that `BENCH_BASELINE` names.
 const RATIO_MAX: f64 = 1.02;
