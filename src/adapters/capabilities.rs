@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use crate::net::client::certificate::Expiry;
+
 /// The features of a destination. The default is a destination that only sends, to phone numbers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Capabilities {
@@ -22,6 +24,8 @@ pub(crate) struct Capabilities {
     pub polling_consumes: bool,
     /// When to ask for the reports of single messages. None: the agent does not ask.
     pub follow_up: Option<FollowUp>,
+    /// When the client certificate expires. None: there is none, or the secrets were not read.
+    pub certificate_expiry: Option<Expiry>,
     /// The vendor posts reports to the agent.
     pub webhook: bool,
     /// A posted report of an opt-out may name only the vendor's id of the message.

@@ -4,6 +4,7 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use super::Http;
 use crate::adapters::contract::Finding;
 use crate::base::text::limits;
 use crate::net::client::Demand;
@@ -74,11 +75,8 @@ fn read_chain(path: &Path) -> Result<Chain, String> {
 
 /// What a successful handshake leaves open. Some servers, such as nginx, complete every handshake,
 /// and refuse a certificate only in the response to a request.
-pub(super) fn findings(
-    certificate: Option<&ClientCertificate>,
-    demand: Demand,
-    now_ms: i64,
-) -> Vec<Finding> {
+pub(super) fn findings(http: &Http, demand: Demand, now_ms: i64) -> Vec<Finding> {
+    let certificate = http.settings.loaded_certificate();
     let mut findings = Vec::new();
 
     match demand {

@@ -38,6 +38,7 @@ impl Adapter for HttpSettings {
                 brand: false,
             }),
             any_recipient: self.neutral.is_none(),
+            certificate_expiry: self.loaded_certificate().map(|one| one.expiry()),
             webhook: self.reports.is_some(),
             opt_outs_by_vendor_ref: self
                 .reports
@@ -131,7 +132,7 @@ impl Queries for Http {
 
     fn findings(&self) -> Vec<Finding> {
         let demand = *self.demand.lock().unwrap_or_else(PoisonError::into_inner);
-        certificate::findings(self.settings.loaded_certificate(), demand, clock::wall_ms())
+        certificate::findings(self, demand, clock::wall_ms())
     }
 }
 

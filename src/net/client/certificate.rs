@@ -125,6 +125,13 @@ impl ClientCertificate {
         self.chain.issuers_end_ms
     }
 
+    pub(crate) fn expiry(&self) -> Expiry {
+        Expiry {
+            own_ms: self.chain.ends_ms,
+            intermediate_ms: self.chain.issuers_end_ms,
+        }
+    }
+
     pub(crate) fn is_for_clients(&self) -> bool {
         self.chain.is_for_clients
     }
@@ -152,6 +159,14 @@ impl ClientCertificate {
         let issuers = &self.chain.issuers;
         issuers.iter().any(|issuer| names.contains(&&issuer[..]))
     }
+}
+
+/// When the certificates of a chain expire, in UTC milliseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Expiry {
+    own_ms: i64,
+    /// The earliest among the others.
+    intermediate_ms: Option<i64>,
 }
 
 /// The day in UTC, such as `2027-01-31`.

@@ -135,6 +135,8 @@ pub struct Client {
     /// the lock of its pool.
     agent: Mutex<Option<Agent>>,
     answer_bytes_max: u64,
+    /// False for alerts and events, whose servers can never make the agent distrust its clock.
+    is_for_destination: bool,
 }
 
 /// The server of a URL, as texts for the operator describe it.
@@ -180,6 +182,7 @@ impl Client {
             resolver: CachedResolver::default(),
             agent: Mutex::default(),
             answer_bytes_max: ANSWER_BYTES_MAX,
+            is_for_destination: true,
         })
     }
 
