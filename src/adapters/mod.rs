@@ -136,6 +136,10 @@ pub trait Vendor: Send + Sync {
         true
     }
 
+    /// Announces a request that a stale token must not spoil: a circuit breaker's trial, or a
+    /// message's last quick retry. An adapter that wants a new login first stops being ready.
+    fn distrust_token(&self) {}
+
     /// Sends a message, with one request at most. Never retries, and follows no redirect.
     ///
     /// `sending` proves that the message's SENDING row is on disk. Whatever does not prove an

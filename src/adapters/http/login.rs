@@ -86,24 +86,26 @@ impl Login {
         }
     }
 
-    /// The token in a successful response. Its `expires_in` may stand beside it, or at the top.
-    pub(super) fn issued(&self, json: &Value) -> Option<Issued> {
-        let (parent, _) = self.token.rsplit_once('/')?;
-        let expires_in = json.pointer(parent)?.get("expires_in");
-
-        session::issued(
-            json.pointer(&self.token)?,
-            expires_in.unwrap_or(&json["expires_in"]),
-        )
+    /// The token in a successful response.
+    pub(super) fn issued(&self, json: &Value, now_ms: i64) -> Option<Issued> {
+        session::issued(json, &self.token, now_ms)
     }
 
     /// Says what a response has instead of the token. Its values could be secrets, so it names only
     /// fields.
     pub(super) fn describe(&self, answer: &Answer) -> String {
-        let mut fields = Vec::new();
-        if let Some(json) = answer.json().filter(|_| answer.status < 300) {
-            list_fields(&json, "", &mut fields);
+        let json = answer.json().filter(|_| answer.status < 300);
+        let json = json.unwrap_or_default();
+        if let Some(value) = json.pointer(&self.token) {
+            return format!(
+                "no usable token from auth.login.url: {} {}",
+                self.token,
+                flaw(value)
+            );
         }
+
+        let mut fields = Vec::new();
+        list_fields(&json, "", &mut fields);
         fields.truncate(FIELDS_SHOWN);
 
         let lack = format!("no token at {} from auth.login.url", self.token);
@@ -114,6 +116,20 @@ impl Login {
             "{lack}, which has {}; check the credentials, and `token`",
             fields.join(", ")
         )
+    }
+}
+
+/// Says why a value is no token, without quoting it.
+fn flaw(value: &Value) -> &'static str {
+    match value {
+        Value::String(text) if !text.trim().is_empty() => {
+            "has a space or a character outside ASCII, or is too long for a header; check `token`"
+        }
+        Value::String(_) | Value::Null => "is empty; check the credentials",
+        Value::Object(_) | Value::Array(_) => {
+            "has fields of its own; make `token` name one of them"
+        }
+        Value::Bool(_) | Value::Number(_) => "is not a string; check the credentials, and `token`",
     }
 }
 

@@ -26,6 +26,8 @@ mod session;
 mod settings;
 mod show;
 pub mod template;
+mod token_life;
+mod token_record;
 mod webhook;
 
 use std::sync::{Mutex, PoisonError};
@@ -39,7 +41,8 @@ use self::lookup_probe::LookupProbe;
 pub use self::matching::Match;
 pub(crate) use self::registration::TYPE;
 pub(crate) use self::rules::is_from_proxy;
-use self::session::Session;
+pub(crate) use self::session::is_quiet_denial;
+use self::session::{Session, TokenInUse};
 pub use self::settings::HttpSettings;
 use self::template::ENCODED;
 pub(crate) use self::template::url::origin;
@@ -60,6 +63,7 @@ const PROBE_ID: &str = "ow-000000000000000000000000000";
 
 /// The adapter of one `type = "http"` destination, shared by its workers.
 pub struct Http {
+    name: String,
     client: Client,
     url: String,
     region: Region,
@@ -80,6 +84,7 @@ impl Http {
         client: &ClientSettings,
     ) -> Result<Self, String> {
         Ok(Self {
+            name: destination.name.clone(),
             client: Client::with_certificate(client, settings.loaded_certificate().cloned())?,
             url: destination.url.clone(),
             region: destination.region,
@@ -95,8 +100,8 @@ impl Http {
         })
     }
 
-    fn token(&self) -> Option<Secret> {
-        self.session.as_ref()?.tokens.at_hand()
+    fn use_token(&self) -> Option<TokenInUse<'_>> {
+        self.session.as_ref()?.use_token()
     }
 
     fn encoder(&self) -> Encoder<'_> {
@@ -142,6 +147,24 @@ impl Http {
         match &self.session {
             Some(session) => session.renew(&self.client, force),
             None => Ok(()),
+        }
+    }
+
+    /// Replaces a token that may be stale. A failure closes nothing, because the token may be valid.
+    fn take_precaution(&self) {
+        let Some(session) = &self.session else {
+            return;
+        };
+
+        match session.take_precaution(&self.client) {
+            None => {}
+            // That has also tested the link.
+            Some(Ok(())) => self.link.set_suspect(false),
+            Some(Err(reply)) => log::warn!(
+                "destination {} keeps its access token: {}",
+                self.name,
+                login_failure(reply.outcome)
+            ),
         }
     }
 
@@ -202,9 +225,10 @@ impl Http {
         self.ready()
             .map_err(|reply| failed(login_failure(reply.outcome)))?;
 
-        let token = self.token();
+        let in_use = self.use_token();
+        let token = in_use.as_ref().map(|in_use| &in_use.token);
         let exchange = self
-            .get(lookup, message_id.as_str(), token.as_ref())
+            .get(lookup, message_id.as_str(), token)
             .map_err(failed)?;
         let answer = match exchange {
             Exchange::Answered(answer) => answer,
@@ -212,19 +236,20 @@ impl Http {
                 return Err(NoReports { reason, wait: None });
             }
         };
-        if answer.status == 401
-            && let Some(session) = &self.session
-            && let Some(token) = &token
-        {
-            session.tokens.forget(token);
-        }
 
-        match lookup.judge(&self.settings, &answer) {
+        let found = match lookup.judge(&self.settings, &answer) {
             None if lookup.means_not_found(&answer) => Ok(None),
             None if answer.status < 300 => Err(rest::unexpected("matches no rule of `lookup`")),
             None => Err(rest::query_failed(&answer, None)),
             verdict => Ok(verdict),
+        };
+
+        match &in_use {
+            Some(in_use) if answer.status == 401 => in_use.forget(),
+            Some(in_use) if found.is_err() => in_use.note_failed_lookup(),
+            _ => {}
         }
+        found
     }
 }
 
@@ -234,17 +259,20 @@ impl Vendor for Http {
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
-        // A fresh token is kept. Only a probe of a suspect link forces a login.
+        self.take_precaution();
         self.log_in(false)
     }
 
     fn is_ready(&self) -> bool {
         let can_test_link = self.session.is_some() || self.settings.lookup.is_some();
-        let is_logged_in = self
-            .session
-            .as_ref()
-            .is_none_or(|session| session.tokens.is_fresh());
+        let is_logged_in = self.session.as_ref().is_none_or(Session::is_ready);
         is_logged_in && !(can_test_link && self.link.is_suspect())
+    }
+
+    fn distrust_token(&self) {
+        if let Some(session) = &self.session {
+            session.distrust();
+        }
     }
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
@@ -257,13 +285,14 @@ impl Vendor for Http {
                 return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason));
             }
         };
-        let token = self.token();
+        let in_use = self.use_token();
+        let token = in_use.as_ref().map(|in_use| &in_use.token);
         let request = Request {
             method: "POST",
             url: &url,
             id: message.message_id.as_str(),
             body: &prepared.body,
-            token: token.as_ref(),
+            token,
         };
         let headers = match self.encoder().headers(&request, prepared) {
             Ok(headers) => headers,
@@ -277,7 +306,7 @@ impl Vendor for Http {
             &prepared.body,
         );
         if let Some(slot) = &sending.transcript {
-            slot.put(self.transcript(message, token.as_ref(), &exchange));
+            slot.put(self.transcript(message, token, &exchange));
         }
 
         self.link.reply(exchange, timing, |answer| {
@@ -286,9 +315,9 @@ impl Vendor for Http {
                 self.lookup_probe.note_acceptance();
             }
 
-            match (&self.session, &token) {
-                (Some(session), Some(token)) => session.review(token, answer.status, outcome),
-                _ => outcome,
+            match &in_use {
+                Some(in_use) => in_use.review(&message.message_id, answer.status, outcome),
+                None => outcome,
             }
         })
     }

@@ -69,7 +69,6 @@ impl OAuth2 {
     }
 
     pub(super) fn request(&self) -> TokenRequest<'_> {
-        let encoded = |text: &str| utf8_percent_encode(text, ENCODED).to_string();
         let id = self.client_id.reveal();
         let secret = self.client_secret.reveal();
 
@@ -98,15 +97,41 @@ impl OAuth2 {
             body: form.join("&"),
         }
     }
+
+    /// Says what a response has instead of a token.
+    pub(super) fn describe(&self, status: u16, error: Option<&str>) -> String {
+        let what = error.unwrap_or("no bearer token");
+        let lack = format!("{what} from auth.oauth2.token_url");
+
+        let may_blame_credentials = match error {
+            Some(error) => !matches!(error, "invalid_scope" | "unsupported_grant_type"),
+            None => matches!(status, 400 | 401 | 403),
+        };
+        let is_changed = |text: &Secret| encoded(text.reveal()) != text.reveal();
+        let has_changed_credentials = !self.credentials_in_body
+            && (is_changed(&self.client_id) || is_changed(&self.client_secret));
+
+        if may_blame_credentials && has_changed_credentials {
+            return format!(
+                "{lack}; Basic credentials are percent-encoded, which some servers do not decode, \
+                 so try credentials_in_body = true"
+            );
+        }
+        lack
+    }
+}
+
+fn encoded(text: &str) -> String {
+    utf8_percent_encode(text, ENCODED).to_string()
 }
 
 /// The bearer token in a successful response.
-pub(super) fn issued(json: &Value) -> Option<Issued> {
+pub(super) fn issued(json: &Value, now_ms: i64) -> Option<Issued> {
     let kind = json["token_type"].as_str();
     if kind.is_some_and(|kind| !kind.eq_ignore_ascii_case("bearer")) {
         return None;
     }
-    session::issued(&json["access_token"], &json["expires_in"])
+    session::issued(json, "/access_token", now_ms)
 }
 
 /// The standard error code in a response.

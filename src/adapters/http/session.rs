@@ -1,29 +1,32 @@
 //! Keeps the bearer token of `auth.oauth2` or `auth.login`. A login carries no message, so every
 //! failure is *not sent*.
 //!
-//! A token is renewed before it expires, and after a 401.
+//! A token is renewed before it expires (`token_life.rs`), after a 401 or a denial, and as a
+//! precaution (`token_record.rs`).
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::login::Login;
 use super::oauth2::{self, OAuth2};
+use super::token_life;
+use super::token_record::{Standing, TokenRecord};
 use crate::adapters::token::{Issued, Tokens};
-use crate::adapters::{not_sent, refusal_code, short_text};
-use crate::model::message::{NotSentKind, Outcome, Reply};
-use crate::model::reason::{Reason, ReasonCode};
+use crate::adapters::{not_sent, refusal_code};
+use crate::base::clock;
+use crate::model::message::{MessageId, NotSentKind, Outcome, Reply};
+use crate::model::reason::{self, Reason, ReasonCode};
 use crate::net::client::{Answer, Client, Exchange};
 use crate::net::pace;
 use crate::settings::secret::Secret;
 
-/// The token lifetime that is assumed if the server does not send `expires_in`.
-const DEFAULT_LIFE: Duration = Duration::from_secs(3_600);
-const LIFE_MAX: Duration = Duration::from_secs(86_400);
 const TOKEN_BYTES_MAX: usize = 16 * 1024;
 /// The pause before a lost token is replaced.
 const RENEWAL_WAIT: Duration = Duration::from_millis(100);
+/// The detail of a denial other than a 401 that is taken for the token's expiry.
+const QUIET_DENIAL: &str = "the request was denied, so the access token will be renewed";
 
 /// A way to get a token.
 #[derive(Clone, PartialEq, Debug)]
@@ -76,9 +79,10 @@ impl Grant {
         }
 
         let json = answer.json()?;
+        let now_ms = pace::their_now_ms(answer);
         match self {
-            Self::OAuth2(_) => oauth2::issued(&json),
-            Self::Login(login) => login.issued(&json),
+            Self::OAuth2(_) => oauth2::issued(&json, now_ms),
+            Self::Login(login) => login.issued(&json, now_ms),
         }
     }
 
@@ -88,13 +92,9 @@ impl Grant {
         let json = answer.json();
 
         let (is_refused, what) = match self {
-            Self::OAuth2(_) => {
+            Self::OAuth2(oauth2) => {
                 let error = json.as_ref().and_then(oauth2::error);
-                let what = error.unwrap_or("no bearer token");
-                (
-                    error.is_some(),
-                    format!("{what} from auth.oauth2.token_url"),
-                )
+                (error.is_some(), oauth2.describe(status, error))
             }
             // Many vendors refuse a password with status 200, and quick retries could lock the
             // account.
@@ -117,17 +117,28 @@ impl Grant {
     }
 }
 
-/// Reads a token and its lifetime. `None` if the token could not be sent in a header.
-pub(super) fn issued(token: &Value, expires_in: &Value) -> Option<Issued> {
-    let token = token.as_str().filter(|token| is_token(token))?;
+/// Reads the token at `pointer`, and its lifetime from beside it or from an object around it. `None`
+/// if the token could not be sent in a header.
+pub(super) fn issued(json: &Value, pointer: &str, now_ms: i64) -> Option<Issued> {
+    let token = without_scheme(json.pointer(pointer)?.as_str()?);
+    if !is_token(token) {
+        return None;
+    }
 
-    // Some servers send the number as a string.
-    let life = short_text(expires_in)
-        .and_then(|seconds| Duration::try_from_secs_f64(seconds.parse().ok()?).ok());
+    let parents = pointer.rmatch_indices('/').map(|(end, _)| &pointer[..end]);
+    let objects = Vec::from_iter(parents.filter_map(|parent| json.pointer(parent)));
     Some(Issued {
         token: Secret::new(token.to_owned()),
-        life: life.unwrap_or(DEFAULT_LIFE).min(LIFE_MAX),
+        life: token_life::read(&objects, now_ms),
     })
+}
+
+/// Some servers return the whole value of the header `Authorization`.
+fn without_scheme(text: &str) -> &str {
+    match text.trim().split_once(' ') {
+        Some((scheme, token)) if scheme.eq_ignore_ascii_case("bearer") => token.trim(),
+        _ => text.trim(),
+    }
 }
 
 pub(super) fn is_token(text: &str) -> bool {
@@ -137,9 +148,18 @@ pub(super) fn is_token(text: &str) -> bool {
 /// A destination's login, shared by its workers.
 pub(super) struct Session {
     grant: Grant,
-    pub tokens: Tokens,
-    /// The last token with which a message was accepted.
-    proven: Mutex<Option<Secret>>,
+    tokens: Tokens,
+    record: Mutex<TokenRecord>,
+    /// Each request holds this shared. A precautionary login holds it alone, because it may revoke
+    /// their token.
+    in_flight: RwLock<()>,
+}
+
+/// The token of one request. A precautionary login waits until this is dropped.
+pub(super) struct TokenInUse<'a> {
+    session: &'a Session,
+    pub token: Secret,
+    _in_flight: RwLockReadGuard<'a, ()>,
 }
 
 impl Session {
@@ -147,49 +167,113 @@ impl Session {
         Self {
             grant: grant.clone(),
             tokens: Tokens::default(),
-            proven: Mutex::default(),
+            record: Mutex::default(),
+            in_flight: RwLock::default(),
         }
+    }
+
+    /// Whether a request may start without a login.
+    pub(super) fn is_ready(&self) -> bool {
+        self.tokens.is_fresh() && !self.needs_precaution()
     }
 
     pub(super) fn renew(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
         self.tokens.renew_or_force(force, || {
             let issued = self.grant.log_in(client)?;
-            // A server may reissue the same token. A second 401 for it must then count as account
-            // trouble.
-            self.proven
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .take_if(|proven| *proven == issued.token);
+            self.record().note_login(&issued.token);
             Ok(issued)
         })
     }
 
-    /// Drops a refused token. A 401 for a token that has worked means an early expiry, not account
-    /// trouble.
-    pub(super) fn review(&self, token: &Secret, status: u16, outcome: Outcome) -> Outcome {
-        let is_denied = matches!(
-            outcome,
-            Outcome::NotSent {
-                kind: NotSentKind::Denied,
-                ..
+    /// Asks for a precautionary login.
+    pub(super) fn distrust(&self) {
+        self.record().distrust(clock::mono());
+    }
+
+    /// Makes a precautionary login if one is due, and returns its result. After a failure, the old
+    /// token stays in use.
+    pub(super) fn take_precaution(&self, client: &Client) -> Option<Result<(), Box<Reply>>> {
+        if !self.needs_precaution() {
+            return None;
+        }
+
+        let _alone = self
+            .in_flight
+            .write()
+            .unwrap_or_else(PoisonError::into_inner);
+        // Another worker may have logged in meanwhile, or a response may have dropped the token.
+        if !self.needs_precaution() {
+            return None;
+        }
+
+        let result = self.renew(client, true);
+        self.record().note_precaution(clock::mono());
+        Some(result)
+    }
+
+    /// The token for a request that is about to start.
+    pub(super) fn use_token(&self) -> Option<TokenInUse<'_>> {
+        let in_flight = self
+            .in_flight
+            .read()
+            .unwrap_or_else(PoisonError::into_inner);
+        let token = self.tokens.at_hand()?;
+        self.record().note_use();
+
+        Some(TokenInUse {
+            session: self,
+            token,
+            _in_flight: in_flight,
+        })
+    }
+
+    /// A token that is not fresh gets an ordinary login instead.
+    fn needs_precaution(&self) -> bool {
+        self.tokens.is_fresh() && self.record().needs_precaution(clock::mono())
+    }
+
+    fn record(&self) -> MutexGuard<'_, TokenRecord> {
+        self.record.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl TokenInUse<'_> {
+    /// Records the response to a message, and drops a refused token. Replaces a denial that
+    /// probably means an early expiry, so that it is no account trouble.
+    pub(super) fn review(&self, message: &MessageId, status: u16, outcome: Outcome) -> Outcome {
+        let Self { session, token, .. } = self;
+
+        let standing = session
+            .record()
+            .note_response(token, message, status, &outcome);
+        if standing != Standing::Kept {
+            session.tokens.forget(token);
+        }
+
+        match (standing, outcome) {
+            (Standing::Expired, _) if status == 401 => token_lost(),
+            (Standing::Expired, Outcome::NotSent { code, .. }) => {
+                let reason = ReasonCode::AccessDenied.with(QUIET_DENIAL);
+                not_sent(NotSentKind::Throttled(Some(RENEWAL_WAIT)), code, reason)
             }
-        );
-        if status == 401 || is_denied {
-            self.tokens.forget(token);
-        }
-
-        let mut proven = self.proven.lock().unwrap_or_else(PoisonError::into_inner);
-        let has_worked = proven.as_ref() == Some(token);
-        if !has_worked && matches!(outcome, Outcome::Accepted { .. }) {
-            *proven = Some(token.clone());
-        }
-
-        if status == 401 && is_denied && has_worked {
-            token_lost()
-        } else {
-            outcome
+            (_, outcome) => outcome,
         }
     }
+
+    /// Records a lookup whose response was of no use.
+    pub(super) fn note_failed_lookup(&self) {
+        self.session.record().note_failed_lookup(&self.token);
+    }
+
+    pub(super) fn forget(&self) {
+        self.session.tokens.forget(&self.token);
+    }
+}
+
+/// Whether a request that counts as throttled was in fact denied. `Outcome` is public and cannot
+/// gain a field for this.
+pub(crate) fn is_quiet_denial(reason: &str) -> bool {
+    reason::detail(reason) == QUIET_DENIAL
 }
 
 /// The outcome if the token is gone: the message waits for the next login, and uses no attempt.

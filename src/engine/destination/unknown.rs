@@ -44,6 +44,16 @@ impl Destination {
         self.outcomes.why_tripped().is_some()
     }
 
+    /// Whether the next message of this kind is the trial of a breaker.
+    pub(crate) fn is_trial(&self, kind: &str, now: Instant) -> bool {
+        let known = self.kinds.iter().find(|known| known.name == kind);
+
+        [&self.outcomes, &self.account.breaker]
+            .into_iter()
+            .chain(known.map(|known| &known.breaker))
+            .any(|breaker| breaker.state(now) == BreakerState::Trial)
+    }
+
     /// How long this kind's own breaker delays its messages.
     pub fn kind_waits(&self, kind: &str, now: Instant) -> Option<Duration> {
         let known = self.kinds.iter().find(|known| known.name == kind)?;

@@ -71,7 +71,14 @@ impl Planner<'_> {
                 return Ok(());
             }
 
-            if !self.workers[at].vendor.is_ready() {
+            let vendor = &self.workers[at].vendor;
+            if candidates
+                .iter()
+                .any(|one| self.is_costly_to_fail(destination, one))
+            {
+                vendor.distrust_token();
+            }
+            if !vendor.is_ready() {
                 // The adapter must log in or test the link first. The messages stay unclaimed.
                 destination.start_probe(self.mono);
                 plan.jobs.push((at, Job::Probe));
@@ -96,6 +103,15 @@ impl Planner<'_> {
 
         plan.has_more_work = true;
         Ok(())
+    }
+
+    /// Whether a long wait would follow the failure of this message's request: it is a trial, or
+    /// has no quick retry after it.
+    fn is_costly_to_fail(&self, destination: &Destination, waiting: &Waiting) -> bool {
+        let is_retry = waiting.attempts > 0;
+        let ends_quick_retries = is_retry && waiting.attempts >= self.rules.retry.quick.times;
+
+        ends_quick_retries || destination.is_trial(&waiting.message.kind, self.mono)
     }
 
     /// The next due messages. During the quiet hours, fresh ones go first. Otherwise they would

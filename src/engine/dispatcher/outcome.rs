@@ -20,6 +20,7 @@
 
 use std::time::Duration;
 
+use crate::adapters::http;
 use crate::base::clock;
 use crate::config::RetrySettings;
 use crate::model::lifecycle::Status;
@@ -95,13 +96,14 @@ pub(super) fn within_window(
     window: Result<Duration, NoRetry>,
     now_ms: i64,
 ) -> NextStatus {
-    let is_refusal = matches!(
-        outcome,
+    let is_refusal = match outcome {
         Outcome::NotSent {
             kind: NotSentKind::Refused | NotSentKind::Denied,
             ..
-        }
-    );
+        } => true,
+        Outcome::NotSent { reason, .. } => http::is_quiet_denial(reason),
+        _ => false,
+    };
 
     match window {
         Ok(left) if !is_refusal => {

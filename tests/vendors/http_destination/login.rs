@@ -1,4 +1,4 @@
-//! `auth.bearer` and `auth.login`.
+//! `auth.bearer`, and the request and the response of a login.
 
 use onceward_wire::Answer;
 
@@ -114,4 +114,57 @@ fn a_response_without_the_token_keeps_the_messages_and_names_only_its_fields() {
             .iter()
             .all(|(head, _)| head.path() == "/token")
     );
+}
+
+#[test]
+fn a_token_may_begin_with_the_word_bearer() {
+    let receiver = Receiver::start(|_, _| Answer::json(200, r#"{"access_token": "Bearer tok1"}"#));
+    let login = format!("auth.login.url = '{}/token'", receiver.origin());
+    let world = world_for(&receiver.url, &login);
+    let id = world.insert("1");
+
+    let _agent = world.start();
+    wait_for_status(&world, &id, "SENT");
+    let (head, _) = &receiver.requests()[1];
+    assert_eq!(head.header("Authorization"), Some("Bearer tok1"));
+}
+
+#[test]
+fn the_error_says_why_a_token_is_unusable() {
+    for (token, expected) in [
+        (r#""Token t0ken""#, "has a space"),
+        ("null", "is empty"),
+        ("7", "is not a string"),
+        (r#"{"value": "t0ken"}"#, "has fields of its own"),
+    ] {
+        let body = format!(r#"{{"access_token": {token}}}"#);
+        let receiver = Receiver::start(move |_, _| Answer::json(200, body.clone()));
+        let login = format!("auth.login.url = '{}/token'", receiver.origin());
+
+        let said = world_for(&receiver.url, &login).exits(1, &["check", "gateway"]);
+        assert!(said.contains(expected) && !said.contains("t0ken"), "{said}");
+    }
+}
+
+#[test]
+fn a_refusal_of_encoded_credentials_suggests_credentials_in_body() {
+    let receiver = Receiver::start(|_, _| Answer::json(401, r#"{"error": "invalid_client"}"#));
+
+    for (secret, is_in_body, is_suggested) in [
+        ("ab+cd/ef==", false, true),
+        ("ab+cd/ef==", true, false),
+        ("ab-cd_ef", false, false),
+    ] {
+        let settings = format!(
+            "[destination.auth.oauth2]\ntoken_url = '{}/token'\nclient_id = 'shop'
+             client_secret = 'file:key'\ncredentials_in_body = {is_in_body}",
+            receiver.origin()
+        );
+        let world = world_for(&receiver.url, &settings);
+        write_secret(&world, "key", secret);
+
+        let said = world.exits(1, &["check", "gateway"]);
+        assert!(said.contains("invalid_client"), "{said}");
+        assert_eq!(said.contains("credentials_in_body"), is_suggested, "{said}");
+    }
 }

@@ -17,6 +17,7 @@ mod reports;
 mod rules;
 mod settings;
 mod showing;
+mod stale_tokens;
 mod templates;
 
 use std::os::unix::fs::PermissionsExt;

@@ -252,14 +252,12 @@ fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: 
     is_risky && is_match(accepted, body) && !is_match(accepted, &Body::default())
 }
 
-/// The vendor's code, if it is a small number. Any other value could be an echo of a secret or of
-/// the recipient.
-fn unlisted_code(accepted: RuleSet<'_>, body: &Body) -> Option<i32> {
+/// The vendor's code as it was written, if it is a small number. Any other value could be an echo of
+/// a secret or of the recipient.
+fn unlisted_code(accepted: RuleSet<'_>, body: &Body) -> Option<String> {
     let code = body.field(accepted.first_pointer())?;
-    if code.len() > 5 {
-        return None;
-    }
-    code.parse().ok()
+    let is_small_number = code.len() <= 5 && code.parse::<i32>().is_ok();
+    is_small_number.then_some(code)
 }
 
 #[cfg(test)]
