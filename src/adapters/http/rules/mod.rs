@@ -12,6 +12,8 @@
 //!   applies to 301, 302 or 303. To 307 and 308, only a rule that names them applies.
 //! - **No default overrules a written rule for a 403's body.** Payment APIs decline a card with 403,
 //!   and the defaults would try the charge again.
+//! - **A 403 with a web page is no refusal by default.** A firewall can replace the response to a
+//!   message that was sent.
 //! - **A web page is no acceptance by default.** A captive portal also responds with 200, so HTML
 //!   is accepted only if the settings give `accepted`.
 
@@ -21,12 +23,16 @@ use super::body::Body;
 use super::matching::{Matched, RuleSet, Verdict, may_hide_refusal};
 use crate::adapters::{not_sent, refusal_code};
 use crate::base::text::identifier;
+use crate::base::text::pattern::is_match;
 use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::{self, ReasonCode};
 use crate::net::client::Answer;
 use crate::net::pace;
 
 const REDIRECTED: &str = "redirected, not followed; set `url` to the new address";
+
+const FIREWALL: &str = "a web page, which a firewall can also return after the message was sent. \
+                        Only if it always means that nothing was sent, write denied = { status = [401, 403] }";
 
 /// The details of rejections that probably come from a proxy, and not from the vendor.
 const NO_CERTIFICATE: &str =
@@ -67,6 +73,10 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
             }
         };
 
+        // Not `HtmlResponse`, which the dispatcher may count as an acceptance.
+        if status == 403 && !settings.is_written(rules.verdict) && is_error_page(answer) {
+            return unknown(FIREWALL);
+        }
         if contradicts(rules, accepted, status, body) {
             return unknown(&format!(
                 "the response matches both {name} and accepted; correct the rules"
@@ -113,6 +123,20 @@ fn overrules_defaults(all_rules: [RuleSet<'_>; 4], status: u16, body: &Body) -> 
         && all_rules
             .iter()
             .any(|rules| rules.naming(status).testing_body().is_match(status, body))
+}
+
+/// Whether the body is a web page, or a fragment of one. An API's error in XML or text is neither,
+/// whatever its content type.
+fn is_error_page(answer: &Answer) -> bool {
+    let is_xml = answer
+        .header("content-type")
+        .is_some_and(|kind| is_match!(r"(?i)^(?:text|application)/(?:soap\+)?xml", kind));
+    let has_markup = is_match!(
+        r"(?i)<(?:!doctype html|html|head|body|title|meta|script|h[1-6]|div|center|p|br|hr)[\s/>]",
+        &String::from_utf8_lossy(&answer.utf8())
+    );
+
+    answer.is_html() || has_markup && !is_xml && answer.json().is_none()
 }
 
 /// Whether a rejection that [`read`] has just returned probably concerns the destination, and not

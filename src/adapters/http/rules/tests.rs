@@ -390,7 +390,8 @@ fn only_a_matching_rule_for_the_body_of_a_403_comes_before_the_defaults() {
             "rejected 403",
         ),
         (rule("403"), 403, r#"{"code":"KEY"}"#, denied),
-        (rule("403"), 403, "<html>", denied),
+        (rule("403"), 403, "Forbidden", denied),
+        (rule("403"), 403, "<html>", "unknown"),
         (rule("'4xx'"), 403, declined, denied),
         (rule("401, 403"), 401, declined, denied),
         (
@@ -460,5 +461,39 @@ fn the_deciding_rule_is_shown_as_it_was_written() {
         ),
     ] {
         assert_eq!(explain(&settings, &answer(status, body, true)), wanted);
+    }
+}
+
+#[test]
+fn only_a_written_rule_takes_a_403_with_a_web_page_for_a_refusal() {
+    let page = "<!DOCTYPE HTML PUBLIC \"-//IETF//DTD HTML 2.0//EN\">\n<html><title>403</title>";
+    let denied = "not sent Denied";
+
+    for (rules, status, body, wanted) in [
+        ("", 403, page, "unknown"),
+        ("", 403, "<h1>Forbidden</h1>", "unknown"),
+        ("", 403, "Request blocked.<BR>Support ID: 7", "unknown"),
+        ("accepted = { status = [200] }", 403, page, "unknown"),
+        ("denied = { status = [401] }", 403, page, "unknown"),
+        ("denied = { status = [401, 403] }", 403, page, denied),
+        (
+            "not_sent = { status = [403] }",
+            403,
+            page,
+            "not sent Refused",
+        ),
+        (
+            "rejected = { status = [403], matches = '<h1>No.*' }",
+            403,
+            "<h1>No</h1>",
+            "rejected 403",
+        ),
+        ("", 401, page, denied),
+        ("", 429, page, "not sent Throttled(Some(5s))"),
+        ("", 403, "Authorization failed", denied),
+        ("", 403, r#"{"error": "<p>No</p>"}"#, denied),
+        ("", 403, "<Error><Code>Denied</Code></Error>", denied),
+    ] {
+        check_with(&with_rules(rules), status, body, wanted);
     }
 }
