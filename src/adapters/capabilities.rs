@@ -32,6 +32,8 @@ pub(crate) struct Capabilities {
     pub opt_outs_by_vendor_ref: bool,
     /// The vendor can be asked about a message whose outcome is unknown.
     pub lookup: bool,
+    /// A lookup may miss a message that the vendor has, so only a hit counts.
+    pub lookup_may_miss: bool,
     /// A lookup searches the messages to one recipient, so a single one covers all ids of an event.
     pub looks_up_by_recipient: bool,
     /// How long to wait before a lookup's "never received" permits a retry. None: never retry.

@@ -5,29 +5,18 @@ use super::auth::Scheme;
 use super::headers::Source;
 use super::matching::Verdict;
 use super::template::{Escaping, Recognised, Target, Template};
-use super::{HttpSettings, LookUpSettings};
+use super::{HttpSettings, rule_doubts};
 use crate::base::text::pattern::{captures, is_match};
 
 pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
     let mut doubts = Vec::new();
     doubts.extend(dropped_defaults(settings));
     doubts.extend(hidden_decline(settings));
+    doubts.extend(rule_doubts::all(settings, url));
     doubts.extend(literal_braces(settings, url));
     doubts.extend(other_charsets(settings));
     doubts.extend(encoded_twice(settings));
 
-    if settings.lookup_lacks_headers()
-        && settings
-            .lookup
-            .as_ref()
-            .is_some_and(LookUpSettings::can_resend)
-    {
-        doubts.push(
-            "`lookup.never_received` is ignored, because a lookup lacks the headers that depend on a message, \
-             and so may miss one that the vendor has"
-                .into(),
-        );
-    }
     if settings.certificate.is_some() && !url.starts_with("https://") {
         doubts.push("`client_cert` is not used for messages, because `url` is not https".into());
     }
@@ -125,16 +114,6 @@ fn literal_braces(settings: &HttpSettings, url: &str) -> Vec<String> {
                 "{place} has {{{name}}}, which is sent literally. Write {{{{ {name} }}}}"
             ));
         }
-    }
-
-    if settings
-        .lookup
-        .as_ref()
-        .is_some_and(|lookup| lookup.url.contains("{{"))
-    {
-        doubts.push(
-            "`lookup.url` has {{, which is sent literally. It is no template, and takes only {message_id}".into(),
-        );
     }
     doubts
 }

@@ -1,22 +1,31 @@
 //! `lookup`: what a status endpoint says about a message whose outcome is unknown.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
+use regex_lite::{NoExpand, Regex};
 use toml::de::DeValue;
 
 use super::HttpSettings;
 use super::body::Body;
 use super::matching::{Match, Matched, MoreRules, RuleSet, Verdict, may_hide_refusal};
+use crate::base::text::pattern::is_match;
 use crate::model::lifecycle::Status;
 use crate::model::reports::LookedUp;
 use crate::net::client::Answer;
 use crate::settings::reader::Section;
 use crate::settings::values::{duration, safe_url, yes_or_no};
 
+/// The place of the id in `url`. It may also be spelled as in the destination's templates.
+static ID: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern = r"\{\{-?\s*message_id\s*(?:\|\s*urlencode\s*)?-?\}\}|\{\s*message_id\s*\}";
+    Regex::new(pattern).expect("a valid pattern")
+});
+
 /// `lookup`: a GET that names the message id, with the headers of the destination.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LookUpSettings {
-    /// Contains `{message_id}`.
+    /// Contains `{message_id}` or `{{ message_id }}`.
     pub url: String,
     /// The message is SENT.
     pub accepted: Match,
@@ -39,11 +48,9 @@ impl LookUpSettings {
         let lookup = section.table("lookup");
         let insecure_http = lookup.get("insecure_http", "false", yes_or_no);
         let url = |value: &DeValue<'_>| {
-            let text = value
-                .as_str()
-                .filter(|text| text.matches("{message_id}").count() == 1);
-            let text = text.ok_or("must contain {message_id} exactly once")?;
-            let example = text.replace("{message_id}", "ow-1");
+            let text = value.as_str().filter(|text| ID.is_match(text));
+            let text = text.ok_or("must contain {message_id}")?;
+            let example = with_id(text, "ow-1");
             safe_url(insecure_http)(&DeValue::String(example.into()))?;
             Ok(text.to_owned())
         };
@@ -93,16 +100,34 @@ impl LookUpSettings {
         ]
     }
 
+    /// The URL that asks for this percent-encoded id.
+    pub(super) fn url_for(&self, encoded_id: &str) -> String {
+        with_id(&self.url, encoded_id)
+    }
+
+    /// Whether the URL keeps a placeholder, or a part of one, such as `{recipient}` or the `$` of
+    /// `${message_id}`.
+    pub(super) fn has_literal_placeholder(&self) -> bool {
+        is_match!(
+            r"\{\{|\{%|\{[\w.]+\}|[$#]<ID>|\{<ID>\}",
+            &self.url_for("<ID>")
+        )
+    }
+
     pub(super) fn can_resend(&self) -> bool {
         let [.., never_received] = self.rules();
         !never_received.is_empty()
     }
 
-    /// Whether a response that matches no rule means "not found". Without a `never_received` rule,
-    /// any JSON does, such as an empty list. A portal's HTML page never does.
+    /// Whether a response without a verdict means "not found". Without a `never_received` rule, any
+    /// JSON does, such as an empty list. A portal's HTML page never does.
     pub(super) fn means_not_found(&self, answer: &Answer) -> bool {
-        let [.., never_received] = self.rules();
+        let [accepted, rejected, never_received] = self.rules();
+        let body = Body::of(answer);
+        let is_match = |rules: RuleSet<'_>| rules.is_match(answer.status, &body);
+
         matches!(answer.status, 404 | 410)
+            || is_match(never_received) && !is_match(accepted) && !is_match(rejected)
             || never_received.is_empty()
                 && (answer.status == 204 || answer.status == 200 && answer.json().is_some())
     }
@@ -131,9 +156,14 @@ impl LookUpSettings {
             return None;
         };
 
+        let is_absent = verdict == Verdict::NeverReceived
+            || verdict == Verdict::Rejected && matches!(answer.status, 404 | 410);
+        if is_absent && destination.lookup_may_miss() {
+            return None;
+        }
+
         let (status, vendor_ref) = match verdict {
             Verdict::Accepted => (Status::Sent, body.field(destination.vendor_ref.as_deref())),
-            Verdict::NeverReceived if destination.lookup_lacks_headers() => return None,
             Verdict::NeverReceived => (Status::Pending, None),
             _ => (Status::Failed, None),
         };
@@ -146,4 +176,8 @@ impl LookUpSettings {
             vendor_ref,
         })
     }
+}
+
+fn with_id(url: &str, id: &str) -> String {
+    ID.replace_all(url, NoExpand(id)).into_owned()
 }

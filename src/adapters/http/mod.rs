@@ -20,6 +20,7 @@ mod matching;
 mod oauth2;
 pub(crate) mod presets;
 mod registration;
+mod rule_doubts;
 mod rule_syntax;
 mod rules;
 mod session;
@@ -176,7 +177,7 @@ impl Http {
         token: Option<&Secret>,
     ) -> Result<Exchange, String> {
         let encoded_id = utf8_percent_encode(message_id, ENCODED).to_string();
-        let url = &lookup.url.replace("{message_id}", &encoded_id);
+        let url = &lookup.url_for(&encoded_id);
         // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
         let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
         let request = Request {

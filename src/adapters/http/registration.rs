@@ -45,6 +45,7 @@ impl Adapter for HttpSettings {
                 .as_ref()
                 .is_some_and(|reports| reports.has_opt_outs_by_vendor_ref()),
             lookup: self.lookup.is_some(),
+            lookup_may_miss: self.lookup_may_miss(),
             never_received_after: self
                 .lookup
                 .as_ref()

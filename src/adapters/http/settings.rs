@@ -151,8 +151,14 @@ impl HttpSettings {
         self.neutral.is_none() && self.templates().any(|template| template.reads_numbers)
     }
 
-    /// Whether a lookup lacks some of a message's headers. Its "not found" then proves nothing,
-    /// because such a header may choose the user or the account.
+    /// Whether a lookup may miss a message that the vendor has. Its "not found" then proves nothing.
+    pub(super) fn lookup_may_miss(&self) -> bool {
+        self.lookup
+            .as_ref()
+            .is_some_and(|lookup| self.lookup_lacks_headers() || lookup.has_literal_placeholder())
+    }
+
+    /// Whether a lookup lacks some of a message's headers, which may choose the user or the account.
     pub(super) fn lookup_lacks_headers(&self) -> bool {
         self.written_headers
             .templates()

@@ -58,17 +58,16 @@ struct Client {
     fetcher: Fetcher,
 }
 
-/// Whether every vendor that may have a message in doubt can be asked for it. Reports alone do not
-/// suffice: the lost history may have consumed them.
+/// Whether every vendor that may have a message in doubt can be asked for it, and would find it.
+/// Reports alone do not suffice: the lost history may have consumed them.
 pub(crate) fn can_be_verified(settings: &Settings, inbox: &Connection, record: &Record) -> bool {
-    let has_lookups = |name| {
-        settings
-            .destination(name)
-            .is_some_and(|one| one.capabilities().lookup)
+    let would_find_it = |name| {
+        let capabilities = settings.destination(name).map(|one| one.capabilities());
+        capabilities.is_some_and(|can| can.lookup && !can.lookup_may_miss)
     };
     route::possible_destinations(settings, &record.message)
         .into_iter()
-        .all(has_lookups)
+        .all(would_find_it)
         && matches!(trace::is_traceable(inbox, record.id), Ok(true))
 }
 

@@ -9,6 +9,7 @@ mod certificates;
 mod doubts;
 mod links;
 mod login;
+mod lookups;
 mod nginx;
 mod presets;
 mod receiver;

@@ -1,4 +1,5 @@
-//! The settings decide what a response means: redirects, a declined card and a proxy's 404.
+//! The settings decide what a response means: redirects, a declined card, a firewall's 403
+//! and a proxy's 404.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -106,4 +107,66 @@ fn a_kind_that_gets_404s_between_successes_is_not_delayed() {
     wait("all have ended", || {
         [world.count("FAILED"), world.count("SENT")] == [8, 8]
     });
+}
+
+#[test]
+fn a_firewalls_403_page_is_an_unknown_outcome_and_trips_the_breaker() {
+    let page = "<html><body><h1>403 Forbidden</h1></body></html>";
+    let receiver = Receiver::start(move |_, _| Answer::new(403, "text/html", page));
+    let world = world_for(&receiver.url, "threads = 1\nclose_after_unknown = 3");
+    let first = world.insert("first");
+    insert_many(&world, 4);
+
+    let _agent = world.start();
+    wait_until_closed(&world);
+
+    assert_eq!([world.count("ERROR"), world.count("PENDING")], [3, 2]);
+    assert_eq!(receiver.bodies().len(), 3);
+    let reason = column(&world, &first, "reason");
+    assert!(
+        reason.contains("denied = { status = [401, 403] }"),
+        "{reason}"
+    );
+}
+
+#[test]
+fn the_reason_has_a_code_as_the_vendor_wrote_it() {
+    let receiver = Receiver::start(|_, _| Answer::json(200, r#"{"code": "0021"}"#));
+    let rule = "accepted = { status = [200], json = '/code', equals = ['OK'] }";
+    let world = world_for(&receiver.url, rule);
+    let id = world.insert("1");
+
+    let _agent = world.start();
+    wait_for_status(&world, &id, "ERROR");
+    assert!(column(&world, &id, "reason").contains("(code 0021)"));
+}
+
+#[test]
+fn check_warns_if_rejected_drops_its_default() {
+    let world = World::new();
+    let by_code = "json = '/code', equals = [9]";
+
+    for (rule, expected) in [
+        (
+            "{ status = [402] }",
+            "rejected = [{ status = [402] }, { status = [400, 404, 422] }]",
+        ),
+        ("{ status = [402, 422] }", "the status 400, 404 now"),
+        (&format!("{{ status = [402], {by_code} }}"), "400, 404, 422"),
+        (&format!("{{ status = [200], {by_code} }}"), "400, 404, 422"),
+        ("[{ status = [402] }, { status = [400, 404, 422] }]", ""),
+        ("{ status = [400] }", ""),
+        (&format!("{{ status = [400, 403], {by_code} }}"), ""),
+        (&format!("{{ status = [403], {by_code} }}"), ""),
+        ("[]", ""),
+    ] {
+        world.configure(&format!(
+            "accepted = {{ status = [201] }}\nrejected = {rule}"
+        ));
+        let said = world.exits(0, &["check"]);
+
+        let is_warned = said.contains("`rejected` replaces its default");
+        assert_eq!(is_warned, !expected.is_empty(), "{rule}: {said}");
+        assert!(said.contains(expected), "{said}");
+    }
 }

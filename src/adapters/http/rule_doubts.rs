@@ -1,0 +1,79 @@
+//! Response rules and lookups that are valid, but decide less, or more, than they seem to.
+
+use super::HttpSettings;
+use super::matching::Verdict;
+use crate::base::text::pattern::{captures, is_match};
+
+pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
+    let doubts = [
+        dropped_rejections(settings),
+        literal_placeholder(settings),
+        unproven_absence(settings, url),
+    ];
+    Vec::from_iter(doubts.into_iter().flatten())
+}
+
+/// A written `rejected` replaces its default. One that covers 400 is taken for the vendor's whole
+/// list. One for the body of a 403 alone is the manual's rule for a declined card.
+fn dropped_rejections(settings: &HttpSettings) -> Option<String> {
+    let all_rules @ [.., rejected, _] = settings.rules();
+    let mut rules = rejected.show_rules();
+    let is_only_for_declines = rules == rejected.naming(403).testing_body().show_rules();
+    if !settings.is_written(Verdict::Rejected) || is_only_for_declines {
+        return None;
+    }
+
+    let is_listed = |status: &u16| {
+        let mut bare = all_rules.iter().flat_map(|rules| rules.bare_statuses());
+        rejected.covers(*status) || bare.any(|bare| bare == *status)
+    };
+    if is_listed(&400) {
+        return None;
+    }
+
+    let dropped = [400, 404, 422].iter().filter(|one| !is_listed(one));
+    let dropped = Vec::from_iter(dropped.map(u16::to_string)).join(", ");
+    rules.push(format!("{{ status = [{dropped}] }}"));
+    Some(format!(
+        "`rejected` replaces its default rule, so the status {dropped} now means an unknown outcome. \
+         Write it in full: rejected = [{}]",
+        rules.join(", ")
+    ))
+}
+
+fn literal_placeholder(settings: &HttpSettings) -> Option<String> {
+    settings.lookup.as_ref()?.has_literal_placeholder().then(|| {
+        "`lookup.url` has a placeholder that is sent literally, so \"not found\" proves nothing, \
+         and `never_received` is ignored. It is no template, and takes only {message_id}"
+            .into()
+    })
+}
+
+/// `never_received` sends a message again, so the lookup must be able to find every message.
+fn unproven_absence(settings: &HttpSettings, url: &str) -> Option<String> {
+    if !settings.lookup.as_ref()?.can_resend() {
+        return None;
+    }
+
+    let doubt = if settings.lookup_lacks_headers() {
+        "`lookup.never_received` is ignored, because a lookup lacks the headers that depend on a message, \
+         and so may miss one that the vendor has"
+    } else if settings.url_template(url).is_some() && has_variable_path(url) {
+        "the path of `url` depends on the message, but a lookup knows only its ID. If `lookup.url` cannot find \
+         the messages of every path, `lookup.never_received` sends one twice: remove that rule"
+    } else {
+        return None;
+    };
+    Some(doubt.into())
+}
+
+/// Whether the path of a URL's template uses more of the message than its id.
+fn has_variable_path(source: &str) -> bool {
+    let before_query = captures!(r"(?s)^(?:\{\{.*?\}\}|\{%.*?%\}|[^?])*", source);
+    let path = before_query.and_then(|found| found.get(0));
+
+    is_match!(
+        r"\{[{%](?:[^}]*[^.\w}])?(?:recipient|payload|dedup_key|kind|class|priority|created_at_ms|text|subject|type)\b",
+        path.map_or("", |path| path.as_str())
+    )
+}
