@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::batch::Changed;
 use super::denial::{Denial, objected, unfitting};
+use super::earlier_holds;
 use super::edit_check::EditCheck;
 use super::lift::{Lift, OperatorHold};
 use super::run::Run;
@@ -190,6 +191,9 @@ impl Change {
             }
             _ => false,
         };
+        if !fits && record.status == Status::Held {
+            return Err(earlier_holds::already_held(record, self.note.as_deref()));
+        }
         if !fits {
             return Err(unfitting(self.action, record));
         }

@@ -1,11 +1,33 @@
-//! Warns a bulk `hold` of the matches that an operator has held before. A message has room for one
+//! Warns a `hold` of the messages that an operator has held before. A message has room for one
 //! operator's hold, so these keep the earlier one.
 
 use super::batch::{Changed, for_each_match};
 use super::lift::OperatorHold;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Selection};
+use crate::store::inbox::Record;
+
+/// Why a named message cannot get a second operator's hold, and what follows from that.
+pub(super) fn already_held(record: &Record, note: Option<&str>) -> Remark {
+    let earlier = if with_note(note).is_among(&record.holds()) {
+        "the same note, or also without one"
+    } else {
+        "another note"
+    };
+    remark!(
+        "ALREADY_HELD",
+        "it is already on hold, with {earlier}. Warning: it keeps that earlier hold instead, and will go when that is lifted. If it must not go, cancel it, or tell whoever held it: see `onceward show`",
+        "이미 확인 대기 중인 메시지입니다. 먼저 지정한 확인 대기가 풀리면 발송되므로, 보내면 안 되는 메시지라면 ‘보내지 않기’를 눌러 주세요"
+    )
+}
+
+fn with_note(note: Option<&str>) -> OperatorHold {
+    OperatorHold {
+        note: Some(note.unwrap_or_default().to_owned()),
+    }
+}
 
 #[derive(Default)]
 pub(super) struct EarlierHolds {
@@ -24,9 +46,7 @@ impl EarlierHolds {
             states: vec![Status::Held],
             ..selection.filter.clone()
         });
-        let same = OperatorHold {
-            note: Some(note.unwrap_or_default().to_owned()),
-        };
+        let same = with_note(note);
 
         let mut found = Self::default();
         for_each_match(operator, &held, |records| {

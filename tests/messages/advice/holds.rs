@@ -192,3 +192,18 @@ fn a_bulk_hold_warns_of_the_earlier_holds_that_it_meets() {
         ],
     );
 }
+
+#[test]
+fn a_named_hold_warns_that_the_message_keeps_an_earlier_one() {
+    let branch = Branch::quiet("K");
+    branch.schedule("order", 120);
+    branch.run("onceward hold --all --note template");
+
+    for (note, earlier) in [("disputed", "another note"), ("template", "the same note")] {
+        let line = format!("onceward hold order --note {note}");
+        assert_has(
+            &run(&branch.world, 1, &line),
+            &["already on hold", earlier, "will go when that is lifted"],
+        );
+    }
+}
