@@ -48,6 +48,8 @@ pub struct DestinationSettings {
     pub rate: Option<Rate>,
     /// Consecutive unknown outcomes that trip the circuit breaker; 0 = never.
     pub close_after_unknown: u32,
+    /// Whether a filter may resend its messages. Otherwise each must be named.
+    pub(crate) bulk_resend: bool,
     /// A lower balance causes a warning; 0 = never. The default depends on the currency.
     pub low_balance: Option<u32>,
     /// Maximum idle time of a reused connection.
@@ -155,6 +157,7 @@ impl DestinationSettings {
                 unless_empty(rate),
             ),
             close_after_unknown: section.get("close_after_unknown", "10", whole(0, 1_000_000)),
+            bulk_resend: section.get("bulk_resend", "true", yes_or_no),
             low_balance: section.optional(
                 "low_balance",
                 "10000 for KRW, otherwise 10",

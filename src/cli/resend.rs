@@ -1,15 +1,18 @@
 //! `resend`: queues copies of messages that provably have not arrived.
 
+use std::io::{IsTerminal, stdin};
+
 use super::filter::{self, FilterArgs};
-use super::ids;
 use super::reach::Context;
+use super::{ids, input};
 use crate::operations::{Kind, Refusal, Resend, Selection};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
 A message is resent only if the vendor has rejected it, or has reported a final failure on every channel.
 The copy has the original's key followed by #resend, so repeating the command adds nothing.
-A filter skips invalid numbers, messages with a newer waiting version, and those whose original was cancelled with a job's first run.
+A filter skips invalid numbers, messages with a newer waiting version, those whose original was cancelled with a job's first run, \
+and those of a destination with bulk_resend = false.
 
 Examples:
   onceward resend ORDER_READY:7
@@ -26,7 +29,8 @@ pub(super) struct Args {
     /// Fetch waiting delivery reports and show what would be resent, without queueing anything
     #[arg(long)]
     dry_run: bool,
-    /// Confirm --all when it has no filter
+    /// Confirm --all without a filter, matches at several destinations, or a message that has a
+    /// correction
     #[arg(long)]
     yes: bool,
     /// Reason, recorded in the audit log
@@ -67,6 +71,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
             dry_run: true,
             ..request.clone()
         })?;
+        let plan = plan.result;
         if plan.changed > 0 {
             let text = format!(
                 "{} Add a filter such as --from today, or confirm with --yes",
@@ -77,10 +82,34 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         return ids::report(plan);
     }
 
+    let may_ask = !args.dry_run && !args.yes && stdin().is_terminal();
     ids::apply(args.messages, |messages| {
-        context.ask(&Resend {
+        let mut request = Resend {
             messages,
             ..request.clone()
-        })
+        };
+        if may_ask {
+            confirm(context, &mut request)?;
+        }
+        Ok(context.ask(&request)?.result)
     })
+}
+
+/// Asks if a filter matches at several destinations, or if a named message has a correction. A
+/// filter is narrowed to what had failed by then.
+fn confirm(context: &Context, request: &mut Resend) -> Result<(), Refusal> {
+    let plan = context.ask(&Resend {
+        dry_run: true,
+        ..request.clone()
+    })?;
+
+    let mut needs_answer = plan.result.has_other_versions;
+    if let Some(filter) = &mut request.all {
+        filter.as_of = plan.result.as_of;
+        needs_answer |= plan.destinations.len() > 1;
+    }
+    if needs_answer {
+        input::confirm(&plan.result.text, false)?;
+    }
+    Ok(())
 }

@@ -3,6 +3,8 @@
 //! Whether a message may be copied is decided by `src/store/inbox/actions/resend.rs`. It is asked
 //! before the vendor's waiting reports are fetched, and again in the turn that makes the copy.
 
+use std::collections::BTreeMap;
+
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +26,9 @@ use crate::store::inbox::actions::resend::{Eligibility, eligibility, is_advisabl
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::{self, By, Did, Record};
 
+/// How many kinds, destinations or messages a summary names.
+const NAMED_MAX: usize = 20;
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Resend {
@@ -41,12 +46,25 @@ pub(crate) struct Resend {
     pub(crate) note: Option<String>,
 }
 
+/// The answer to [`Resend`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Resent {
+    #[serde(flatten)]
+    pub(crate) result: Changed,
+    /// The number of copies of each kind.
+    #[serde(default)]
+    pub(crate) kinds: BTreeMap<String, u32>,
+    /// The number of copies for each destination.
+    #[serde(default)]
+    pub(crate) destinations: BTreeMap<String, u32>,
+}
+
 impl Request for Resend {
     const NAME: &'static str = "resend";
     const ACTS: bool = true;
-    type Answer = Changed;
+    type Answer = Resent;
 
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Resent, Refusal> {
         self.run(operator, who).map(Run::summary)
     }
 }
@@ -67,6 +85,9 @@ impl Resend {
             dry_run: self.dry_run,
             is_bulk: self.all.is_some(),
             changed: Changed::default(),
+            kinds: BTreeMap::new(),
+            destinations: BTreeMap::new(),
+            corrected: Vec::new(),
             already_copied: 0,
             cancelled: 0,
             superseded: 0,
@@ -76,6 +97,10 @@ impl Resend {
 
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
+                run.changed.as_of = match filter.as_of {
+                    None => Some(inbox::last_change(&*operator.read()?)?),
+                    given => given,
+                };
                 let selection = Selection {
                     filter: filter.clone(),
                     meant_before_ms: self.meant_before_ms,
@@ -113,6 +138,13 @@ pub(crate) fn is_possible_in_bulk(
         Ok(None)
     ) && matches!(is_handled(inbox, record), Ok(false))
         && is_possible(record, operator, inbox)
+}
+
+/// Whether a later version of the message's key was released, or is waiting.
+pub(crate) fn has_correction(record: &Record, operator: &Operator) -> Result<bool, Refusal> {
+    let reader = operator.read()?;
+    let waiting = Bulk::Resend.newer_version(&reader, record, &operator.settings)?;
+    Ok(waiting.is_some() || is_superseded(&reader, record)?)
 }
 
 fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
@@ -157,6 +189,10 @@ struct Run<'a> {
     dry_run: bool,
     is_bulk: bool,
     changed: Changed,
+    kinds: BTreeMap<String, u32>,
+    destinations: BTreeMap<String, u32>,
+    /// Named messages that are copied although they have a correction.
+    corrected: Vec<String>,
     already_copied: u32,
     /// Matches of a filter that were cancelled.
     cancelled: u32,
@@ -239,7 +275,7 @@ impl Run<'_> {
             let id = record.message.message_id.as_str();
             let before = eligibility(&*operator.read()?, &record)?;
             if !before.allows_copy() {
-                self.count(id, &before);
+                self.count(&record, None, &before)?;
                 continue;
             }
 
@@ -261,7 +297,9 @@ impl Run<'_> {
                 continue;
             }
             if self.dry_run {
-                self.count(id, &eligibility(&reader, &record)?);
+                let eligibility = eligibility(&reader, &record)?;
+                drop(reader);
+                self.count(&record, destination, &eligibility)?;
             } else {
                 planned.push((record, destination));
             }
@@ -275,13 +313,13 @@ impl Run<'_> {
             let mut results = Vec::new();
             for (record, destination) in &planned {
                 let eligibility = turn.resend(record.id, destination.as_deref(), &by)?;
-                results.push((record.message.message_id.clone(), eligibility));
+                results.push((record.clone(), destination.clone(), eligibility));
             }
             Ok(results)
         })?;
 
-        for (id, eligibility) in &results {
-            self.count(id.as_str(), eligibility);
+        for (record, destination, eligibility) in results {
+            self.count(&record, destination, &eligibility)?;
         }
         Ok(())
     }
@@ -301,11 +339,17 @@ impl Run<'_> {
         Ok(destination)
     }
 
-    fn count(&mut self, id: &str, eligibility: &Eligibility) {
+    fn count(
+        &mut self,
+        record: &Record,
+        rerouted_to: Option<String>,
+        eligibility: &Eligibility,
+    ) -> Result<(), Refusal> {
+        let id = record.message.message_id.as_str();
         match eligibility {
-            Eligibility::Copy => self.changed.changed += 1,
+            Eligibility::Copy => self.count_copy(record, rerouted_to)?,
             Eligibility::CopyOnHold => {
-                self.changed.changed += 1;
+                self.count_copy(record, rerouted_to)?;
                 self.changed.may_repeat += 1;
             }
             Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
@@ -313,11 +357,30 @@ impl Run<'_> {
                 .changed
                 .refuse(id, self.reasons.note(objected(*objection))),
         }
+        Ok(())
     }
 
-    fn summary(self) -> Changed {
+    fn count_copy(&mut self, record: &Record, rerouted_to: Option<String>) -> Result<(), Refusal> {
+        let message = &record.message;
+        let destination = rerouted_to.unwrap_or_else(|| message.destination.to_string());
+        self.changed.changed += 1;
+        *self.kinds.entry(message.kind.clone()).or_default() += 1;
+        *self.destinations.entry(destination).or_default() += 1;
+
+        // A filter has skipped these.
+        if !self.is_bulk && has_correction(record, self.operator)? {
+            self.corrected.push(message.message_id.to_string());
+        }
+        Ok(())
+    }
+
+    fn summary(self) -> Resent {
         let Self {
             mut changed,
+            kinds,
+            destinations,
+            corrected,
+            is_bulk,
             already_copied,
             cancelled,
             superseded,
@@ -326,6 +389,19 @@ impl Run<'_> {
             ..
         } = self;
 
+        if is_bulk && changed.changed > 0 {
+            changed.text += &format!(" Kinds: {}.", with_counts(&kinds));
+        }
+        if is_bulk && destinations.len() > 1 {
+            changed.text += &format!(" Destinations: {}.", with_counts(&destinations));
+        }
+        if !corrected.is_empty() {
+            changed.has_other_versions = true;
+            changed.text += &format!(
+                " Warning for {}: a correction was released or is waiting, and the copy has the old number and text. See `onceward show`.",
+                first_few(corrected)
+            );
+        }
         if handled > 0 {
             let skipped = words::count(handled, "handled message was", "handled messages were");
             changed.text += &format!(" {skipped} skipped. To resend one, name it.");
@@ -361,6 +437,27 @@ impl Run<'_> {
         } else {
             changed.say("is queued again as a copy", "are queued again as copies");
         }
-        changed
+        Resent {
+            result: changed,
+            kinds,
+            destinations,
+        }
     }
+}
+
+/// `ORDER_READY (2), PAYMENT (1)`
+fn with_counts(counts: &BTreeMap<String, u32>) -> String {
+    let all = counts
+        .iter()
+        .map(|(name, count)| format!("{name} ({count})"));
+    first_few(all.collect())
+}
+
+fn first_few(mut names: Vec<String>) -> String {
+    if names.len() > NAMED_MAX {
+        let more = format!("and {} more", names.len() - NAMED_MAX);
+        names.truncate(NAMED_MAX);
+        names.push(more);
+    }
+    names.join(", ")
 }

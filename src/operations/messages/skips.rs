@@ -6,6 +6,7 @@
 //! | Its original was cancelled with a job's first run | yes | yes | yes |
 //! | Its job no longer prints it | | yes | |
 //! | The vendor has called its number invalid | yes | | |
+//! | Its destination has `bulk_resend = false` | yes | | |
 //!
 //! A skipped message is unchanged, so it still needs attention, and its id still sends it. The rule
 //! is asked only about messages that the action could change, so a skip never hides an error.
@@ -20,7 +21,7 @@ use crate::model::first;
 use crate::model::message::MessageId;
 use crate::operations::text::words;
 use crate::policy::route;
-use crate::store::inbox::actions::resend::has_invalid_number;
+use crate::store::inbox::actions::resend::{forbidding_bulk_resend, has_invalid_number};
 use crate::store::inbox::actions::{event_group, printed, versions};
 use crate::store::inbox::{Fact, Record};
 
@@ -38,6 +39,8 @@ pub(crate) enum Skip {
     FirstRunCancelled,
     NoLongerPrinted,
     InvalidNumber,
+    /// The destination with this name has `bulk_resend = false`.
+    NoBulkResend(String),
     /// Otherwise repeating `resend` would copy the copies that have failed again.
     Copy,
 }
@@ -49,6 +52,11 @@ impl Bulk {
         record: &Record,
         settings: &Settings,
     ) -> Result<Option<Skip>> {
+        if self == Self::Resend
+            && let Some(destination) = forbidding_bulk_resend(inbox, record, settings)?
+        {
+            return Ok(Some(Skip::NoBulkResend(destination)));
+        }
         if self == Self::Resend && record.is_copy() {
             return Ok(Some(Skip::Copy));
         }
@@ -115,6 +123,9 @@ impl fmt::Display for Skip {
         f.write_str(match self {
             Self::NewerVersion(id) => {
                 return write!(f, "a newer version is waiting. See `onceward show {id}`");
+            }
+            Self::NoBulkResend(name) => {
+                return write!(f, "the destination {name} has `bulk_resend = false`");
             }
             Self::FirstRunCancelled => "its original was cancelled with its job's first run",
             Self::NoLongerPrinted => "its job now prints another version of this key",

@@ -10,7 +10,9 @@ use crate::model::reason::ReasonCode;
 use crate::model::unused::KEPT_MAX;
 use crate::policy::opt_out_validity::Defect;
 use crate::service::unused;
-use crate::store::inbox::actions::resend::{has_invalid_number, is_advisable};
+use crate::store::inbox::actions::resend::{
+    forbidding_bulk_resend, has_invalid_number, is_advisable,
+};
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::{self, COUNT_MAX};
 use crate::store::inbox::recovery::missing::MissingPeriod;
@@ -211,6 +213,12 @@ impl Survey<'_> {
                 .iter()
                 .any(|record| matches!(has_invalid_number(self.inbox, record), Ok(true)))
         };
+        let forbids_bulk_resend = || {
+            sample.iter().any(|record| {
+                let forbidding = forbidding_bulk_resend(self.inbox, record, self.settings);
+                matches!(forbidding, Ok(Some(_)))
+            })
+        };
 
         Ok(Some(match kind {
             Held if sample.iter().any(Record::is_held_conflict) => REPLACE,
@@ -218,6 +226,9 @@ impl Survey<'_> {
             _ if !can_resend() => return Ok(None),
             _ if has_invalid_numbers() => {
                 "Some numbers are invalid, so decide for each message: `onceward show` has its choices. See `onceward queue --state FAILED` and `onceward queue --undelivered`"
+            }
+            _ if forbids_bulk_resend() => {
+                "A destination has `bulk_resend = false`, so ask whether the application has tried again itself, and decide for each message: `onceward show` has its choices. See `onceward queue --state FAILED` and `onceward queue --undelivered`"
             }
             Rejected => {
                 "Fix the cause, then use `onceward resend`; or tell the customers and use `onceward handled`. See `onceward queue --state FAILED`"

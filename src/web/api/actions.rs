@@ -122,12 +122,13 @@ fn replace(call: &Call<'_>) -> Result<Answer, Refusal> {
 
 fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {
     let Fields { note, source, .. } = call.fields()?;
-    changed(call.ask(&Resend {
+    let resent = call.ask(&Resend {
         messages: vec![call.subject()],
         source,
         note,
         ..Resend::default()
-    })?)
+    })?;
+    changed(resent.result)
 }
 
 fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {

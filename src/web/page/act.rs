@@ -84,6 +84,7 @@ impl Visit<'_> {
 
         let values = context! {
             may_repeat => one.in_doubt && sends,
+            is_corrected => path == "/resend" && self.is_corrected(&one.message_id)?,
             others => self.other_reminders(one)?,
             conflict, id, path, fate, to, what, reason, then, back
         };

@@ -6,7 +6,8 @@ use onceward_wire::Answer;
 
 use super::words::full_stop;
 use super::{Visit, redirect, url_encode};
-use crate::operations::messages::batch::Changed;
+use crate::operations::messages::named::Found;
+use crate::operations::messages::resend::{Resent, has_correction};
 use crate::operations::messages::show::Story;
 use crate::operations::{Filter, Refusal, Resend, Show};
 use crate::store::inbox::{self, AuditEntry, Did};
@@ -53,7 +54,19 @@ impl Visit<'_> {
         })
     }
 
-    fn resend_facts(&self, changed: &Changed) -> Value {
+    /// Whether a copy of the message would have an outdated number or text.
+    pub(super) fn is_corrected(&self, id: &str) -> Result<bool, Refusal> {
+        let found = self.operator.find(&*self.operator.read()?, id, None)?;
+        match found {
+            Found::Taken(record) => has_correction(&record, self.operator),
+            _ => Ok(false),
+        }
+    }
+
+    fn resend_facts(&self, resent: &Resent) -> Value {
+        let changed = &resent.result;
+        let kinds = resent.kinds.iter();
+        let kinds = kinds.map(|(kind, count)| (self.words.kind_name(kind).to_owned(), *count));
         let back = match self.field("batch") {
             Some(batch) => format!("/batches?batch={}", url_encode(batch)),
             None => format!("/list?{}", self.query("", self.shown())),
@@ -62,6 +75,8 @@ impl Visit<'_> {
 
         context! {
             stopped, back,
+            kinds => Vec::from_iter(kinds),
+            destinations => Vec::from_iter(resent.destinations.keys().cloned()),
             count => changed.changed,
             left => changed.left,
             skipped => changed.skipped,
@@ -77,8 +92,8 @@ impl Visit<'_> {
         if self.field("id").is_none()
             && let Some(as_of) = self.field("as_of").and_then(|as_of| as_of.parse().ok())
         {
-            let changed = self.run(&self.resend_all(as_of)?)?;
-            let values = context! { is_done => true, ..self.resend_facts(&changed) };
+            let resent = self.run(&self.resend_all(as_of)?)?;
+            let values = context! { is_done => true, ..self.resend_facts(&resent) };
             return Ok(self.render("resend.html", values));
         }
 

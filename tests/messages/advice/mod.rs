@@ -2,13 +2,14 @@
 //!
 //! `branch.rs` builds that branch. `manual.rs` runs the manual's procedures on it, `page.rs` the
 //! page's bulk buttons, and `holds.rs` and `versions.rs` test the rules behind them.
-//! `notified.rs` asks whether a customer was notified.
+//! `notified.rs` asks whether a customer was notified, and `payments.rs` resends beside charges.
 
 mod branch;
 mod holds;
 mod manual;
 mod notified;
 mod page;
+mod payments;
 mod versions;
 
 use std::io::Write;

@@ -64,7 +64,7 @@ impl Browser<'_> {
 
     /// Presses a button on the page at `path`, and confirms. Returns the confirmation form.
     #[track_caller]
-    fn press(&self, path: &str, button: &str) -> String {
+    pub fn press(&self, path: &str, button: &str) -> String {
         let html = self.get(path);
         let link = Regex::new(&format!(r#"href="([^"]*)">{button}</a>"#)).unwrap();
         let address = unescaped(

@@ -318,3 +318,42 @@ fn a_withdrawn_correction_does_not_revive_one_that_its_job_never_printed() {
     assert_has(&said, &["1 message was skipped"]);
     branch.sends(&[&original]);
 }
+
+/// A rejected message whose correction has gone to another number. Returns the id of the original.
+fn rejected_and_corrected(branch: &Branch) -> String {
+    let original = branch.order("order", &branch.customer(REJECTED), "Hello");
+    branch.reaches(&original, "FAILED");
+    let correction = branch.order("order", &branch.customer(""), "Hello");
+    branch.run(&format!("onceward release {correction}"));
+    branch.reaches(&correction, "DELIVERED");
+    original
+}
+
+#[test]
+fn resending_a_corrected_message_gets_a_warning_and_a_script_goes_on() {
+    let branch = Branch::quiet("K");
+    let original = rejected_and_corrected(&branch);
+
+    assert_has(
+        &branch.log_in().get(&format!("/resend?id={original}")),
+        &["old number and text"],
+    );
+    assert_has(
+        &branch.run(&format!("onceward resend {original}")),
+        &["1 message is queued again", "old number and text"],
+    );
+}
+
+#[test]
+#[ignore = "needs script"]
+fn a_terminal_is_asked_before_a_corrected_message_is_resent() {
+    let branch = Branch::quiet("K");
+    let world = &branch.world;
+    let resend = format!("onceward resend {}", rejected_and_corrected(&branch));
+    let copies = || world.rows("inbox", "SELECT count(*) FROM inbox WHERE role = 'COPY'");
+
+    assert_eq!(on_terminal(world, &resend, "n").code, 1);
+    assert_eq!(copies(), "0");
+    assert_eq!(on_terminal(world, &format!("{resend} --yes"), "n").code, 0);
+    assert_eq!(copies(), "1");
+}

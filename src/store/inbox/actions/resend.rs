@@ -16,12 +16,14 @@ use rusqlite::{Connection, OptionalExtension};
 
 use super::event_group::{self, Lineage};
 use super::relation::{self, Relation, Role, copy_id};
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reason::{self, ReasonCode};
 use crate::model::recipient::for_sending;
-use crate::policy::consent;
+use crate::policy::{consent, route};
 use crate::store::db::Lossy;
+use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption,
@@ -75,6 +77,43 @@ pub(crate) fn has_invalid_number(inbox: &Connection, record: &Record) -> rusqlit
         .map(|report| report.reason_code);
     let mut codes = in_reports.chain([reason::code(record.reason.as_deref())]);
     Ok(codes.any(|code| code == Some(ReasonCode::InvalidRecipient)))
+}
+
+/// The destination whose `bulk_resend = false` keeps a filter from resending the message: one that
+/// the message has been at, or one that its copy could reach. The key outlives a destination that
+/// is removed from the settings.
+pub(crate) fn forbidding_bulk_resend(
+    inbox: &Connection,
+    record: &Record,
+    settings: &Settings,
+) -> rusqlite::Result<Option<String>> {
+    let message = &record.message;
+    let own = message.destination.as_str();
+    let mut names = vec![own.to_owned()];
+    names.extend(Fact::FailedOver.values(inbox, message.message_id.as_str())?);
+
+    let of_copy = match settings.destination(own) {
+        Some(_) => own,
+        None => route::destination(&settings.routes, &message.kind).unwrap_or(own),
+    };
+    names.push(of_copy.to_owned());
+    if let Some(fallback) = route::fallback(settings, &message.kind) {
+        let pair = [fallback.route.destination.as_str(), &fallback.destination];
+        if pair.contains(&of_copy) {
+            names.extend(pair.map(str::to_owned));
+        }
+    }
+
+    for name in names {
+        let forbids = match settings.destination(&name) {
+            Some(destination) => !destination.bulk_resend,
+            None => Names::read(inbox)?.forbade_bulk_resend(&name),
+        };
+        if forbids {
+            return Ok(Some(name));
+        }
+    }
+    Ok(None)
 }
 
 impl Record {

@@ -51,6 +51,9 @@ pub(crate) struct Names {
     /// [`Configured::profile`].
     configured: BTreeMap<String, String>,
     former: BTreeMap<String, Former>,
+    /// The names that had `bulk_resend = false` when they were last configured.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    without_bulk_resend: BTreeSet<String>,
 }
 
 /// What became of a former name. Another destination may be using the name now.
@@ -132,6 +135,11 @@ impl Names {
         self.former
             .keys()
             .filter(move |old| *old != name && self.current(old) == name)
+    }
+
+    /// Whether a destination that is no longer configured had `bulk_resend = false`.
+    pub(crate) fn forbade_bulk_resend(&self, name: &str) -> bool {
+        self.without_bulk_resend.contains(name)
     }
 
     /// Adds a copy of each opt-out for every destination that has, or may have, had the name in its
@@ -274,7 +282,11 @@ impl Names {
             }
         }
 
-        Self { configured, former }
+        Self {
+            configured,
+            former,
+            without_bulk_resend: self.without_bulk_resend.clone(),
+        }
     }
 }
 

@@ -123,14 +123,20 @@ impl Turn<'_> {
     /// Stores the configured destinations for the next start to compare. Call this in the turn that
     /// stores the accounts.
     pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
-        let configured = Configured::all(settings)
+        let mut names = Names::read(self)?;
+        names.configured = Configured::all(settings)
             .into_iter()
             .map(|one| (one.name, one.profile))
             .collect();
-        self.store_names(&Names {
-            configured,
-            ..Names::read(self)?
-        })
+
+        for destination in &settings.destinations {
+            if destination.bulk_resend {
+                names.without_bulk_resend.remove(&destination.name);
+            } else {
+                names.without_bulk_resend.insert(destination.name.clone());
+            }
+        }
+        self.store_names(&names)
     }
 
     fn store_names(&self, names: &Names) -> rusqlite::Result<()> {
