@@ -87,7 +87,8 @@ fn f10_dies_with_an_outcome_that_is_not_written() {
 fn f12_what_was_certainly_not_sent_goes_later() {
     let settings = |host: &str, scheme: &str| {
         format!(
-            "[[destination]]\nname = 'no-name'\ntype = 'http'\nurl = 'http://{host}/send'\ninsecure_http = true
+            "denied = {{ status = [401, 403] }}
+             [[destination]]\nname = 'no-name'\ntype = 'http'\nurl = 'http://{host}/send'\ninsecure_http = true
              [[destination]]\nname = 'no-tls'\ntype = 'http'\nurl = '{scheme}://VENDOR/send'
              [[destination]]\nname = 'no-login'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'a'
              password = 'file:password'\nfrom = '0212345678'\nreports = 'off'"

@@ -132,7 +132,7 @@ fn a_wrong_key_uses_no_attempts_and_never_looks_ready() {
 
 #[test]
 fn one_forbidden_message_does_not_block_the_others() {
-    let world = World::with("threads = 1");
+    let world = World::with("threads = 1\ndenied = { status = [403] }");
     let forbidden = world.insert_with("forbidden", &[("priority", "0")]);
     world.faults(&[&format!("id={forbidden},status=403")]);
     (0..5).for_each(|number| drop(world.insert(&number.to_string())));
