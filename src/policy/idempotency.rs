@@ -121,3 +121,54 @@ fn hash(parts: &[&str]) -> i64 {
         .iter()
         .fold(0, |hash, byte| hash << 8 | i64::from(*byte))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Settings;
+
+    const SETTINGS: &str = "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'
+        idempotency_header = 'Key'\nidempotency_window = '60s'";
+    const REQUEST: Moment = Moment {
+        uptime_ms: 0,
+        wall_ms: 0,
+    };
+
+    fn receiver(settings: &str, boot_id: &str) -> Receiver {
+        let settings: Settings = settings.parse().expect("valid");
+        Receiver::new(&settings.destinations[0], boot_id)
+    }
+
+    /// `Turn::stop_retries_outside` acts first, at each start and reload.
+    #[test]
+    fn a_retry_needs_the_same_account_the_same_key_and_the_same_boot() {
+        let first = receiver(SETTINGS, "boot");
+        let doubt = first.doubt(Duration::ZERO, REQUEST);
+        assert_eq!(first.time_left(doubt, REQUEST), Ok(Duration::from_secs(60)));
+
+        for other in [
+            receiver(SETTINGS, "next boot"),
+            receiver(&SETTINGS.replace("d.example", "other.example"), "boot"),
+            receiver(&SETTINGS.replace("'Key'", "'Other-Key'"), "boot"),
+        ] {
+            assert_eq!(other.time_left(doubt, REQUEST), Err(NoRetry::OtherScope));
+        }
+    }
+
+    #[test]
+    fn the_window_ends_as_soon_as_either_clock_says_so() {
+        let receiver = receiver(SETTINGS, "boot");
+        let doubt = receiver.doubt(Duration::ZERO, REQUEST);
+
+        for (uptime_ms, wall_ms, left) in [
+            (59_999, 0, Ok(Duration::from_millis(1))),
+            (60_000, 0, Err(NoRetry::WindowOver)), // the wall clock was set back
+            (0, 60_000, Err(NoRetry::WindowOver)), // the machine was paused
+        ] {
+            assert_eq!(
+                receiver.time_left(doubt, Moment { uptime_ms, wall_ms }),
+                left
+            );
+        }
+    }
+}

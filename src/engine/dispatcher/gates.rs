@@ -390,3 +390,6 @@ fn within_limits(
     let is_admitted = limiter.admit(waiting.id, counted, planner.rules.policy.settings())?;
     Ok(Decision::recorded_if(!is_admitted))
 }
+
+#[cfg(test)]
+mod tests;

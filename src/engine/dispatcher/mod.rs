@@ -228,3 +228,6 @@ impl Dispatcher {
         }
     }
 }
+
+#[cfg(test)]
+pub(crate) mod tests;

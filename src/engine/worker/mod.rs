@@ -235,3 +235,6 @@ fn not_sent(kind: NotSentKind, reason: String) -> Outcome {
         proof: NotSentProof::before_the_request(),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -350,6 +350,7 @@ mod tests {
 
     use ureq::Agent;
     use ureq::unversioned::resolver::DefaultResolver;
+    use ureq::unversioned::transport::LazyBuffers;
 
     use super::*;
     use crate::net::client::tls::Tls;
@@ -451,6 +452,59 @@ mod tests {
         let there = std::thread::spawn(move || agent.post(&url).send("hello!").is_err());
         assert!(there.join().unwrap());
         assert_eq!(seen.load(Ordering::SeqCst), 1);
+    }
+
+    /// A transport that takes every write.
+    #[derive(Debug)]
+    struct Sink(LazyBuffers);
+
+    impl Transport for Sink {
+        fn buffers(&mut self) -> &mut dyn Buffers {
+            &mut self.0
+        }
+
+        fn transmit_output(&mut self, _: usize, _: NextTimeout) -> Result<(), Error> {
+            Ok(())
+        }
+
+        fn await_input(&mut self, _: NextTimeout) -> Result<bool, Error> {
+            Ok(false)
+        }
+
+        fn is_open(&mut self) -> bool {
+            true
+        }
+    }
+
+    /// Whether the guard lets one byte through to the connection with this id.
+    fn may_write_to(id: u64) -> bool {
+        let inner = Box::new(Sink(LazyBuffers::new(1, 1)));
+        Guarded { inner, id }
+            .transmit_output(1, NextTimeout::default())
+            .is_ok()
+    }
+
+    /// `Guard::connect` refuses a new connection first, but never sees one from the pool.
+    #[test]
+    fn a_request_that_has_begun_is_not_written_to_a_second_connection() {
+        let call = begin();
+
+        assert_eq!([1, 2, 1].map(may_write_to), [true, false, true]);
+        assert_eq!(call.record().attempted, 2);
+    }
+
+    #[test]
+    fn the_deadline_stops_the_first_byte_and_no_later_one() {
+        let call = begin();
+        call.begin_before(Some(clock::mono()));
+        assert!(!may_write_to(1));
+        assert!(call.record().too_late && call.record().attempted == 0);
+        drop(call);
+
+        let call = begin();
+        assert!(may_write_to(1));
+        call.begin_before(Some(clock::mono()));
+        assert!(may_write_to(1));
     }
 
     #[test]

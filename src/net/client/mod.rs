@@ -481,3 +481,6 @@ fn read_proxy(text: &str) -> Result<Proxy, String> {
         _ => Err(invalid()),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -498,3 +498,6 @@ fn message(row: &db::NamedRow<'_>) -> rusqlite::Result<Message> {
         expires_at_ms, created_at_ms, traceparent
     })
 }
+
+#[cfg(test)]
+pub(crate) mod tests;

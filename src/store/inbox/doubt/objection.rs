@@ -211,3 +211,6 @@ impl fmt::Display for Objection {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;
