@@ -9,6 +9,7 @@ use crate::jobs::{EnqueueJob, PreviewJob, PreviewListJob, RemoveJob, SendJob};
 use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::enqueue::PreviewEnqueue;
+use crate::operations::messages::other_sources::FindInOtherSources;
 use crate::operations::{
     AddOptOuts, AddSourceTable, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check,
     CreateLogin, Enqueue, ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys,
@@ -47,7 +48,7 @@ requests! {
     Reassign ImportKeys SwitchAllServers FollowSource
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
-    MarkHandled NoteUnused Replace WhyStopped
+    MarkHandled NoteUnused Replace WhyStopped FindInOtherSources
     EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob
 }
 

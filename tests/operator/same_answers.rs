@@ -122,13 +122,14 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 26] = [
+const COMMANDS_ALONE: [&str; 27] = [
     "why_stopped",
     "note_unused",
     "enqueue_job",
     "preview_job",
     "preview_list_job",
     "replace",
+    "find_in_other_sources",
     "send_job",
     "remove_job",
     "change_new_job",

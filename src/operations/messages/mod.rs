@@ -19,6 +19,7 @@ pub(crate) mod known;
 pub(crate) mod lift;
 pub(crate) mod lines;
 pub(crate) mod named;
+pub(crate) mod other_sources;
 pub(crate) mod parked;
 pub(crate) mod queue;
 pub(crate) mod replace;

@@ -41,6 +41,7 @@ pub(crate) use self::connection::open_for_shell;
 pub use self::connection::{BUSY_TIMEOUT, Use, check_file, create, open};
 pub(crate) use self::connection::{
     FORMER_PAGE_BYTES, INBOX_PAGE_BYTES, OUTBOX_PAGE_BYTES, create_with_pages, is_writable,
+    stays_locked,
 };
 use self::connection::{open_unguarded, prepare_own};
 pub use self::error::{DbError, is_about_the_file, other};

@@ -1,8 +1,12 @@
 //! Which version of a key an action takes, and the warnings about a correction.
 
+use std::time::{Duration, Instant};
+
+use rusqlite::Connection;
+
 use super::branch::{Branch, INVALID, REJECTED};
 use super::{assert_has, on_terminal, run};
-use crate::support::{World, wait};
+use crate::support::{SOON, World, wait};
 
 #[test]
 fn an_id_sends_what_a_filter_skips() {
@@ -356,4 +360,41 @@ fn a_terminal_is_asked_before_a_corrected_message_is_resent() {
     assert_eq!(copies(), "0");
     assert_eq!(on_terminal(world, &format!("{resend} --yes"), "n").code, 0);
     assert_eq!(copies(), "1");
+}
+
+/// Gives the world an application's outbox, which has a message with this key.
+fn add_source(world: &World, name: &str, key: &str) -> Connection {
+    let path = world.path(&format!("{name}.db"));
+    let application = Connection::open(&path).unwrap();
+    application.busy_timeout(SOON).unwrap();
+    application.execute_batch("CREATE TABLE sale (id)").unwrap();
+    world.exits(0, &["source", "add", name, path.to_str().unwrap()]);
+
+    let insert = "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (?1, 'K', '01040000001', '{}')";
+    application.execute(insert, [key]).unwrap();
+    application
+}
+
+#[test]
+fn enqueue_waits_for_no_locked_source_and_warns_of_all_that_it_can_see() {
+    // So many that their timeouts cannot be mistaken for a busy machine.
+    const LOCKED: u32 = 6;
+    let world = World::new();
+    let locked = Vec::from_iter((0..LOCKED).map(|at| {
+        let key = if at == 0 { "sale" } else { "other" };
+        add_source(&world, &format!("locked{at}"), key)
+    }));
+    let _waiting = add_source(&world, "waiting", "sale");
+    assert_eq!(world.count("PENDING"), i64::from(LOCKED), "not the last");
+    for application in &locked {
+        application.execute_batch("BEGIN EXCLUSIVE").unwrap();
+    }
+
+    let begun = Instant::now();
+    let said = run(&world, 0, BY_HAND);
+    assert!(begun.elapsed() < Duration::from_secs(5) * LOCKED);
+    assert_has(
+        &said,
+        &["2 other sources: locked0 (PENDING), waiting (PENDING)"],
+    );
 }
