@@ -183,7 +183,9 @@ fn enqueue(
         return Err(Refusal::new(Kind::Usage, text));
     }
 
-    if tally.needs_reload && !context.has_mistakes() {
+    if dry_run && context.has_mistakes() {
+        errln!("{}", unproven(context));
+    } else if tally.needs_reload {
         errln!(
             "Warning: the settings have changed, and the agent still uses the old ones. Run `onceward reload`, and repeat this."
         );
@@ -199,6 +201,18 @@ fn enqueue(
     } else {
         Ok(())
     }
+}
+
+/// What a dry run has not shown, because the settings file has errors.
+fn unproven(context: &Context) -> String {
+    let result = if context.has_agent() {
+        "The result is for the running agent's older settings"
+    } else {
+        "A new message would be queued, but not sent, because the agent cannot start"
+    };
+    format!(
+        "Warning: the settings file has errors, so this dry run has not tested it, and shows no request. {result}. Fix the errors above, and repeat this."
+    )
 }
 
 fn from_flags(context: &Context, args: Args) -> Result<NewMessage, Refusal> {

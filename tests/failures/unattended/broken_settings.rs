@@ -113,3 +113,35 @@ fn without_an_agent_a_broken_section_is_not_blamed_on_the_message() {
     let command = "enqueue --kind K --key it --to 01020000001 --template ready";
     world.exits(78, &Vec::from_iter(command.split(' ')));
 }
+
+#[test]
+fn a_dry_run_says_that_it_has_not_tested_invalid_settings() {
+    let world = World::new();
+    let line = r#"{"dedup_key": "a", "kind": "K", "recipient": "01020000001", "payload": {}}"#;
+    world.write("lines", line);
+    let file = format!("enqueue --dry-run {}", world.path("lines").display());
+    let flags = "enqueue --dry-run --key a --kind K --to 01020000001 --payload {}";
+    let dry_runs = || [&file, flags].map(|line| world.exits(0, &Vec::from_iter(line.split(' '))));
+
+    let agent = world.start();
+    for said in dry_runs() {
+        assert!(!said.contains("has not tested"), "{said}");
+    }
+
+    world.configure("body = '{{ text'");
+    for said in dry_runs() {
+        assert!(
+            said.contains("has not tested it, and shows no request"),
+            "{said}"
+        );
+        assert!(
+            said.contains("the running agent's older settings"),
+            "{said}"
+        );
+    }
+
+    agent.stop();
+    for said in dry_runs() {
+        assert!(said.contains("the agent cannot start"), "{said}");
+    }
+}
