@@ -40,6 +40,8 @@ impl<'a> AgentStream<'a> {
         loop {
             match transfer(&mut self.stream) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+                // A command that handles a signal still needs the response.
+                Err(error) if error.kind() == ErrorKind::Interrupted => continue,
                 done => return done,
             }
 

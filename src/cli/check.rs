@@ -2,7 +2,11 @@
 
 use std::io::{IsTerminal, stdin};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
+
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
@@ -10,11 +14,15 @@ use super::{input, payload};
 use crate::config::Settings;
 use crate::model::transcript::Transcript;
 use crate::operations::health::check::Check;
-use crate::operations::health::first_contact::{AlimtalkTrial, BeginContact, Begun, Followed};
+use crate::operations::health::first_contact::{
+    AlimtalkTrial, BeginContact, Begun, FollowContact, Followed,
+};
 use crate::operations::verdicts::{Grade, Verdicts};
-use crate::operations::{Kind, Ledger, Refusal, TryAlerts};
+use crate::operations::{Kind, Ledger, Refusal, Show, TryAlerts};
 
 const FOLLOW_EVERY: Duration = Duration::from_millis(250);
+/// How often an interrupted check looks whether its message is ingested, and can be cancelled.
+const INGEST_POLLS: u32 = 20;
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -140,22 +148,13 @@ fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Resu
         }
     }
 
-    let Begun {
-        mut verdicts,
-        follow,
-    } = context.ask(request)?;
-    let mut rest = Followed::default();
-    if let Some(follow) = follow {
-        errln!("Waiting for the message and its report. This can take a few minutes.");
-        rest = loop {
-            match context.ask(&follow)? {
-                Some(rest) => break rest,
-                None => std::thread::sleep(FOLLOW_EVERY),
-            }
-        };
-    }
-    verdicts.verdicts.append(&mut rest.verdicts.verdicts);
-    let all = Followed { verdicts, ..rest };
+    let interrupt = Interrupt::listen()?;
+    let Begun { verdicts, follow } = context.ask(request)?;
+    let rest = match follow {
+        Some(follow) => wait_for_verdicts(context, &follow, &interrupt)?,
+        None => Followed::default(),
+    };
+    let all = rest.after(verdicts);
 
     if args.json {
         print::json(&all)?;
@@ -164,6 +163,84 @@ fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Resu
         all.transcript.iter().for_each(print_transcript);
     }
     fail_if_bad(&all.verdicts)
+}
+
+fn wait_for_verdicts(
+    context: &Context,
+    follow: &FollowContact,
+    interrupt: &Interrupt,
+) -> Result<Followed, Refusal> {
+    let id = &follow.message_id;
+    errln!("Waiting for the message {id} and its report. This can take a few minutes.");
+
+    loop {
+        if let Some(signal) = interrupt.signal() {
+            errln!("{}", abandon(context, follow));
+            signal_hook::low_level::emulate_default_handler(signal)?;
+        }
+
+        match context.ask(follow) {
+            Ok(Some(rest)) => return Ok(rest),
+            Ok(None) => std::thread::sleep(FOLLOW_EVERY),
+            Err(refusal) => {
+                errln!("{}", abandon(context, follow));
+                return Err(refusal);
+            }
+        }
+    }
+}
+
+/// Cancels the message of a check that ends early, because whoever repeats the check would
+/// otherwise send two. Returns what became of the message.
+fn abandon(context: &Context, follow: &FollowContact) -> String {
+    let id = &follow.message_id;
+    let show = Show {
+        message: id.clone(),
+        ..Show::default()
+    };
+    for _ in 0..INGEST_POLLS {
+        if !context
+            .ask(&show)
+            .is_ok_and(|story| story.message.in_outbox)
+        {
+            break;
+        }
+        std::thread::sleep(FOLLOW_EVERY);
+    }
+
+    let why = match context.ask(&follow.cancellation()) {
+        Ok(result) => match result.refused.into_iter().next() {
+            Some(refused) => refused.why,
+            None => return format!("The test message {id} is cancelled."),
+        },
+        Err(refusal) => refusal.text,
+    };
+    format!(
+        "The test message {id} is not cancelled: {why}. See `onceward show {id}` before you send another."
+    )
+}
+
+/// The first signal that asks the command to end. A second one ends it at once.
+struct Interrupt(Arc<AtomicUsize>);
+
+impl Interrupt {
+    fn listen() -> std::io::Result<Self> {
+        let received = Arc::new(AtomicUsize::new(0));
+        let is_second = Arc::new(AtomicBool::new(false));
+        for signal in [SIGTERM, SIGINT, SIGHUP] {
+            signal_hook::flag::register_conditional_default(signal, is_second.clone())?;
+            signal_hook::flag::register(signal, is_second.clone())?;
+            signal_hook::flag::register_usize(signal, received.clone(), signal as usize)?;
+        }
+        Ok(Self(received))
+    }
+
+    fn signal(&self) -> Option<i32> {
+        match self.0.load(Ordering::SeqCst) {
+            0 => None,
+            signal => Some(signal as i32),
+        }
+    }
 }
 
 fn print_transcript(transcript: &Transcript) {

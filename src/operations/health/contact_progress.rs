@@ -15,6 +15,7 @@ use crate::store::inbox::{Attempt, KeptReport, Record};
 /// How long a report may take, on top of the interval at which it is polled.
 const REPORT_WAIT: Duration = Duration::from_secs(90);
 
+pub(super) const LOGIN: &str = "login";
 const SENDER: &str = "sender number";
 const ALIMTALK: &str = "alimtalk";
 const ACCEPTANCE: &str = "acceptance";
@@ -59,6 +60,43 @@ impl Progress<'_> {
             .chain(of_reports)
             .find(|(code, _)| *code == Some(ReasonCode::InvalidSender))?;
         why
+    }
+
+    /// Adds a verdict if the message has shown what the probe could not: the vendor refuses the
+    /// credentials.
+    pub(super) fn judge_login(&self, verdicts: &mut Verdicts) {
+        let is_denied = self.attempts.last().is_some_and(|attempt| {
+            attempt.http_status == Some(401)
+                || attempt.reason_code == Some(ReasonCode::AccessDenied)
+        });
+        if is_denied && self.record.status != Status::Sent {
+            let text = "the vendor is reachable, but denied access for the message. Check the credentials and their permissions";
+            verdicts.add(Grade::Bad, LOGIN, text);
+        }
+    }
+
+    /// What to do about a response that an HTTP destination's rules do not decide.
+    fn advice_on_response(&self) -> Option<String> {
+        let attempt = self.attempts.last()?;
+        let status = attempt.http_status?;
+        let has_rules = self.destination.capabilities().reveals_exchange;
+        if !has_rules || attempt.reason_code != Some(ReasonCode::UnclearResponse) {
+            return None;
+        }
+
+        let rule = match status {
+            200..=299 => {
+                "Add the vendor's response to the rule `accepted` or `rejected`, by its documentation".to_owned()
+            }
+            400..=499 => format!(
+                "If the vendor documents that it has done nothing after a {status}, add that status to a rule: `rejected` if it is about the message, `denied` if it is about the account, or `not_sent` if a retry can succeed. A written rule replaces its default"
+            ),
+            500.. => return Some("Ask the vendor what became of the message".to_owned()),
+            _ => return None,
+        };
+        Some(format!(
+            "{rule}. See \"Response rules\" in docs/administrators/http.md"
+        ))
     }
 
     /// Judges either the sender number or the Kakao channel, because one message proves only one.
@@ -125,18 +163,22 @@ impl Progress<'_> {
                 Grade::Warning,
                 "not tested, because the sender was refused".to_owned(),
             ),
-            Status::Error => (
-                Grade::Bad,
-                format!(
-                    "the outcome is unknown: {why}. Check `url` and `timeout`, and see `onceward show`"
-                ),
-            ),
-            _ if self.record.doubt.is_some() => (
-                Grade::Bad,
-                format!(
+            Status::Error => {
+                let advice = self.advice_on_response();
+                let advice = advice.as_deref().unwrap_or("Check `url` and `timeout`");
+                let text =
+                    format!("the outcome is unknown: {why}. {advice}, and see `onceward show`");
+                (Grade::Bad, text)
+            }
+            _ if self.record.doubt.is_some() => {
+                let mut text = format!(
                     "the outcome is unknown: {why}. It may be retried until its deadline; see `onceward show`"
-                ),
-            ),
+                );
+                if let Some(advice) = self.advice_on_response() {
+                    text += &format!(". {advice}");
+                }
+                (Grade::Bad, text)
+            }
             // Only a rejection advises another run. After an unknown outcome, it could charge twice.
             Status::Failed if !is_revealed && self.destination.capabilities().reveals_exchange => (
                 Grade::Bad,

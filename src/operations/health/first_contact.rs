@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::check::Check;
-use super::contact_progress::{Progress, REPORT};
+use super::contact_progress::{LOGIN, Progress, REPORT};
 use super::{check_account, doubtful_settings};
 use crate::adapters::contract::Finding;
 use crate::adapters::{self, TEST_CREDENTIALS};
@@ -34,7 +34,6 @@ use crate::store::inbox::{self, By, Did};
 /// How long after it is queued the message expires.
 const DEADLINE_MS: i64 = 120_000;
 
-const LOGIN: &str = "login";
 const BALANCE: &str = "balance";
 
 /// Logs in, and queues the message if that works.
@@ -111,7 +110,7 @@ pub(crate) struct Begun {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FollowContact {
-    message_id: String,
+    pub(crate) message_id: String,
     deadline_ms: i64,
     has_test_credentials: bool,
 }
@@ -123,6 +122,22 @@ pub(crate) struct Followed {
     pub(crate) verdicts: Verdicts,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) transcript: Option<Transcript>,
+}
+
+impl Followed {
+    /// Puts the verdicts of [`Begun`] in front. A verdict on the login replaces the probe's.
+    pub(crate) fn after(mut self, mut earlier: Verdicts) -> Self {
+        for later in self.verdicts.verdicts {
+            let mut all = earlier.verdicts.iter_mut();
+            match all.find(|one| one.what == LOGIN && later.what == LOGIN) {
+                Some(of_probe) => *of_probe = later,
+                None => earlier.verdicts.push(later),
+            }
+        }
+
+        self.verdicts = earlier;
+        self
+    }
 }
 
 impl BeginContact {
@@ -296,13 +311,7 @@ impl Request for FollowContact {
         if progress.record.status.is_waiting() && progress.record.doubt.is_none() {
             // It must not arrive some time after the check has failed. If it was claimed meanwhile,
             // it is followed further.
-            let cancel = Change {
-                action: Action::Cancel,
-                messages: vec![self.message_id.clone()],
-                note: Some("a test message that `check` could not send".into()),
-                ..Change::default()
-            };
-            if cancel.answer(operator, who)?.changed == 0 {
+            if self.cancellation().answer(operator, who)?.changed == 0 {
                 return Ok(None);
             }
         }
@@ -317,10 +326,21 @@ impl Request for FollowContact {
 }
 
 impl FollowContact {
+    /// The request that keeps the message from going after the check has ended.
+    pub(crate) fn cancellation(&self) -> Change {
+        Change {
+            action: Action::Cancel,
+            messages: vec![self.message_id.clone()],
+            note: Some("a test message that `check` could not send".into()),
+            ..Change::default()
+        }
+    }
+
     fn judge(&self, progress: &Progress<'_>, is_revealed: bool) -> Result<Verdicts, Refusal> {
         let mut verdicts = Verdicts::default();
         let vendor = adapters::build(progress.destination).map_err(Refusal::try_again)?;
 
+        progress.judge_login(&mut verdicts);
         progress.judge_senders(&mut verdicts);
         if progress.judge_acceptance(&mut verdicts, is_revealed) {
             if self.has_test_credentials {

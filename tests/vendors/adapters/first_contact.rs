@@ -1,5 +1,10 @@
 //! `check DESTINATION --send-to NUMBER`, and the codes that `check` asks a first user to report.
 
+use std::os::unix::process::ExitStatusExt;
+use std::process::Stdio;
+
+use rustix::process::{Pid, Signal, kill_process};
+
 use super::*;
 use crate::support::Done;
 
@@ -304,4 +309,87 @@ fn an_unlisted_code_stays_unknown_and_is_counted() {
         let done = world.command(&["check"]);
         assert!(done.out.contains("1999 in 2 responses"), "{}", done.text());
     });
+}
+
+const TO_GATEWAY: [&str; 6] = ["check", "gateway", "--send-to", NUMBER, "--yes", "--json"];
+
+#[test]
+fn a_response_without_a_rule_advises_a_rule_and_a_lost_one_does_not() {
+    let world = World::new();
+    let _agent = world.start();
+
+    for (fault, advice, is_answered) in [
+        ("status=402", "after a 402, add that status to a rule", true),
+        ("status=409", "after a 409, add that status to a rule", true),
+        ("status=500", "Ask the vendor", true),
+        ("reset", "Check `url` and `timeout`", false),
+    ] {
+        world.faults(&[fault]);
+        let said = world.exits(1, &TO_GATEWAY);
+        assert!(said.contains(advice), "{said}");
+        assert_eq!(said.contains("`timeout`"), !is_answered, "{said}");
+    }
+}
+
+#[test]
+fn the_login_is_not_ok_if_the_message_is_denied() {
+    for (rules, fault, expected) in [
+        ("", "status=401", "bad"),
+        ("denied = { status = [403] }", "status=403", "bad"),
+        (
+            "rejected = { status = [401] }\nnot_sent = { status = [429] }",
+            "status=401",
+            "bad",
+        ),
+        ("", "status=400", "ok"),
+    ] {
+        let world = World::with(&format!("auth.bearer = 'file:password'\n{rules}"));
+        world.faults(&[fault]);
+        let _agent = world.start();
+
+        let done = world.command(&TO_GATEWAY);
+        assert_eq!(grade(&done, "login").as_deref(), Some(expected), "{fault}");
+        assert_eq!(done.out.matches("\"login\"").count(), 1, "{}", done.out);
+    }
+}
+
+/// Runs the check until `is_ready`, and then sends it a signal. Returns what it has said.
+fn interrupt(world: &World, signal: Signal, is_ready: impl Fn() -> bool) -> String {
+    let mut command = world.program(&TO_GATEWAY);
+    let child = command.stderr(Stdio::piped()).spawn().unwrap();
+    wait("the vendor has the request", is_ready);
+    kill_process(Pid::from_child(&child), signal).unwrap();
+
+    let output = child.wait_with_output().unwrap();
+    assert_eq!(output.status.signal(), Some(signal.as_raw()));
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn an_interrupted_check_cancels_its_waiting_message() {
+    for signal in [Signal::INT, Signal::TERM, Signal::HUP] {
+        let world = World::new();
+        world.faults(&["status=429,retry_after=100"]);
+        let _agent = world.start();
+
+        let is_throttled = || world.rows("inbox", "SELECT outcome FROM attempt") == "NOT_SENT";
+        let said = interrupt(&world, signal, is_throttled);
+
+        let id = world.rows("inbox", "SELECT message_id FROM inbox");
+        assert_eq!(world.status(&id), "CANCELLED");
+        assert!(said.contains(&format!("{id} is cancelled")), "{said}");
+    }
+}
+
+#[test]
+fn an_interrupted_check_names_a_message_that_is_in_flight() {
+    let world = World::with("timeout = '5m'");
+    world.faults(&["hang"]);
+    let _agent = world.start();
+
+    let has_arrived = || world.vendor.ledger().totals().arrived == 1;
+    let said = interrupt(&world, Signal::INT, has_arrived);
+
+    let id = world.rows("inbox", "SELECT message_id FROM inbox");
+    assert!(said.contains(&format!("{id} is not cancelled")), "{said}");
 }
