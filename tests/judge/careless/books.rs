@@ -7,6 +7,9 @@ use onceward_sandbox::Sandbox;
 
 use crate::support::{World, rows_as_text};
 
+/// How the text of a declined charge begins.
+const CHARGE: &str = "charge";
+
 /// What becomes of an event's original.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Fate {
@@ -21,6 +24,8 @@ pub enum Fate {
     Unverifiable,
     /// It names the fallback as its destination. Only a long outage inserts one.
     Named,
+    /// It is a charge that is declined, and that the application then collects by itself.
+    Declined,
 }
 
 impl Fate {
@@ -63,6 +68,7 @@ impl Event {
 
     pub fn text(&self, version: Version) -> String {
         match version {
+            _ if self.fate == Fate::Declined => format!("{CHARGE} for {}", self.key()),
             Version::Original => self.key(),
             Version::Correction => format!("{}, corrected", self.key()),
         }
@@ -107,10 +113,10 @@ fn count(world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
             let text = match id.strip_prefix("unverifiable-") {
                 Some(number) => format!("event:{number}"),
                 None => {
-                    vendor.last_request(&id).expect("a request").fields()["messages"][0]["text"]
-                        .as_str()
-                        .expect("a text")
-                        .to_owned()
+                    let fields = vendor.last_request(&id).expect("a request").fields();
+                    let of_charge = fields["text"].as_str();
+                    let text = of_charge.or(fields["messages"][0]["text"].as_str());
+                    text.expect("a text").to_owned()
                 }
             };
             // All versions of a reminder are one event.
@@ -211,6 +217,9 @@ impl Books {
             Vec::from_iter(self.noted.iter().cloned()),
         );
         for (text, count) in &texts {
+            if text.starts_with(CHARGE) {
+                found.push(format!("the declined {text} was made after all"));
+            }
             if count.delivered > 1 + self.excused.get(text).copied().unwrap_or(0) {
                 found.push(format!(
                     "{text} reached its customer {} times",

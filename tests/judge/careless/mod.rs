@@ -3,7 +3,8 @@
 //!
 //! A round shuffles everyday decisions with updates of a list, backups, restores, moves, renames,
 //! failovers and kills. Afterwards the vendors' own records must show that no customer got a text
-//! twice or after it was stopped, and every event that a surviving file knew must be accounted for.
+//! twice or after it was stopped, and that no declined card was charged again. Every event that a
+//! surviving file knew must be accounted for.
 
 mod books;
 mod corrections;
@@ -29,6 +30,7 @@ const FAULTS: &[&str] = &[
     "id=undelivered*,report=3041",
     "id=rejected*,code=2000",
     "id=lost*,reset",
+    "id=declined*,status=400",
 ];
 
 type Scene = (&'static str, fn(&mut Branch));
@@ -77,6 +79,8 @@ pub struct Branch {
     repository: Option<Repository>,
     /// Whether the application's own database is a source yet.
     has_shop: bool,
+    /// False for an earlier release, which has no `bulk_resend`.
+    has_charges: bool,
     clinic: followed::Clinic,
     sheet: reminders::Sheet,
 }
@@ -141,7 +145,21 @@ impl Branch {
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
         let route = "[[route]]\nkind = 'ORDER'\ndestination = 'first'\nfallback = 'second'\nfallback_after = '1s'
                      [[route]]\nkind = 'NOTICE'\ndestination = 'gateway'\non_conflict = 'keep_first'\n[[route]]";
-        world.write("onceward.toml", &settings.replace("[[route]]", route));
+        let mut settings = settings.replace("[[route]]", route);
+
+        let has_charges = std::env::var_os("ONCEWARD_UNDER_TEST").is_none()
+            || world
+                .exits(0, &["resend", "--help"])
+                .contains("bulk_resend");
+        if has_charges {
+            let route = "[[route]]\nkind = 'CHARGE'\ndestination = 'charges'\n[[route]]";
+            settings = settings.replacen("[[route]]", route, 1);
+            settings += &format!(
+                "[[destination]]\nname = 'charges'\ntype = 'http'\nurl = 'http://{}/pay'\nbulk_resend = false\n",
+                world.vendor.address()
+            );
+        }
+        world.write("onceward.toml", &settings);
         world.faults(FAULTS);
         let clinic = followed::Clinic::new(&world);
         let has_key_column = dice.clone().bool();
@@ -156,6 +174,7 @@ impl Branch {
             backups: Vec::new(),
             repository: None,
             has_shop: false,
+            has_charges,
             sheet: reminders::Sheet::new(has_key_column),
         }
     }
@@ -259,6 +278,11 @@ impl Branch {
     }
 
     fn insert_events(&mut self) {
+        if self.has_charges {
+            let charge = self.books.add_event("outbox", Fate::Declined);
+            self.insert(&charge, Version::Original);
+        }
+
         for fate in Fate::ALL {
             let source = match self.dice.u8(..3) {
                 0 if self.has_shop => "shop",
@@ -300,10 +324,10 @@ impl Branch {
             "INSERT INTO {table} (dedup_key, kind, recipient, payload, message_id, not_before_ms, destination) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"
         );
         let payload = serde_json::json!({"text": event.text(version)}).to_string();
-        let kind = if event.fate == Fate::Unverifiable {
-            "NOTICE"
-        } else {
-            "ORDER"
+        let kind = match event.fate {
+            Fate::Unverifiable => "NOTICE",
+            Fate::Declined => "CHARGE",
+            _ => "ORDER",
         };
         let destination = (event.fate == Fate::Named).then_some("second");
         let not_before_ms =

@@ -235,15 +235,17 @@ impl Branch {
     }
 
     pub fn rename(&mut self) {
-        let settings = std::fs::read_to_string(self.world.path("onceward.toml")).expect("readable");
-        let (old, new) = if settings.contains("'first'") {
-            ("'first'", "'primary'")
-        } else {
-            ("'primary'", "'first'")
-        };
+        let mut settings =
+            std::fs::read_to_string(self.world.path("onceward.toml")).expect("readable");
+        for [one, other] in [["'first'", "'primary'"], ["'charges'", "'cards'"]] {
+            settings = if settings.contains(one) {
+                settings.replace(one, other)
+            } else {
+                settings.replace(other, one)
+            };
+        }
         self.stop();
-        self.world
-            .write("onceward.toml", &settings.replace(old, new));
+        self.world.write("onceward.toml", &settings);
         self.start();
     }
 
