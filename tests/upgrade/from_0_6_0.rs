@@ -20,7 +20,11 @@ fn id_of(world: &World, condition: &str) -> String {
 
 #[test]
 fn every_row_survives_and_only_the_waiting_messages_are_sent() {
-    let world = world_with_mirror(RELEASE);
+    send_the_waiting_messages(RELEASE);
+}
+
+pub fn send_the_waiting_messages(release: &str) {
+    let world = world_with_mirror(release);
     let contents = || {
         [
             "SELECT message_id, status, reason, payload, not_before_ms FROM inbox WHERE message_id NOT GLOB '*new' ORDER BY id",
@@ -67,21 +71,28 @@ fn its_replaced_versions_stay_replaced() {
     assert_eq!(world.rows("inbox", VERSIONS), before);
 }
 
-#[test]
-#[ignore = "needs sqlite3"]
+/// A world that also has the release's job files, and their database `store.db`.
 #[expect(clippy::disallowed_methods, reason = "nothing has the fixture open")]
-fn its_job_files_go_on() {
-    let world = world_with_mirror(RELEASE);
+pub fn world_with_job_files(release: &str) -> World {
+    let world = world_with_mirror(release);
     let store = world.path("store.db");
-    std::fs::copy(folder(RELEASE).join("store.db"), &store).unwrap();
+    std::fs::copy(folder(release).join("store.db"), &store).unwrap();
     std::fs::create_dir(world.path("jobs")).unwrap();
     for name in ["jobs/ready.sql", "jobs/visits.sql"] {
-        let text = std::fs::read_to_string(folder(RELEASE).join(name)).unwrap();
+        let text = std::fs::read_to_string(folder(release).join(name)).unwrap();
         world.write(
             name,
             &text.replace("/srv/store.db", store.to_str().unwrap()),
         );
     }
+    world
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn its_job_files_go_on() {
+    let world = world_with_job_files(RELEASE);
+    let store = world.path("store.db");
     let new_messages = |job: &str| {
         let report: Value = serde_json::from_str(&run(&world, &["job", job, "--json"])).unwrap();
         report["new"].as_u64().unwrap()

@@ -12,4 +12,5 @@ include!("release_0_3_0.rs");
 include!("release_0_4_0.rs");
 include!("release_0_5_0.rs");
 include!("release_0_6_0.rs");
+include!("release_0_7_0.rs");
 include!("unreleased.rs");
