@@ -50,7 +50,7 @@ fn has_lost_letters(text: &str) -> bool {
 
 /// Whether part of a text is UTF-8 that was read as Western text. Only the lead bytes of Latin and
 /// East Asian letters count, because `É®` and `ß…` are valid UTF-8 too.
-fn has_part_read_as_western(text: &str) -> bool {
+pub(crate) fn has_part_read_as_western(text: &str) -> bool {
     let mut parts = text.split(|c: char| c.is_ascii() || ('가'..='힣').contains(&c));
     parts.any(|part| {
         part.starts_with(|c| matches!(c, 'Â'..='Å' | 'à'..='ï')) && is_read_as_western(part)

@@ -18,19 +18,32 @@ use crate::spreadsheet::table::exact::Format;
 
 const YEAR_MS: i64 = 366 * 86_400_000;
 
-/// The command that prints a line for each message, or a table of reminders in its [`format`].
-/// `quoting` applies only to sqlite3.
-pub(super) fn query(file: &JobFile, quoting: Quoting) -> Result<Command, Refusal> {
-    let zone = Zone::of(&file.time_zone);
-    let mut command = match file.database.kind {
-        // Each of the two clients can talk to both servers.
-        DatabaseKind::Mariadb => mysql(find(&["mariadb", "mysql"])?, file, &zone),
-        DatabaseKind::Mysql => mysql(find(&["mysql", "mariadb"])?, file, &zone),
-        DatabaseKind::Postgresql => psql(find(&["psql"])?, file, &zone),
-        DatabaseKind::Sqlite => sqlite3(find(&["sqlite3"])?, file, &zone, quoting),
-    };
+/// The collation of a connection to MySQL or MariaDB, whose character set is always utf8mb4.
+#[derive(Clone, Copy)]
+pub(super) enum Collation {
+    /// The one that the client and the server have agreed on, if it belongs to utf8mb4.
+    OfConnection,
+    /// The server's default for utf8mb4.
+    Default,
+}
 
-    // MySQL 9 has no `source` command, so the query is the standard input.
+impl Collation {
+    /// The assignments for `SET`. A server that lacks the client's collation uses its own character
+    /// set, and `init_connect` can set another.
+    fn assignments(self) -> &'static str {
+        match self {
+            Self::OfConnection => {
+                "character_set_client = utf8mb4, character_set_results = utf8mb4, collation_connection = \
+                 IF(@@character_set_connection = 'utf8mb4', @@collation_connection, COLLATION(_utf8mb4''))"
+            }
+            Self::Default => "NAMES utf8mb4",
+        }
+    }
+}
+
+/// Gives the query to a client, which then prints a line for each message, or a table of reminders
+/// in its [`format`]. MySQL 9 has no `source` command, so the query is the standard input.
+fn with_query(mut command: Command, file: &JobFile) -> Result<Command, Refusal> {
     let input = in_memory(&file.sql).map_err(|error| {
         Refusal::new(
             Kind::Io,
@@ -61,8 +74,14 @@ pub(super) fn hint(file: &JobFile) -> Option<&'static str> {
     )
 }
 
-fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
+pub(super) fn mysql(file: &JobFile, collation: Collation) -> Result<Command, Refusal> {
     let database = &file.database;
+    // Each of the two clients can talk to both servers.
+    let program = match database.kind {
+        DatabaseKind::Mariadb => find(&["mariadb", "mysql"])?,
+        _ => find(&["mysql", "mariadb"])?,
+    };
+
     let mut command = Command::new(program);
     command.args([
         "--no-defaults",
@@ -70,11 +89,11 @@ fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
         "--default-character-set=utf8mb4",
         "--connect-timeout=30",
     ]);
-    // A server that lacks the client's collation uses its own character set, and `init_connect` can
-    // set another. GROUP_CONCAT would cut a text after 1,024 bytes.
+    // GROUP_CONCAT would cut a text after 1,024 bytes.
     command.arg(format!(
-        "--init-command=SET NAMES utf8mb4, time_zone = '{}', group_concat_max_len = 1048576",
-        zone.for_mysql()
+        "--init-command=SET {}, time_zone = '{}', group_concat_max_len = 1048576",
+        collation.assignments(),
+        zone_of(file)
     ));
     if file.reminders.is_none() {
         command.args(["--raw", "--skip-column-names"]);
@@ -98,12 +117,12 @@ fn mysql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     if let Some(password) = &database.password {
         command.env("MYSQL_PWD", password.reveal());
     }
-    command
+    with_query(command, file)
 }
 
-fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
+pub(super) fn psql(file: &JobFile) -> Result<Command, Refusal> {
     let database = &file.database;
-    let mut command = Command::new(program);
+    let mut command = Command::new(find(&["psql"])?);
     command.args([
         "--no-psqlrc",
         "--no-password",
@@ -122,7 +141,7 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
         ("PGDATESTYLE", "ISO, YMD"),
         ("PGCONNECT_TIMEOUT", "30"),
     ]);
-    command.env("PGTZ", zone.for_posix());
+    command.env("PGTZ", Zone::of(&file.time_zone).for_posix());
 
     command.env("PGDATABASE", &database.name);
     if let Some(host) = &database.host {
@@ -135,11 +154,11 @@ fn psql(program: PathBuf, file: &JobFile, zone: &Zone) -> Command {
     if let Some(password) = &database.password {
         command.env("PGPASSWORD", password.reveal());
     }
-    command
+    with_query(command, file)
 }
 
-fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone, quoting: Quoting) -> Command {
-    let mut command = Command::new(program);
+pub(super) fn sqlite3(file: &JobFile, quoting: Quoting) -> Result<Command, Refusal> {
+    let mut command = Command::new(find(&["sqlite3"])?);
     command.args([
         "-init",
         "/dev/null",
@@ -161,9 +180,9 @@ fn sqlite3(program: PathBuf, file: &JobFile, zone: &Zone, quoting: Quoting) -> C
         command.args(["-csv", "-header"]);
     }
 
-    command.env("TZ", zone.for_posix());
+    command.env("TZ", Zone::of(&file.time_zone).for_posix());
     command.arg(&file.database.name);
-    command
+    with_query(command, file)
 }
 
 /// The first of these programs that is on `PATH`.

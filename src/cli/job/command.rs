@@ -4,9 +4,9 @@ use std::io::IsTerminal;
 use std::path::Path;
 
 use super::file::{DEFAULT_OVERDUE, DatabaseKind, JobFile};
-use super::{Job, begin_run, client, name, quoting, run_command, unit};
+use super::{Job, begin_run, charset, client, name, quoting, run_command, unit};
 use crate::cli::print::errln;
-use crate::jobs::{JobRun, Quoting};
+use crate::jobs::JobRun;
 use crate::lists::ListOptions;
 use crate::operations::Refusal;
 
@@ -89,12 +89,11 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
 }
 
 fn run_query(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
-    if file.database.kind == DatabaseKind::Sqlite {
-        return quoting::run(name, file);
+    match file.database.kind {
+        DatabaseKind::Mariadb | DatabaseKind::Mysql => charset::run(name, file),
+        DatabaseKind::Postgresql => Ok(run_command(name, file.overdue, client::psql(file)?)),
+        DatabaseKind::Sqlite => quoting::run(name, file),
     }
-
-    let query = client::query(file, Quoting::Strict)?;
-    Ok(run_command(name, file.overdue, query))
 }
 
 /// Records a failed run, because a timer's output alerts nobody.

@@ -11,6 +11,7 @@
 //! - The program runs before `Context::load`, where root switches to the agent's user.
 //! - Only a dry run and `--json` show texts or names, because a journal keeps what a run prints.
 
+mod charset;
 mod client;
 mod client_error;
 pub(super) mod command;

@@ -3,7 +3,7 @@
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 
-use super::mysql::Flavour;
+use super::mysql::{Flavour, MySql};
 use super::shop::{Shop, job_file};
 
 #[test]
@@ -26,6 +26,79 @@ fn a_server_that_sets_another_character_set_does_not_change_the_text() {
     shop.add_job("shipped", &file, &database);
 
     shop.sends_the_first_order_once();
+}
+
+/// The manual's job, with a join that needs the connection's collation to be the column's.
+fn add_job_that_joins_a_cast(shop: &Shop, database: &MySql, collation: &str) {
+    database.sql(&format!(
+        "CREATE TABLE notes (reference VARCHAR(9) COLLATE {collation});
+         INSERT INTO notes VALUES ('1'), ('4');
+         GRANT SELECT ON shop.notes TO onceward_job@'127.0.0.1'"
+    ));
+    let join = "FROM orders JOIN notes ON reference = CAST(id AS CHAR)";
+    let file = job_file("2.").replace("FROM orders", join);
+    shop.add_job("shipped", &file, database);
+}
+
+#[test]
+#[ignore = "needs MariaDB, MySQL 8 and MySQL 9"]
+fn a_connection_keeps_the_utf8mb4_collation_that_the_server_gave_it() {
+    for flavour in [Flavour::MariaDb, Flavour::MySql8, Flavour::MySql9] {
+        let (shop, database) = Shop::on(flavour);
+        database.sql("SET GLOBAL init_connect = 'SET collation_connection = utf8mb4_unicode_ci'");
+        add_job_that_joins_a_cast(&shop, &database, "utf8mb4_unicode_ci");
+        shop.sends_the_first_order_once();
+
+        // The results must be UTF-8 even if only they have another character set.
+        database.sql(
+            "SET GLOBAL init_connect =
+               'SET collation_connection = utf8mb4_unicode_ci, character_set_results = latin1'",
+        );
+        shop.repeats_nothing();
+    }
+}
+
+#[test]
+#[ignore = "needs MariaDB and MySQL 8"]
+fn mariadbs_client_joins_with_mysqls_default_collation() {
+    let (_, database) = Shop::on(Flavour::MySql8);
+    let shop = Shop::new(&Flavour::MariaDb.client());
+    add_job_that_joins_a_cast(&shop, &database, "utf8mb4_0900_ai_ci");
+
+    shop.sends_the_first_order_once();
+    let status = shop.world.command(&["status", "--json"]).out;
+    assert!(!status.contains("ERROR_OUTPUT"), "{status}");
+}
+
+#[test]
+#[ignore = "needs MariaDB, MySQL 8 and MySQL 9"]
+fn utf8_in_latin1_columns_is_mended_by_the_line_that_the_error_names() {
+    const LINE: &str = "SET NAMES latin1;";
+
+    for flavour in [Flavour::MariaDb, Flavour::MySql8, Flavour::MySql9] {
+        let (shop, database) = Shop::on(flavour);
+        database.sql("SET GLOBAL init_connect = 'SET NAMES latin1'");
+        let said = shop.job(0, &["shipped", "--dry-run"]);
+        assert!(said.contains("김하늘") && !said.contains(LINE), "{said}");
+
+        database.sql(
+            "ALTER TABLE orders MODIFY name VARBINARY(40);
+             ALTER TABLE orders CONVERT TO CHARACTER SET latin1;
+             ALTER TABLE orders MODIFY name VARCHAR(40) CHARACTER SET latin1",
+        );
+        let said = shop.job(0, &["shipped"]);
+        assert!(said.contains("0 new") && said.contains(LINE), "{said}");
+
+        let with_literal = job_file("2.").replace("WHERE", "WHERE name <> '탈퇴' AND");
+        shop.add_job("shipped", &with_literal, &database);
+        let said = shop.job(1, &["shipped"]);
+        assert!(said.contains(LINE), "{said}");
+
+        let mended = with_literal.replace("*/\n", &format!("*/\n{LINE}\n"));
+        shop.add_job("shipped", &mended, &database);
+        shop.sends_the_first_order_once();
+        assert!(!shop.job(0, &["shipped"]).contains(LINE));
+    }
 }
 
 /// A script stands in for the client of MariaDB 11.4 and later.
