@@ -82,6 +82,8 @@ named_enum! {
         Expired = "EXPIRED",
         /// An update of a list has outdated messages that their customers may have.
         ToCall = "TO_CALL",
+        /// A destination's client certificate expires within a month, or has expired.
+        CertificateExpiring = "CERTIFICATE_EXPIRING",
         /// An account's balance is below `low_balance`.
         BalanceLow = "BALANCE_LOW",
         /// An account's balance cannot be fetched.
@@ -204,6 +206,7 @@ impl Problem {
                 | KindsWait
                 | FailingOver
                 | Late
+                | CertificateExpiring
                 | BalanceLow
                 | BalanceUnknown
                 | ReportsFailing

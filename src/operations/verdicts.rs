@@ -62,7 +62,7 @@ impl Verdicts {
         let (grade, what, text) = match problem.kind {
             SourceUnusable if self.has_bad(&format!("source {subject}")) => return,
             NotRunning | SourceDrift | ClockUntrusted | BalanceLow | BalanceUnknown
-            | SettingsInvalid => {
+            | CertificateExpiring | SettingsInvalid => {
                 return;
             }
             HtmlResponses if problem.severity == Severity::Critical => {

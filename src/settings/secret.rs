@@ -3,7 +3,7 @@
 //!
 //! # Invariants
 //!
-//! - **Every reference passes through [`Secrets::get_text`].** That is how all of them can be listed,
+//! - **Every reference passes through `Secrets::resolve`.** That is how all of them can be listed,
 //!   and how most commands load the settings without reading any.
 //! - **No error or debug output shows a secret.** An invalid reference is not quoted either,
 //!   because it may be the secret itself.
@@ -11,6 +11,7 @@
 
 use std::cell::RefCell;
 use std::fmt;
+use std::fs::File;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -18,8 +19,8 @@ use std::path::{Path, PathBuf};
 use ring::digest::{SHA256, digest};
 use toml::de::DeValue;
 
-use crate::base::text::invisible;
 use crate::base::text::lines::read_file;
+use crate::base::text::{invisible, limits};
 use crate::base::user;
 
 /// A value that is redacted in debug output. Empty if the settings were loaded without secrets.
@@ -90,6 +91,9 @@ pub(crate) enum Reference {
     Program(PathBuf),
 }
 
+/// Reads a file as text or as bytes.
+type Reader<T> = fn(&Path) -> std::io::Result<T>;
+
 pub(crate) const PLACES: &str =
     "must be a reference to a secret: \"credential:NAME\" (systemd), \"file:PATH\" or \"env:NAME\"";
 
@@ -110,17 +114,25 @@ impl Secrets<'_> {
         self,
         check: impl Fn(&str) -> Result<(), String>,
     ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
-        self.get_text(move |text| {
+        self.resolve(read_file, move |text| {
             let line = one_line(text)?;
             check(&line).map_err(|error| invisible::explain(error, &line))?;
             Ok(line)
         })
     }
 
-    /// Like [`Secrets::get`], for a secret of any number of lines. `parse` returns what to keep.
-    pub(crate) fn get_text(
+    /// Like [`Secrets::get`], for a secret in any format. `parse` returns what to keep.
+    pub(crate) fn get_bytes(
         self,
-        parse: impl Fn(String) -> Result<String, String>,
+        parse: impl Fn(Vec<u8>) -> Result<String, String>,
+    ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
+        self.resolve(|path| limits::SETTINGS_FILE.read(File::open(path)?), parse)
+    }
+
+    fn resolve<T: From<String>>(
+        self,
+        read: Reader<T>,
+        parse: impl Fn(T) -> Result<String, String>,
     ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
         move |value| {
             let place = value.as_str().and_then(place).ok_or(PLACES)?;
@@ -136,8 +148,8 @@ impl Secrets<'_> {
 
             let resolve = || {
                 let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
-                let text = self.fetch(place, credentials.as_deref().map(Path::new))?;
-                parse(text).map(Secret)
+                let content = self.fetch(place, credentials.as_deref().map(Path::new), read)?;
+                parse(content).map(Secret)
             };
             resolve().map_err(|what: String| format!("({}:{}) {what}", kind, name))
         }
@@ -156,11 +168,12 @@ impl Secrets<'_> {
         }
     }
 
-    fn fetch(
+    fn fetch<T: From<String>>(
         self,
         (kind, name): (&str, &str),
         credentials: Option<&Path>,
-    ) -> Result<String, String> {
+        read: Reader<T>,
+    ) -> Result<T, String> {
         match kind {
             "credential" => {
                 let Some(folder) = credentials else {
@@ -169,16 +182,18 @@ impl Secrets<'_> {
                     ));
                 };
                 let path = folder.join(name);
-                read_file(&path).map_err(|error| unreadable(&path, &error))
+                read(&path).map_err(|error| unreadable(&path, &error))
             }
-            "env" => std::env::var(name).map_err(|_| "is not set, or is not valid UTF-8".into()),
-            _ => self.read_private(&self.beside.join(name)),
+            "env" => std::env::var(name)
+                .map(T::from)
+                .map_err(|_| "is not set, or is not valid UTF-8".into()),
+            _ => self.read_private(&self.beside.join(name), read),
         }
     }
 
     /// Reads a file that only its owner may access. An error gives the whole remedy, so that
     /// mending the mode does not just reveal the wrong owner.
-    fn read_private(self, path: &Path) -> Result<String, String> {
+    fn read_private<T>(self, path: &Path, read: Reader<T>) -> Result<T, String> {
         let file = std::fs::metadata(path).map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied => format!(
                 "{}. The agent's user must be able to enter every folder above it, and must own the file",
@@ -209,7 +224,7 @@ impl Secrets<'_> {
             });
         }
 
-        read_file(path).map_err(|error| match remedy {
+        read(path).map_err(|error| match remedy {
             Some(remedy) if error.kind() == ErrorKind::PermissionDenied => remedy,
             _ => unreadable(path, &error),
         })
@@ -289,12 +304,14 @@ mod tests {
         let secrets = Secrets::new(Reading::All, Path::new("/"));
         let place = ("credential", "gateway");
         assert_eq!(
-            secrets.fetch(place, Some(folder.path())).as_deref(),
+            secrets
+                .fetch(place, Some(folder.path()), read_file)
+                .as_deref(),
             Ok("hunter2")
         );
         assert!(
             secrets
-                .fetch(place, None)
+                .fetch(place, None, read_file)
                 .expect_err("no service")
                 .contains("LoadCredential=gateway")
         );

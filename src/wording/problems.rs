@@ -293,6 +293,23 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
                 "명단이 바뀌었는데 이전 안내를 받았을 수 있습니다. 전화로 알린 뒤 ‘처리 완료’를 눌러 주세요."
             ),
         ),
+        CertificateExpiring if problem.severity == Severity::Critical => ask_admin(say!(
+            language,
+            "The certificate for {name} has expired",
+            "{name} 채널의 인증서가 만료되었습니다"
+        )),
+        CertificateExpiring => (
+            say!(
+                language,
+                "The certificate for {name} expires soon",
+                "{name} 채널의 인증서가 곧 만료됩니다"
+            ),
+            say!(
+                language,
+                "Sending stops unless it is renewed. {tell}",
+                "갱신하지 않으면 발송이 멈춥니다. {tell}"
+            ),
+        ),
         BalanceLow => (
             say!(
                 language,

@@ -8,13 +8,10 @@ use super::Http;
 use crate::adapters::contract::Finding;
 use crate::base::text::limits;
 use crate::net::client::Demand;
-use crate::net::client::certificate::{Chain, ClientCertificate, day, private_key};
+use crate::net::client::certificate::{Chain, ClientCertificate, ascii, private_key};
 use crate::settings::reader::Section;
 use crate::settings::secret::Secrets;
 use crate::settings::values::{path, unless_empty};
-
-/// How long before a certificate expires `check` warns.
-const WARNING_MS: i64 = 31 * 86_400_000;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct CertificateSettings {
@@ -26,7 +23,7 @@ pub(super) struct CertificateSettings {
 impl CertificateSettings {
     pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Option<Self> {
         let path = section.get("client_cert", "''", unless_empty(path(secrets.beside)));
-        let pem = secrets.get_text(|pem| private_key(&pem).map(|_| pem));
+        let pem = secrets.get_bytes(|pem| private_key(&pem).map(|_| ascii(&pem)));
         let key = section.get("client_key", "''", unless_empty(pem));
 
         if section.are_sound(&["client_cert", "client_key"]) {
@@ -52,14 +49,14 @@ impl CertificateSettings {
             }
         }
 
-        let key = key.and_then(|pem| private_key(pem.reveal()).ok());
+        let key = key.and_then(|pem| private_key(pem.reveal().as_bytes()).ok());
         let mut loaded = None;
         if let (Some(chain), Some(key)) = (chain, key) {
             loaded = ClientCertificate::new(chain, key);
             if loaded.is_none() {
                 section.problem(
                     "client_key",
-                    "does not belong to the first certificate in client_cert",
+                    "does not belong to the first certificate in client_cert, which must be your own",
                 );
             }
         }
@@ -70,7 +67,10 @@ impl CertificateSettings {
 
 fn read_chain(path: &Path) -> Result<Chain, String> {
     let bytes = File::open(path).and_then(|file| limits::SETTINGS_FILE.read(file));
-    Chain::parse(&bytes.map_err(|error| format!("cannot be read: {error}"))?)
+    let bytes = bytes.map_err(|error| {
+        format!("cannot be read: {error}; it must be the path of a PEM file, without `file:`")
+    })?;
+    Chain::parse(&bytes)
 }
 
 /// What a successful handshake leaves open. Some servers, such as nginx, complete every handshake,
@@ -102,18 +102,16 @@ pub(super) fn findings(http: &Http, demand: Demand, now_ms: i64) -> Vec<Finding>
         ));
     }
 
-    let is_soon = |ends_ms: &i64| ends_ms - now_ms < WARNING_MS;
-    if is_soon(&certificate.ends_ms()) {
-        findings.push(Finding::Warning(format!(
-            "the client certificate expires on {}. Renew both files, and run `onceward reload`",
-            day(certificate.ends_ms())
-        )));
+    if !http.client.was_asked_for_certificate() {
+        findings.push(Finding::Warning(
+            "the server did not ask for the client certificate, so it is never sent. Check `url`. \
+             A server that asks only for some paths must be set to ask in every TLS handshake"
+                .into(),
+        ));
     }
-    // The server may not need it, so this stops nothing.
-    if let Some(ends_ms) = certificate.issuers_end_ms().filter(is_soon) {
+    if let Some(warning) = certificate.expiry().warning(now_ms) {
         findings.push(Finding::Warning(format!(
-            "an intermediate certificate in `client_cert` is valid only until {}. Replace it",
-            day(ends_ms)
+            "{warning}. Renew it, and run `onceward reload`"
         )));
     }
 

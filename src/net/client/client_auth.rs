@@ -22,7 +22,7 @@ use ureq::unversioned::transport::{NextTimeout, TransportAdapter};
 use ureq::{Error, Timeout};
 
 use super::certificate::ClientCertificate;
-use super::guard;
+use super::{Client, guard};
 
 /// The longest wait for the server's verdict.
 const VERDICT_WAIT: Duration = Duration::from_secs(1);
@@ -60,6 +60,15 @@ pub(super) struct ClientAuth {
     pub(super) certificate: Option<ClientCertificate>,
     /// Whether new connections wait for the server's verdict.
     is_in_doubt: AtomicBool,
+    was_asked: AtomicBool,
+}
+
+impl Client {
+    /// Whether any server has asked this client for a certificate, such as that of a login.
+    pub(crate) fn was_asked_for_certificate(&self) -> bool {
+        let client_auth = &self.dialler.tls.client_auth;
+        client_auth.was_asked.load(Ordering::Relaxed)
+    }
 }
 
 impl ClientAuth {
@@ -67,6 +76,7 @@ impl ClientAuth {
         Self {
             certificate,
             is_in_doubt: false.into(),
+            was_asked: false.into(),
         }
     }
 
@@ -141,10 +151,11 @@ impl ResolvesClientCert for ClientAuth {
 
         let demand = match &self.certificate {
             None => Demand::Unanswered,
-            Some(ours) if issuers.is_empty() || ours.has_issuer_among(issuers) => Demand::Answered,
+            Some(ours) if issuers.is_empty() || ours.is_among(issuers) => Demand::Answered,
             Some(_) => Demand::OtherIssuers,
         };
         DEMAND.set(demand);
+        self.was_asked.store(true, Ordering::Relaxed);
 
         // The list of issuers is only a hint, so the server decides.
         Some(self.certificate.as_ref()?.certified.clone())

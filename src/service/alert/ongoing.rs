@@ -31,7 +31,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     let after = match problem.kind {
         NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait
         | FailingOver | Late | HtmlResponses | SourceDrift | RowsMissed | OptOutsInvalid
-        | BalanceLow => Duration::ZERO,
+        | CertificateExpiring | BalanceLow => Duration::ZERO,
         // In a crash loop, a run may deliver the alert and die before it has stored that.
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,

@@ -27,6 +27,7 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
         ToCall | NoResult | InputUnused => "onceward queue --trouble",
 
         Paused => "onceward resume",
+        CertificateExpiring => "onceward reload",
         NotRunning => "sudo systemctl start onceward",
         SourceUnusable => "onceward source list",
         AlertHookFailing => "onceward check --alerts",

@@ -177,6 +177,7 @@ impl Survey<'_> {
         for destination in &self.settings.destinations {
             let name = &destination.name;
             self.account(destination)?;
+            self.client_certificate(destination);
 
             let row = rows.iter().find(|row| row.name == *name);
             if let Some(why) = row.and_then(|row| row.reports.as_ref()) {
@@ -231,6 +232,23 @@ impl Survey<'_> {
             }
         }
         Ok(())
+    }
+
+    fn client_certificate(&mut self, destination: &DestinationSettings) {
+        let Some(expiry) = destination.capabilities().certificate_expiry else {
+            return;
+        };
+        let Some(warning) = expiry.warning(self.now_ms) else {
+            return;
+        };
+
+        let name = &destination.name;
+        let stops_sending = expiry.has_passed(self.now_ms) && destination.url.starts_with("https:");
+        let severity = if stops_sending { Critical } else { Warning };
+        let headline = format!("The client certificate of {name} must be renewed");
+        self.add(CertificateExpiring, severity, name, headline)
+            .because(warning)
+            .advise("Replace `client_cert` and `client_key`, and reload the agent");
     }
 
     fn overdue_results(&mut self, name: &str) -> rusqlite::Result<()> {

@@ -14,7 +14,7 @@ use super::{
     slowly,
 };
 use crate::postgres::Server;
-use crate::scripted_server::{self, Security, Step};
+use crate::scripted_server::{self, Authority, Security, Step};
 use crate::support::{World, programs};
 
 const BIZPPURIO: &str =
@@ -408,6 +408,15 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
                 .write("list.csv", "phone\n010-2000-0001\n010-2000-0002\n");
             scene.after(&[&send[..], &["--update"]].concat())
         }
+        CertificateExpiring => {
+            let world = World::new();
+            let (certificate, key) = Authority::new("Vendor", &world.path("ca.pem")).client(5);
+            world.write("client.pem", &format!("{certificate}{key}"));
+            std::fs::set_permissions(world.path("client.pem"), Permissions::from_mode(0o600))
+                .expect("set");
+            world.configure("client_cert = 'client.pem'\nclient_key = 'file:client.pem'");
+            Scene::start(world)
+        }
         BalanceLow => start(&format!("{SOLAPI}\nlow_balance = 1000000000")),
         BalanceUnknown => solapi_with("path=/cash,status=500"),
         VendorOptOutsFailing => solapi_with("path=/iam,status=500"),
@@ -600,6 +609,7 @@ fn verdict(kind: ProblemKind, action: &str) -> &str {
         SourceUnusable => "source shop",
         ClockUntrusted => "not synchronised",
         SettingsInvalid => "missing.pem",
+        CertificateExpiring => "certificate expires on",
         BalanceLow => "is low",
         BalanceUnknown => "responded to a query with HTTP 500",
         _ => action,

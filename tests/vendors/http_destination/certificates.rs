@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustls::version::{TLS12, TLS13};
 
 use super::{edit_settings, wait_for_status, wait_until_closed, world_for, write_secret};
-use crate::scripted_server::{Authority, Peer, Security, Seen};
+use crate::scripted_server::{Authority, Flaw, Peer, Security, Seen};
 use crate::support::{World, side_by_side, wait};
 
 const KEYS: &str = "ca_file = 'ca.pem'\nclient_cert = 'client.pem'\nclient_key = 'file:client.key'";
@@ -164,6 +164,8 @@ fn an_expiring_certificate_warns_and_an_expired_one_keeps_the_messages_until_its
             .exits(1, &["check", "gateway"])
             .contains("certificate expired on")
     );
+    let problem = r#"kind="CERTIFICATE_EXPIRING",subject="gateway",severity="critical""#;
+    assert!(world.exits(0, &["metrics"]).contains(problem));
     assert_eq!(
         (world.status(&second).as_str(), scene.server.requests()),
         ("PENDING", 1)
@@ -173,6 +175,57 @@ fn an_expiring_certificate_warns_and_an_expired_one_keeps_the_messages_until_its
     world.hurry("it is sent without a reload", || {
         world.status(&second) == "SENT"
     });
+}
+
+#[test]
+fn an_expiring_certificate_is_a_problem_with_an_alert_until_it_is_renewed() {
+    let alert = "[alert]\nlanguage = 'ko'\ncommand = ['/bin/sh', '-c', 'cat >> ALERTS']";
+    let scene = Scene::new(&TLS13, &format!("{KEYS}\n{alert}"));
+    let world = &scene.world;
+    edit_settings(world, "ALERTS", world.path("alerts").to_str().unwrap());
+    let alerts = || std::fs::read_to_string(world.path("alerts")).unwrap_or_default();
+    let is_a_problem = || {
+        let status = world.command(&["status", "--json"]);
+        status.out.contains("CERTIFICATE_EXPIRING")
+    };
+
+    scene.install(scene.authority.client(32));
+    let agent = world.start();
+    assert!(!is_a_problem());
+
+    world.skip(2 * DAY);
+    assert!(is_a_problem());
+    world.hurry("both alerts are raised", || {
+        agent.log().contains("certificate expires on") && alerts().contains("곧 만료됩니다")
+    });
+
+    scene.install(scene.authority.client(365));
+    assert!(is_a_problem(), "the agent still uses the old one");
+    world.exits(0, &["reload"]);
+    assert!(!is_a_problem());
+    world.hurry("its end is reported", || {
+        world.skip(Duration::from_secs(20));
+        alerts().contains("[해결] “gateway 채널의 인증서")
+    });
+}
+
+#[test]
+fn check_warns_if_no_server_asks_for_the_certificate() {
+    const WARNING: &str = "did not ask for the client certificate";
+    let scene = Scene::new(&TLS13, KEYS);
+    let world = &scene.world;
+    scene.install(scene.authority.client(365));
+    *scene.server.security.lock().unwrap() = Security::Tls(scene.authority.server(Flaw::None));
+    assert!(world.exits(0, &["check", "gateway"]).contains(WARNING));
+
+    // Only the login's server wants it.
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let demanding = Security::Tls(scene.authority.demanding(&[&TLS13]));
+    let _login = TlsServer::start(listener, demanding);
+    let login = format!("{KEYS}\nauth.login.url = 'https://{address}/token'");
+    edit_settings(world, KEYS, &login);
+    assert!(!world.exits(0, &["check", "gateway"]).contains(WARNING));
 }
 
 #[test]
@@ -193,6 +246,14 @@ fn unusable_files_are_named_without_quoting_the_key() {
         assert!(said.contains(why), "{said}");
         assert!(!said.contains(key.lines().nth(1).unwrap()), "{said}");
     }
+
+    let der = rcgen::KeyPair::from_pem(&key).unwrap().serialize_der();
+    std::fs::write(scene.world.path("client.key"), der).unwrap();
+    let said = scene.world.exits(1, &["check"]);
+    assert!(
+        said.contains("to PEM with `openssl pkey -inform der"),
+        "{said}"
+    );
 
     // One file from Windows that has both.
     let both = format!("\u{feff}{key}{certificate}").replace('\n', "\r\n");

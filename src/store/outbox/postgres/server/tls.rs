@@ -77,7 +77,7 @@ fn private_key(path: &Path) -> Result<Arc<dyn SigningKey>, String> {
         .ok()
         .or_else(|| PrivateKeyDer::try_from(bytes).ok());
     key.and_then(|key| ring::sign::any_supported_type(&key).ok()).ok_or_else(|| {
-        "is not an unencrypted RSA, P-256, P-384 or Ed25519 private key; `openssl pkey` removes a passphrase".into()
+        "is not an unencrypted RSA, P-256, P-384 or Ed25519 private key in PEM or DER format; `openssl pkey` removes a passphrase".into()
     })
 }
 
