@@ -111,6 +111,8 @@ named_enum! {
         DiskLow = "DISK_LOW",
         /// Another process keeps a database's write-ahead log from shrinking.
         WalBlocked = "WAL_BLOCKED",
+        /// The clock is not synchronised, and differs from another machine's by over ten minutes.
+        ClockDiffers = "CLOCK_DIFFERS",
         /// The clock may be wrong.
         ClockUntrusted = "CLOCK_UNTRUSTED",
         /// A destination is the mock vendor.
@@ -189,6 +191,9 @@ pub struct Problem {
     /// The destination that has taken over, for the page's own wording of FAILING_OVER.
     #[serde(skip)]
     pub(crate) fallback: Option<String>,
+    /// The size of the difference, for the page's own wording of CLOCK_DIFFERS.
+    #[serde(skip)]
+    pub(crate) difference_minutes: Option<u64>,
 }
 
 impl Problem {

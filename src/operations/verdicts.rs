@@ -110,6 +110,7 @@ impl Verdicts {
             EventWebhookFailing => (Grade::Warning, "event webhook".into(), explanation),
             OffsiteFailing | OffsiteOverdue => (Grade::Warning, "off-site copy".into(), whole),
             PeriodMissing => (Grade::Warning, "restore".into(), whole),
+            ClockDiffers => (Grade::Warning, "clock".into(), explanation),
             DiskLow => (Grade::Warning, "disk".into(), whole),
             WalBlocked => (Grade::Warning, subject.clone(), whole),
             // Listed last, with the other missing safety nets.

@@ -374,6 +374,21 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Another program is keeping the database open",
             "다른 프로그램이 데이터베이스를 계속 열어 두고 있습니다"
         )),
+        ClockDiffers => {
+            let gap = time_gap(language, problem.difference_minutes.unwrap_or(0));
+            (
+                say!(
+                    language,
+                    "The server's clock differs from another server's",
+                    "서버 시각이 외부 서버의 시각과 다릅니다"
+                ),
+                say!(
+                    language,
+                    "The difference is about {gap}, so scheduled messages may not go on time. The clock needs checking. {tell}",
+                    "약 {gap} 차이가 나서 예약 메시지가 제때 발송되지 않을 수 있습니다. 시각을 맞추도록 {tell}"
+                ),
+            )
+        }
         ClockUntrusted => ask_admin(say!(
             language,
             "The server's clock may be wrong",
@@ -440,6 +455,17 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
         )),
     };
     Explanation { title, advice }
+}
+
+/// A time of over ten minutes, in the unit that reads best.
+fn time_gap(language: Language, minutes: u64) -> String {
+    let hours = (minutes + 30) / 60;
+    let days = hours / 24;
+    match (minutes, hours) {
+        (..120, _) => say!(language, "{minutes} minutes", "{minutes}분"),
+        (_, ..48) => say!(language, "{hours} hours", "{hours}시간"),
+        _ => say!(language, "{days} days", "{days}일"),
+    }
 }
 
 /// The problem's reason as a sentence with a trailing space, or nothing.
@@ -518,6 +544,7 @@ mod tests {
             action: String::new(),
             command: String::new(),
             fallback: Some("1".into()),
+            difference_minutes: Some(540),
         }
     }
 

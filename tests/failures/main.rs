@@ -27,3 +27,4 @@ mod side_files;
 mod threads;
 mod unattended;
 mod unsynchronised;
+mod wrong_clock;

@@ -32,7 +32,7 @@ pub fn waits_for_the_clock(world: &World, id: &str) {
     assert_eq!(world.requests(id), 0);
 }
 
-fn is_trusted(world: &World) -> bool {
+pub fn is_trusted(world: &World) -> bool {
     run(world, &["metrics"]).contains("clock_trusted 1")
 }
 

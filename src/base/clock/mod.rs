@@ -5,6 +5,7 @@
 //! `docs/operators/offline.md`). The clock is trusted when the kernel reports that it is
 //! synchronised, when the clock of a database server or a vendor agrees, or after ten minutes
 //! without a jump. Each call of [`now`] detects jumps by comparing the wall clock with [`mono`].
+//! Steadiness does not count while a destination contradicts the clock (`witnesses.rs`).
 //!
 //! # Invariants
 //!
@@ -12,10 +13,12 @@
 //! - Waits are measured by [`mono`], which never jumps.
 //! - A clock that shows a time before this program was built is never trusted.
 
+mod fault;
 #[cfg(debug_assertions)]
 #[doc(hidden)]
 pub mod simulated;
 mod test_files;
+mod witnesses;
 mod zone;
 
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -25,8 +28,10 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 use rustix::time::{ClockId, clock_gettime};
 
+pub(crate) use self::fault::{Fault, when_to_try_again};
 use self::test_files::TestFile;
 pub(crate) use self::test_files::next_skip;
+pub(crate) use self::witnesses::{Difference, Role, Witnesses};
 pub(crate) use self::zone::zone_named;
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
@@ -44,7 +49,8 @@ pub struct Now {
     pub ms: i64,
     /// Whether the clock is trusted.
     pub trusted: bool,
-    /// When an untrusted clock becomes trusted unless it jumps, in UTC milliseconds.
+    /// When an untrusted clock becomes trusted unless it jumps, in UTC milliseconds. A clock that is
+    /// known to be wrong stays untrusted after that.
     pub trusted_from_ms: i64,
 }
 
@@ -149,6 +155,44 @@ pub fn compared(is_same: bool) {
     set_steady_for(if is_same { STEADY } else { Duration::ZERO });
     if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
         watch.agrees_with_another = is_same;
+        if is_same {
+            watch.witnesses.vouch();
+        }
+    }
+}
+
+/// Whether another machine's time agrees with ours.
+pub(crate) fn agrees_with(other_ms: i64) -> bool {
+    now().ms.abs_diff(other_ms) <= witnesses::TOLERANCE_MS
+}
+
+/// Records the time that another machine has just given.
+pub(crate) fn hear(server: &str, role: Role, other_ms: i64) {
+    if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
+        // A jump must be noted first, because it voids the earlier evidence.
+        let wall_ms = wall_ms();
+        watch.follow(mono(), wall_ms);
+        watch.witnesses.hear(server, role, wall_ms - other_ms);
+    }
+}
+
+/// The evidence of other machines, as of the last call of [`now`].
+pub(crate) fn witnesses() -> Witnesses {
+    #[cfg(debug_assertions)]
+    if simulated::now().is_some() {
+        return Witnesses::default();
+    }
+
+    match &*WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
+        Some(watch) => watch.witnesses.clone(),
+        None => Witnesses::default(),
+    }
+}
+
+/// Continues with the evidence that an earlier process has stored.
+pub(crate) fn set_witnesses(stored: Witnesses) {
+    if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
+        watch.witnesses = stored;
     }
 }
 
@@ -193,6 +237,7 @@ struct Watch {
     sync_status: Option<(Instant, bool)>,
     /// Whether another machine's clock has agreed since the last jump.
     agrees_with_another: bool,
+    witnesses: Witnesses,
 }
 
 impl Watch {
@@ -202,31 +247,47 @@ impl Watch {
             steady_since: mono,
             sync_status: None,
             agrees_with_another: false,
+            witnesses: Witnesses::default(),
         }
+    }
+
+    /// Records a reading of both clocks.
+    fn follow(&mut self, mono: Instant, wall_ms: i64) {
+        let (last_mono, last_wall_ms) = self.last;
+        let expected_ms =
+            last_wall_ms.saturating_add(ms(mono.saturating_duration_since(last_mono)));
+
+        let step_ms = wall_ms - expected_ms;
+        if step_ms.abs() > JUMP_MS {
+            self.steady_since = mono;
+            self.sync_status = None;
+            self.agrees_with_another = false;
+            self.witnesses.note_jump(step_ms);
+        }
+        self.last = (mono, wall_ms);
     }
 
     /// Records a reading of both clocks, and returns whether the wall clock is trusted.
     fn trusts(&mut self, mono: Instant, wall_ms: i64, is_synchronised: impl Fn() -> bool) -> bool {
-        let (last_mono, last_wall_ms) = self.last;
-        let expected_ms =
-            last_wall_ms.saturating_add(ms(mono.saturating_duration_since(last_mono)));
-        if (wall_ms - expected_ms).abs() > JUMP_MS {
-            self.steady_since = mono;
-            self.sync_status = None;
-            self.agrees_with_another = false;
-        }
-        self.last = (mono, wall_ms);
-
+        self.follow(mono, wall_ms);
         if wall_ms < built_ms() {
             return false;
         }
 
-        let steady_for = mono.saturating_duration_since(self.steady_since);
         let test_steady_ms = TestFile::Steady.value();
+        if test_steady_ms <= 0 && self.is_synchronised(mono, is_synchronised) {
+            self.witnesses.note_synchronised();
+            return true;
+        }
+        if self.witnesses.contradiction().is_some() {
+            return false;
+        }
+
+        let steady_for = mono.saturating_duration_since(self.steady_since);
         if test_steady_ms > 0 {
             return ms(steady_for) >= test_steady_ms;
         }
-        steady_for >= STEADY || self.is_synchronised(mono, is_synchronised)
+        steady_for >= STEADY
     }
 
     /// The kernel's synchronisation status, which is cached for a second.
@@ -300,6 +361,34 @@ mod tests {
         ] {
             let answer = watch.trusts(begin + passed, wall + ms(passed) + off_ms, || synchronised);
             assert_eq!(answer, trusted, "after {passed:?}, {off_ms} ms off");
+        }
+    }
+
+    #[test]
+    fn a_contradicted_clock_is_not_trusted_until_it_is_synchronised_or_set() {
+        let begin = Instant::now();
+        let wall = built_ms() + DAY_MS;
+        let wrong_ms = 9 * HOUR_MS;
+
+        for (off_ms, synchronised, trusted) in [
+            (wrong_ms, false, false),
+            (wrong_ms, true, true),
+            (0, false, true),
+        ] {
+            let mut watch = Watch::new(begin, wall);
+            watch.witnesses.hear("a", Role::Destination, 0);
+            watch.follow(begin, wall + wrong_ms);
+            for _ in 0..3 {
+                watch.witnesses.hear("a", Role::Destination, wrong_ms);
+            }
+
+            let mut trusts_after = |passed: Duration, off_ms, synchronised| {
+                watch.trusts(begin + passed, wall + ms(passed) + off_ms, || synchronised)
+            };
+            assert!(!trusts_after(STEADY, wrong_ms, false));
+            trusts_after(2 * STEADY, off_ms, synchronised);
+            assert_eq!(trusts_after(3 * STEADY, off_ms, false), trusted);
+            assert_eq!(watch.witnesses.differences().count() == 0, trusted);
         }
     }
 }

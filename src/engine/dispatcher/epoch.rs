@@ -4,12 +4,15 @@
 //! If a row was inserted in this epoch, its deadline was computed from the clock as it is set now.
 //! The time until that deadline is therefore right even if the clock is wrong, so the message need
 //! not wait until the clock is trusted (synchronised, or long steady).
+//!
+//! The clock's [`Witnesses`] are stored with the epoch, which tells the next process whether the
+//! clock has been rebooted or set since.
 
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::clock::{self, JUMP_MS, Now};
+use crate::base::clock::{self, JUMP_MS, Now, Witnesses};
 use crate::model::message::Class;
 use crate::store::inbox::{Turn, Waiting};
 
@@ -29,20 +32,29 @@ pub(super) struct Epoch {
     /// at a time before the program was built.
     is_suspect: bool,
     is_trusted: bool,
+    #[serde(default)]
+    witnesses: Witnesses,
 }
 
 impl Epoch {
-    /// At startup: loads the stored epoch, and tells the clock how long it has been steady.
+    /// At startup: loads the stored epoch, and tells the clock how long it has been steady, and what
+    /// other machines have said.
     pub(super) fn resume(stored: Option<&str>, now: Now, mono: Instant) -> Option<Self> {
         let epoch: Self = serde_json::from_str(stored?).ok()?;
+        let mut witnesses = epoch.witnesses.clone();
         if epoch.boot_id != clock::boot_id() {
+            witnesses.note_reboot();
+            clock::set_witnesses(witnesses);
             return None;
         }
 
-        if !epoch.has_jumped(now, mono) {
+        if epoch.has_jumped(now, mono) {
+            witnesses.note_jump(epoch.step_ms(now, mono));
+        } else {
             let age = Duration::from_millis(u64::try_from(now.ms - epoch.since_ms).unwrap_or(0));
             clock::set_steady_for(if epoch.is_trusted { clock::STEADY } else { age });
         }
+        clock::set_witnesses(witnesses);
         Some(epoch)
     }
 
@@ -53,9 +65,11 @@ impl Epoch {
         now: Now,
         mono: Instant,
     ) -> rusqlite::Result<Self> {
+        let witnesses = clock::witnesses();
         let epoch = match previous {
-            Some(epoch) if epoch.continues(now, mono) => Self {
+            Some(epoch) if epoch.continues(now, mono, &witnesses) => Self {
                 is_trusted: now.trusted,
+                witnesses,
                 ..epoch.clone()
             },
             _ => Self {
@@ -65,6 +79,7 @@ impl Epoch {
                 last_old_row: turn.last_row()?,
                 is_suspect: previous.is_some() || now.ms < clock::built_ms(),
                 is_trusted: now.trusted,
+                witnesses,
             },
         };
 
@@ -74,14 +89,20 @@ impl Epoch {
         Ok(epoch)
     }
 
-    /// An epoch ends when the clock jumps, or stops being trusted.
-    fn continues(&self, now: Now, mono: Instant) -> bool {
-        let has_lost_trust = self.is_trusted && !now.trusted;
+    /// An epoch ends when the clock jumps, or stops being trusted. A contradiction does not end it:
+    /// the ages of its messages are still right, and those that depend on nothing else must go on.
+    fn continues(&self, now: Now, mono: Instant, witnesses: &Witnesses) -> bool {
+        let has_lost_trust = self.is_trusted && !now.trusted && witnesses.contradiction().is_none();
         !self.has_jumped(now, mono) && !has_lost_trust
     }
 
     fn has_jumped(&self, now: Now, mono: Instant) -> bool {
-        (now.ms - clock::uptime_ms(mono) - self.offset_ms).abs() > JUMP_MS
+        self.step_ms(now, mono).abs() > JUMP_MS
+    }
+
+    /// By how much the clock has been set since the epoch began.
+    fn step_ms(&self, now: Now, mono: Instant) -> i64 {
+        now.ms - clock::uptime_ms(mono) - self.offset_ms
     }
 
     /// Whether the message was ingested in this epoch.
@@ -91,7 +112,8 @@ impl Epoch {
 
     /// Whether a due message may be sent although the clock is not trusted. It must be
     /// transactional, unexpired and inserted in this epoch.
-    /// If the epoch `is_suspect`, its lifetime must also be at most [`SHORT_LIFE`].
+    /// If the epoch `is_suspect` or the clock is contradicted, its lifetime must also be at most
+    /// [`SHORT_LIFE`].
     pub(super) fn vouches_for(&self, waiting: &Waiting, taken_at_ms: i64, now_ms: i64) -> bool {
         let message = &waiting.message;
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
@@ -102,10 +124,11 @@ impl Epoch {
 
         let lifetime_ms = deadline_ms.saturating_sub(message.created_at_ms);
         let cannot_wait = lifetime_ms <= clock::ms(SHORT_LIFE);
+        let is_suspect = self.is_suspect || self.witnesses.contradiction().is_some();
 
         message.class == Class::Transactional
             && saw_it_arrive
             && now_ms < deadline_ms
-            && (cannot_wait || !self.is_suspect)
+            && (cannot_wait || !is_suspect)
     }
 }

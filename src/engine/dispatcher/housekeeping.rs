@@ -76,6 +76,12 @@ impl Housekeeping {
         let turn = planner.turn;
         turn.check_can_record(&mut self.checked_schema)?;
 
+        // SQL compares the heartbeat with the wall clock, and would take the agent for dead.
+        let has_clock_changed = self.has_clock_changed(planner.mono, planner.now);
+        if has_clock_changed && let Some(next) = &mut self.next_heartbeat {
+            *next = planner.mono;
+        }
+
         if self.is_heartbeat_due(planner.mono) {
             let zone = &planner.rules.policy.settings().agent.timezone;
             inspection::store_heartbeat(turn, turn.now_ms)?;
@@ -97,7 +103,7 @@ impl Housekeeping {
             self.delete_old_data(planner)?;
         }
 
-        if self.has_clock_changed(planner.mono, planner.now) {
+        if has_clock_changed {
             turn.forget_waits()?;
         }
         Ok(())

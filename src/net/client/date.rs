@@ -1,5 +1,4 @@
-//! A response's `Date` header as evidence that our clock is right. A `Date` that disagrees proves
-//! nothing, since the vendor's clock may be the wrong one.
+//! A response's `Date` header as evidence about our clock. `src/base/clock/witnesses.rs` weighs it.
 
 use std::net::{IpAddr, UdpSocket};
 use std::time::Instant;
@@ -7,49 +6,76 @@ use std::time::Instant;
 use http::Uri;
 
 use super::{Answer, Client};
-use crate::base::clock;
+use crate::base::clock::{self, Role};
 use crate::net::pace::http_date_ms;
 
-/// The largest difference at which the clocks agree. The header has whole seconds, and the response
-/// takes time to arrive.
-const TOLERANCE_MS: u64 = 30_000;
+/// The time that another machine has given in a response.
+#[derive(PartialEq, Debug)]
+struct Testimony {
+    /// `host:port`
+    server: String,
+    date_ms: i64,
+    /// A cache keeps the `Date` of the original response.
+    may_be_cached: bool,
+}
 
 impl Client {
-    /// Confirms our clock if a successful response from another machine agrees with it.
+    /// Marks a client for alerts or events, whose server cannot make the agent distrust its clock.
+    pub(crate) fn for_hook(mut self) -> Self {
+        self.is_for_destination = false;
+        self
+    }
+
     pub(super) fn compare_clocks(&self, url: &str, answer: &Answer) {
-        // An error page may come from a proxy on this machine.
-        if !(200..300).contains(&answer.status) || clock::is_confirmed() {
+        let Some(testimony) = self.testimony(url, answer) else {
             return;
+        };
+        if clock::agrees_with(testimony.date_ms) {
+            clock::compared(true);
         }
 
-        let now = clock::now();
-        let agrees = answer
-            .header("date")
-            .and_then(http_date_ms)
-            .is_some_and(|ms| ms.abs_diff(now.ms) <= TOLERANCE_MS);
-        if agrees && (self.is_another_machine(url) == Some(true) || clock::is_set_by_a_test()) {
-            clock::compared(true);
+        let role = if self.is_for_destination {
+            Role::Destination
+        } else {
+            Role::Hook
+        };
+        if !testimony.may_be_cached {
+            clock::hear(&testimony.server, role, testimony.date_ms);
         }
     }
 
-    /// Whether the URL's host is another machine, if that is known. A receiver on this machine
-    /// reads our own clock, and always agrees.
-    fn is_another_machine(&self, url: &str) -> Option<bool> {
+    fn testimony(&self, url: &str, answer: &Answer) -> Option<Testimony> {
+        // An error page may come from a proxy on this machine.
+        if !(200..300).contains(&answer.status) {
+            return None;
+        }
+        let date_ms = http_date_ms(answer.header("date")?)?;
+
         let uri: Uri = url.parse().ok()?;
         let host = uri.host()?;
+        let is_https = uri.scheme_str() == Some("https");
+        let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
+        let server = format!("{host}:{port}");
 
+        let is_witness =
+            self.is_another_machine(host, &server) == Some(true) || clock::is_set_by_a_test();
+        is_witness.then(|| Testimony {
+            server,
+            date_ms,
+            may_be_cached: answer.header("age").is_some(),
+        })
+    }
+
+    /// Whether the host is another machine, if that is known. A receiver on this machine reads our
+    /// own clock, and always agrees.
+    fn is_another_machine(&self, host: &str, server: &str) -> Option<bool> {
         if self.proxy.is_some() {
             // Only the proxy resolves the name.
             let address = host.trim_matches(['[', ']']).parse();
             return Some(host != "localhost" && !address.is_ok_and(is_own_address));
         }
 
-        let is_https = uri.scheme_str() == Some("https");
-        let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
-        let addresses = self
-            .resolver
-            .addresses(&format!("{host}:{port}"), Instant::now())?
-            .ok()?;
+        let addresses = self.resolver.addresses(server, Instant::now())?.ok()?;
         Some(!addresses.iter().any(|address| is_own_address(address.ip())))
     }
 }
@@ -57,4 +83,48 @@ impl Client {
 /// Whether the address belongs to this machine: only such an address can be bound. Nothing is sent.
 pub(crate) fn is_own_address(address: IpAddr) -> bool {
     address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::net::client::ClientSettings;
+
+    #[test]
+    fn only_a_success_from_another_machine_tells_the_time() {
+        let client = Client::new(&ClientSettings {
+            timeout: Duration::ZERO,
+            connect_timeout: Duration::ZERO,
+            keep_alive: Duration::ZERO,
+            idle_max: 0,
+            ca_file: None,
+            // No name is resolved behind a proxy, and this test makes no request.
+            proxy: Some("http://127.0.0.1:1".into()),
+        })
+        .unwrap();
+
+        for (url, status, expected) in [
+            ("https://a.example/send?key=1", 200, Some("a.example:443")),
+            ("http://a.example:8080", 204, Some("a.example:8080")),
+            ("https://a.example", 302, None),
+            ("https://a.example", 503, None),
+            ("http://127.0.0.1", 200, None),
+            ("http://localhost", 200, None),
+        ] {
+            let answer = Answer {
+                status,
+                body: Vec::new(),
+                framed: true,
+                headers: vec![("date".into(), "Thu, 01 Jan 1970 00:00:01 GMT".into())],
+            };
+            let expected = expected.map(|server| Testimony {
+                server: server.into(),
+                date_ms: 1_000,
+                may_be_cached: false,
+            });
+            assert_eq!(client.testimony(url, &answer), expected, "{url} {status}");
+        }
+    }
 }

@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::{check_account, doubtful_routes, doubtful_settings, jobs};
 use crate::adapters;
 use crate::adapters::contract::Finding;
-use crate::base::{clock, disk};
+use crate::base::clock::{self, Fault};
+use crate::base::disk;
 use crate::config::{DestinationSettings, Settings};
-use crate::model::problem::ProblemKind;
+use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
@@ -120,17 +121,7 @@ impl Request for Check {
             verdicts.add(Grade::Ok, "backup", text);
         }
 
-        let now = clock::now();
-        let (grade, text) = if now.trusted {
-            (Grade::Ok, "synchronised, or stable for ten minutes")
-        } else {
-            (
-                Grade::Warning,
-                "not synchronised. Messages that depend on the time stay queued until the clock has been stable for ten minutes",
-            )
-        };
-        verdicts.add(grade, "clock", text);
-
+        check_clock(&mut verdicts, &problems);
         for problem in &problems {
             verdicts.add_problem(problem);
         }
@@ -254,6 +245,26 @@ impl Check {
             verdicts.add(grade, &what, text);
         }
         true
+    }
+}
+
+fn check_clock(verdicts: &mut Verdicts, problems: &[Problem]) {
+    let differs = problems
+        .iter()
+        .any(|problem| problem.kind == ProblemKind::ClockDiffers);
+
+    if let Some(fault) = Fault::current() {
+        let text = format!(
+            "{fault}. Messages that depend on the time stay queued. {}",
+            Fault::REMEDY
+        );
+        verdicts.add(Grade::Warning, "clock", text);
+    } else if !clock::now().trusted {
+        let text = "not synchronised. Messages that depend on the time stay queued until the clock has been stable for ten minutes";
+        verdicts.add(Grade::Warning, "clock", text);
+    } else if !differs {
+        let text = "synchronised, or stable for ten minutes";
+        verdicts.add(Grade::Ok, "clock", text);
     }
 }
 

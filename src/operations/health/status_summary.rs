@@ -1,6 +1,7 @@
 //! The sentences of `status`: its first line, and the remarks below it.
 
 use super::status::Overview;
+use crate::base::clock::Fault;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
@@ -98,7 +99,14 @@ fn backlog(overview: &Overview, obstacles: &Obstacles<'_>, troubled: u32, now_ms
         (many, Some(age)) => format!("{many}{plus} queued (oldest {age})."),
         (many, None) => format!("{many} queued."),
     };
-    if let Some(next_ms) = total.next_ms {
+    if total.later > 0 && Fault::current().is_some() {
+        // Waiting does not mend such a clock, so there is no time to name.
+        let wait = if total.later == 1 { "waits" } else { "wait" };
+        counts += &format!(
+            " {}{plus} {wait} for the clock to be corrected.",
+            total.later
+        );
+    } else if let Some(next_ms) = total.next_ms {
         let later = total.later;
         let are = if total.later == 1 { "is" } else { "are" };
         counts += &format!(

@@ -39,7 +39,10 @@ impl Request for Purge {
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Purged, Refusal> {
         if !clock::now().trusted {
-            let text = "the clock is not synchronised and may be wrong. Try again when it has been stable for ten minutes";
+            let text = format!(
+                "the clock is not synchronised and may be wrong. {}",
+                clock::when_to_try_again()
+            );
             return Err(Refusal::try_again(text));
         }
 

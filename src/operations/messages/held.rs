@@ -162,10 +162,10 @@ impl Request for ReleaseRestored {
         }
         let now = clock::now();
         if self.scheduled && !now.trusted {
-            return Err(Refusal::try_again(
-                "the clock is not synchronised, so the agent cannot tell which messages are not yet due. \
-                 Try again when it has been stable for ten minutes",
-            ));
+            return Err(Refusal::try_again(format!(
+                "the clock is not synchronised, so the agent cannot tell which messages are not yet due. {}",
+                clock::when_to_try_again()
+            )));
         }
 
         let change = Change {

@@ -353,6 +353,13 @@ impl Telling<'_> {
             record,
             ..
         } = self;
+        // Waiting does not end such a delay, so there is no time to name.
+        if let Some(fault) = clock::Fault::current()
+            && record.reason.as_deref().is_some_and(is_about_the_clock)
+        {
+            return Ok(format!("It waits for the clock to be corrected: {fault}."));
+        }
+
         let mut now = clock::now();
         // An untrusted clock is not the cause while the message is not due.
         now.trusted |= record.message.not_before_ms > now.ms;
@@ -363,7 +370,7 @@ impl Telling<'_> {
                 until_ms, reason, ..
             } => {
                 let until = obstacles.time(until_ms.max(record.due_ms));
-                let latest = if Reason::parse(&reason).code == ReasonCode::Clock {
+                let latest = if is_about_the_clock(&reason) {
                     " at the latest"
                 } else {
                     ""
@@ -411,4 +418,8 @@ impl Telling<'_> {
             None => format!("{first} ahead of it."),
         })
     }
+}
+
+fn is_about_the_clock(reason: &str) -> bool {
+    Reason::parse(reason).code == ReasonCode::Clock
 }

@@ -13,7 +13,8 @@ use crate::service::last_backup;
 use crate::service::last_crash::Crash;
 use crate::service::offsite::{Record, Step};
 
-/// The delay for vendors, outboxes and hooks, whose brief outages are normal.
+/// The delay for vendors, outboxes and hooks, whose brief outages are normal, and for a time
+/// daemon that is about to correct the clock.
 const GRACE: Duration = Duration::from_secs(30);
 /// The delay for problems that often end by themselves. It outlasts the ten minutes after which an
 /// unsynchronised clock is trusted, the read of an ordinary backup or report, and correcting a
@@ -43,7 +44,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         OffsiteOverdue => SLOW,
         InboxUnwritable | OutboxMoved => POLL_EVERY,
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing
-        | EventWebhookFailing => GRACE,
+        | EventWebhookFailing | ClockDiffers => GRACE,
         ClockUntrusted | WalBlocked | SettingsInvalid => SLOW,
         NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => POLLS,
         // A new installation gets as long for its first backup as an old one for its next.

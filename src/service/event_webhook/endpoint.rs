@@ -47,7 +47,8 @@ impl Endpoint {
                 settings.proxy.as_deref(),
                 settings.proxy_password.as_ref(),
             ),
-        })?;
+        })?
+        .for_hook();
 
         Ok(Self {
             client,

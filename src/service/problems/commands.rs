@@ -35,7 +35,7 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
         BackupMissing => "sudo systemctl start onceward-backup",
         OffsiteFailing | OffsiteOverdue => "sudo onceward backup --offsite",
         ThreadFailed | Crashed => "journalctl -u onceward",
-        ClockUntrusted => "timedatectl",
+        ClockDiffers | ClockUntrusted => "timedatectl",
 
         InboxUnwritable | OutboxMoved | DiskFull | DiskLow | WalBlocked | SourceWarning
         | RowsMissed | OptOutsInvalid | EventWebhookFailing | SettingsInvalid | PeriodMissing

@@ -1,19 +1,15 @@
-//! Problems of the agent's host: the clock, the disk and the files on it.
+//! Problems of the agent's host: the disk and the files on it.
 
 use std::path::Path;
 
 use super::Survey;
+use crate::base::disk;
 use crate::base::text::format;
-use crate::base::{clock, disk};
 use crate::config::DEFAULT_PATH;
-use crate::model::problem::ProblemKind::{
-    BackupMissing, ClockUntrusted, DiskLow, ErasureIncomplete, WalBlocked,
-};
+use crate::model::problem::ProblemKind::{BackupMissing, DiskLow, ErasureIncomplete, WalBlocked};
 use crate::model::problem::Severity::{Notice, Warning};
 use crate::service::last_backup;
 use crate::store::db;
-use crate::store::inbox::queries::overview::wait_for_clock_up_to;
-use crate::store::inbox::queries::views::COUNT_MAX;
 use crate::store::inbox::{self, Erasure};
 use crate::store::outbox::sqlite;
 
@@ -27,35 +23,11 @@ impl Survey<'_> {
     pub(super) fn host(&mut self) -> rusqlite::Result<()> {
         let folder = &self.settings.agent.state_dir;
 
-        self.untrusted_clock()?;
         self.low_disk(folder);
         self.blocked_wal("inbox.db", &inbox::path(folder));
         self.blocked_wal("outbox.db", &sqlite::own_path(folder));
         self.missing_backup(folder);
         self.incomplete_erasure(folder)
-    }
-
-    fn untrusted_clock(&mut self) -> rusqlite::Result<()> {
-        if !self.has_workers() || clock::now().trusted {
-            return Ok(());
-        }
-
-        let count = wait_for_clock_up_to(self.inbox, self.now_ms, COUNT_MAX)?;
-        let severity = if count == 0 { Notice } else { Warning };
-        let effect = if count == 0 {
-            "messages that depend on the time stay queued".to_owned()
-        } else {
-            format::count(
-                count,
-                "time-dependent message is delayed",
-                "time-dependent messages are delayed",
-            )
-        };
-
-        self.add(ClockUntrusted, severity, "", "The clock may be wrong")
-            .because(effect)
-            .advise("Check time synchronisation");
-        Ok(())
     }
 
     fn low_disk(&mut self, folder: &Path) {

@@ -25,6 +25,7 @@ mod jobs;
 mod offsite;
 mod outages;
 mod recorder;
+mod time;
 
 use rusqlite::Connection;
 
@@ -98,6 +99,8 @@ impl<'a> Survey<'a> {
         self.missing_period()?;
         self.opt_outs()?;
         self.notifications()?;
+        self.untrusted_clock()?;
+        self.clock_differences();
         self.host()?;
         self.last_crash();
         self.offsite()?;
@@ -155,6 +158,7 @@ fn add<'a>(
         action: String::new(),
         command: commands::usual(kind, subject),
         fallback: None,
+        difference_minutes: None,
     })
 }
 

@@ -442,6 +442,23 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             scene
         }
         DiskLow => start("[alert]\ndisk_free = '1000000GiB'"),
+        ClockDiffers => {
+            let response = "HTTP/1.1 200 OK\r\nDate: Sat, 01 Jan 2000 00:00:00 GMT\r\n\
+                            Content-Length: 0\r\nConnection: close\r\n\r\n";
+            let dated = scripted_server::Server::start(
+                Security::Plain,
+                vec![vec![Step::Request, Step::Say(response.into())]],
+            );
+            let world = World::with(&format!(
+                "[[destination]]\nname = 'dated'\ntype = 'http'\nurl = 'http://{}'",
+                dated.address
+            ));
+            world.set_clock_off(1); // a test's server then stands for another machine
+            for key in ["1", "2", "3"] {
+                world.insert_with(key, &[("destination", "'dated'")]);
+            }
+            Scene::start(world).keeping(dated)
+        }
         ClockUntrusted => {
             let world = World::new();
             world.write("steady", "86400000");
@@ -591,7 +608,7 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
         Undelivered => ("for sol was not delivered", 0),
         Expired => ("has expired", 0),
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing
-        | EventWebhookFailing => (headline, 30),
+        | EventWebhookFailing | ClockDiffers => (headline, 30),
         ClockUntrusted | WalBlocked | SettingsInvalid | OffsiteOverdue => (headline, 15 * 60),
         NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing | OffsiteFailing => {
             (headline, 3_600)

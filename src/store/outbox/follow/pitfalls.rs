@@ -8,6 +8,7 @@ use super::cursor::application_time_ms;
 use super::row::integer;
 use super::sqlite::Table;
 use super::values::{COLUMNS, creation_time, milliseconds};
+use crate::base::clock;
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::requests::VALID_TIMES;
 
@@ -148,6 +149,12 @@ fn fault_of_default(table: &Table<'_>, now_ms: i64) -> Result<Option<&'static st
     Ok(is_past.then_some("is not the current time, so max_age expires messages early"))
 }
 
+/// Whether our own clock may be what puts a time in the future.
+fn may_be_behind() -> bool {
+    clock::Fault::current() == Some(clock::Fault::BeforeBuild)
+        || clock::witnesses().differences().any(|one| one.ahead_ms < 0)
+}
+
 fn fault_of(value: &Value, now_ms: i64) -> Option<&'static str> {
     let read_ms = integer(&creation_time(value.clone()));
     match read_ms.filter(|ms| VALID_TIMES.contains(ms)) {
@@ -155,7 +162,7 @@ fn fault_of(value: &Value, now_ms: i64) -> Option<&'static str> {
             Some("is not a time with a UTC offset, so messages are PARKED")
         }
         None => Some("is missing or impossible, so max_age and restores cannot tell a row's age"),
-        Some(ms) if ms > now_ms + CLOCK_SLACK_MS => {
+        Some(ms) if ms > now_ms + CLOCK_SLACK_MS && !may_be_behind() => {
             Some("is in the future, and may be a local time")
         }
         Some(_) if read_ms != milliseconds(value) => {
