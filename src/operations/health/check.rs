@@ -224,6 +224,11 @@ impl Check {
             verdicts.add(Grade::Warning, &what, text);
         }
         let (Ok(vendor), Ok(_)) = (vendor, probed) else {
+            // After a successful probe, this is among the findings.
+            let expiry = destination.capabilities().certificate_expiry;
+            if let Some(warning) = expiry.and_then(|one| one.warning(clock::wall_ms())) {
+                verdicts.add(Grade::Warning, &what, warning);
+            }
             return false;
         };
 

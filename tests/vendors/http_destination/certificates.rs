@@ -210,6 +210,16 @@ fn an_expiring_certificate_is_a_problem_with_an_alert_until_it_is_renewed() {
 }
 
 #[test]
+fn check_warns_of_an_expiry_although_it_cannot_connect() {
+    let scene = Scene::new(&TLS13, KEYS);
+    scene.install(scene.authority.client(5));
+    Authority::new("Other", &scene.world.path("ca.pem"));
+
+    let said = scene.world.exits(1, &["check", "gateway"]);
+    assert!(said.contains("certificate expires on"), "{said}");
+}
+
+#[test]
 fn check_warns_if_no_server_asks_for_the_certificate() {
     const WARNING: &str = "did not ask for the client certificate";
     let scene = Scene::new(&TLS13, KEYS);

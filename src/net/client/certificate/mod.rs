@@ -110,7 +110,7 @@ pub(crate) fn private_key(pem: &[u8]) -> Result<Arc<dyn SigningKey>, String> {
         format!("is not a private key in PEM format: {why}")
     })?;
     any_supported_type(&key).map_err(|_| {
-        "is not a key of a supported type: RSA of 2048 to 4096 bits, P-256, P-384 or Ed25519".into()
+        "is damaged, or is not a key of a supported type: RSA of 2048 to 4096 bits, P-256, P-384 or Ed25519".into()
     })
 }
 
