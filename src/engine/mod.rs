@@ -31,3 +31,6 @@ pub mod destination;
 pub mod dispatcher;
 pub mod relay;
 pub mod worker;
+
+#[cfg(test)]
+pub(crate) mod tests;

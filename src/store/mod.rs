@@ -14,3 +14,6 @@ pub mod inbox;
 pub mod lock;
 pub mod outbox;
 pub(crate) mod restore;
+
+#[cfg(test)]
+pub(crate) mod tests;

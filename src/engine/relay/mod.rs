@@ -252,3 +252,6 @@ impl Link {
         Ok(self.context.dispatcher.write(work)?)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -333,3 +333,6 @@ pub fn new_message_id() -> MessageId {
         fingerprint::random::<8>()
     ))
 }
+
+#[cfg(test)]
+mod tests;

@@ -595,3 +595,6 @@ fn is_recorded(mirror: &Connection, row: &LogRow, identity: &Identity) -> Result
         .prepare_cached("SELECT 1 FROM log_row WHERE (dedup_key, created_at_ms, log_id) = (?1, ?2, ?3) AND (digest = ?4 OR ?5 AND is_message)")?
         .exists(params![identity.key, identity.created_at_ms, row.id, identity.digest, row.is_cleared()])
 }
+
+#[cfg(test)]
+mod tests;

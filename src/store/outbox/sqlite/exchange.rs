@@ -135,3 +135,6 @@ fn has_other_news(
 ) -> rusqlite::Result<bool> {
     Ok(requests::has_unanswered(tx)? || look::end_of_opt_out_log(tx, role) != known_opt_outs)
 }
+
+#[cfg(test)]
+mod tests;
