@@ -18,3 +18,6 @@ pub(crate) mod offsite;
 mod original;
 pub(crate) mod restore;
 pub(crate) mod rotation;
+
+#[cfg(test)]
+mod tests;

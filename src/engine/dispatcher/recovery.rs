@@ -111,3 +111,6 @@ fn drop_obsolete(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
     turn.park_removed(&names)?;
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;

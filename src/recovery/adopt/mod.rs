@@ -192,3 +192,6 @@ impl Adopted {
         ))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -231,3 +231,6 @@ fn check_unused(path: &Path) -> Result<(), Refusal> {
         _ => Ok(()),
     }
 }
+
+#[cfg(test)]
+mod tests;

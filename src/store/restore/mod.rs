@@ -67,3 +67,6 @@ pub(crate) fn is_later_state(outbox: &Connection) -> rusqlite::Result<bool> {
 pub(crate) fn count_rows(outbox: &Connection) -> rusqlite::Result<u32> {
     outbox.query_row("SELECT count(*) FROM main.outbox", [], |row| row.get(0))
 }
+
+#[cfg(test)]
+mod tests;

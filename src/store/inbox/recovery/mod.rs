@@ -28,3 +28,6 @@ pub(crate) mod progress;
 pub(crate) mod revisions;
 pub(crate) mod unadopted;
 mod witness;
+
+#[cfg(test)]
+mod tests;

@@ -236,12 +236,4 @@ pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
 }
 
 #[cfg(test)]
-mod tests {
-    #[test]
-    fn the_interim_owner_is_spelled_as_released_outboxes_store_it() {
-        assert_eq!(
-            super::interim_owner("agent"),
-            "agent, which has not taken all of it over yet"
-        );
-    }
-}
+mod tests;

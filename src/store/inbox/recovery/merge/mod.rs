@@ -16,6 +16,8 @@
 
 mod erasures;
 #[cfg(test)]
+mod rule_tests;
+#[cfg(test)]
 mod tests;
 
 use std::cmp::Ordering;
