@@ -15,6 +15,7 @@ mod failures;
 mod false_success;
 mod hand_back;
 mod opt_outs;
+mod ownership;
 mod pause;
 mod reports;
 mod requests;

@@ -257,3 +257,6 @@ fn ask<T: Default>(
     let Session { store, this, .. } = outbox.session();
     Ok(call(store, this)?)
 }
+
+#[cfg(test)]
+mod tests;

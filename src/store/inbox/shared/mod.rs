@@ -4,3 +4,6 @@ pub(crate) mod hand_back;
 pub(super) mod ownership;
 pub(crate) mod pauses;
 pub(crate) mod report_exchange;
+
+#[cfg(test)]
+mod tests;

@@ -44,6 +44,39 @@ pub(super) enum Found {
     Nothing,
 }
 
+/// What a reconciliation does about a message whose status it could not write to a row.
+#[derive(PartialEq, Eq, Debug)]
+enum Step {
+    GiveUp,
+    Hold,
+    InsertAgain,
+    Nothing,
+}
+
+/// See [`Comparing::put_back`] for `registered` and `all_known`.
+fn decide(found: Found, record: &Record, registered: bool, all_known: bool) -> Step {
+    let is_open = !record.status.is_finished();
+    let is_doubted = record.holds().has(ReasonCode::MayBeSent);
+    match found {
+        Found::OwnedByOther => Step::GiveUp,
+        // The message was reassigned. Only finished rows are deleted, so its new owner has
+        // finished it.
+        Found::KeyOnly if !registered => Step::GiveUp,
+        // Do not restore a wiped message that is unfinished. Restore a finished one, because its
+        // event may be inserted again.
+        _ if record.wiped && is_open => Step::Nothing,
+        // Another agent may have sent it before a failover, or an operator requeued it after its
+        // row was deleted.
+        Found::KeyOnly if is_open && !is_doubted => Step::Hold,
+        Found::KeyOnly => Step::Nothing,
+        // Another agent may have sent it so long ago that its key has expired, or a failover lost
+        // the row.
+        Found::Nothing if is_open && !is_doubted && !registered => Step::Hold,
+        Found::Nothing | Found::Free if is_open && !all_known => Step::Nothing,
+        Found::Nothing | Found::Free => Step::InsertAgain,
+    }
+}
+
 fn outbox_reason(mine: &Record) -> Option<&str> {
     reason_in_outbox(
         mine.status,
@@ -276,27 +309,12 @@ impl Comparing<'_> {
                 continue;
             }
 
-            let is_open = !record.status.is_finished();
-            let is_doubted = record.holds().has(ReasonCode::MayBeSent);
-            match self.find(client, record).await? {
-                Found::OwnedByOther => compared.lost.push(record.id),
-                // The message was reassigned. Only finished rows are deleted, so its new owner has
-                // finished it.
-                Found::KeyOnly if !registered => compared.lost.push(record.id),
-                // Do not restore a wiped message that is unfinished. Restore a finished one,
-                // because its event may be inserted again.
-                _ if record.wiped && is_open => {}
-                // Another agent may have sent it before a failover, or an operator requeued it
-                // after its row was deleted.
-                Found::KeyOnly if is_open && !is_doubted => compared.doubtful.push(record.id),
-                Found::KeyOnly => {}
-                // Another agent may have sent it so long ago that its key has expired, or a
-                // failover lost the row.
-                Found::Nothing if is_open && !is_doubted && !registered => {
-                    compared.doubtful.push(record.id)
-                }
-                Found::Nothing | Found::Free if is_open && !all_known => {}
-                Found::Nothing | Found::Free => self.insert_again(client, record).await?,
+            let found = self.find(client, record).await?;
+            match decide(found, record, registered, all_known) {
+                Step::GiveUp => compared.lost.push(record.id),
+                Step::Hold => compared.doubtful.push(record.id),
+                Step::InsertAgain => self.insert_again(client, record).await?,
+                Step::Nothing => {}
             }
         }
 
@@ -422,4 +440,53 @@ fn refusal(registration: &Row) -> Option<Joined> {
         return Some(Joined::IsCopy);
     }
     seen_elsewhere_ms.map(Joined::SeenElsewhere)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::inbox::records;
+    use crate::store::tests::{TestInbox, add_message};
+
+    #[test]
+    fn an_open_message_gets_a_row_again_only_if_no_other_agent_can_have_sent_it() {
+        let mut inbox = TestInbox::new();
+        let sent = "status = 'SENT'";
+        let in_doubt = "status = 'HELD', reason = 'MAY_BE_SENT: by another agent'";
+        for (found, message, registered, all_known, step) in [
+            (Found::OwnedByOther, "", true, true, Step::GiveUp),
+            (Found::KeyOnly, "", false, true, Step::GiveUp),
+            (Found::KeyOnly, "", true, true, Step::Hold),
+            (Found::KeyOnly, in_doubt, true, true, Step::Nothing),
+            (Found::KeyOnly, sent, true, true, Step::Nothing),
+            (Found::Nothing, "", false, true, Step::Hold),
+            (Found::Nothing, in_doubt, false, true, Step::InsertAgain),
+            (Found::Nothing, "", true, true, Step::InsertAgain),
+            (Found::Nothing, "", true, false, Step::Nothing),
+            (Found::Free, "", true, false, Step::Nothing),
+            (
+                Found::Nothing,
+                "fingerprint = ''",
+                true,
+                true,
+                Step::Nothing,
+            ),
+            (
+                Found::Nothing,
+                "status = 'SENT', fingerprint = ''",
+                false,
+                false,
+                Step::InsertAgain,
+            ),
+        ] {
+            let turn = inbox.turn();
+            let id = add_message(&turn, "a", message);
+            let record = &records(&turn, &[id]).unwrap()[0];
+            assert_eq!(
+                decide(found, record, registered, all_known),
+                step,
+                "{message}"
+            );
+        }
+    }
 }

@@ -35,12 +35,21 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
     };
     let ParsedRow { message, damage } = raw.parse();
 
+    Ok(Row {
+        place: Place::Outbox(row.try_get("id")?),
+        message,
+        initial: initial_status(row.try_get("reason")?, damage),
+    })
+}
+
+/// The status that a row's `reason` and its invalid value dictate, if any.
+fn initial_status(reason: Option<String>, damage: Option<String>) -> Option<InitialStatus> {
     let has_hold = |reason: &str| {
         Holds::parse(Some(reason))
             .iter()
             .any(|hold| hold.code.is_hold())
     };
-    let initial = match row.try_get::<_, Option<String>>("reason")? {
+    match reason {
         Some(reason) if Reason::parse(&reason).code == ReasonCode::Reassigned => {
             let reason = carry_over(&reason, damage.as_deref());
             Some(InitialStatus::Ended(Status::Error, Some(reason)))
@@ -50,11 +59,29 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
         }
         // Any other reason means that the message was PARKED at the agent that handed it back.
         reason => damage.or(reason).map(InitialStatus::Park),
-    };
+    }
+}
 
-    Ok(Row {
-        place: Place::Outbox(row.try_get("id")?),
-        message,
-        initial,
-    })
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_with_a_reason_or_an_invalid_value_is_never_queued() {
+        let status = |reason: Option<&str>, damage: Option<&str>| {
+            initial_status(reason.map(str::to_owned), damage.map(str::to_owned))
+        };
+        let [reassigned, held, parked] = ["REASSIGNED: lost", "HOLD: wait", "DAMAGED: kind"];
+
+        let unknown = InitialStatus::Ended(Status::Error, Some(reassigned.into()));
+        assert_eq!(status(Some(reassigned), None), Some(unknown));
+        assert_eq!(
+            status(Some(held), None),
+            Some(InitialStatus::Hold(held.into()))
+        );
+        for found in [status(Some(parked), None), status(None, Some(parked))] {
+            assert_eq!(found, Some(InitialStatus::Park(parked.into())));
+        }
+        assert_eq!(status(None, None), None);
+    }
 }
