@@ -350,10 +350,8 @@ fn a_result_overrules_an_open_row_and_a_waiting_message_takes_only_a_free_one() 
             "PUBLISHING me REASSIGNED",
         ),
     ]);
-    assert!(
-        compared.may_send && compared.lost.starts_with(&[1, 2, 3]),
-        "{compared:?}"
-    );
+    assert!(compared.may_send);
+    assert_eq!(compared.lost, [1, 3, 7, 2]);
 }
 
 #[test]
@@ -412,6 +410,8 @@ fn a_lost_row_replaces_a_repeat_of_its_event_and_holds_other_content() {
     ]);
 
     shop.reconcile(&[SENT, SENT, SENT]);
+    let held = "SELECT payload FROM onceward.outbox WHERE status = 'PENDING'";
+    assert_eq!(shop.server.sql(held), "[]");
     assert_eq!(
         shop.rows(),
         ["PENDING OTHER_CONTENT", "SENT me", "SENT me", "SENT me"]
@@ -646,4 +646,32 @@ fn retention_keeps_open_recent_and_retained_rows_and_recent_keys() {
         shop.server.sql("SELECT count(*) FROM onceward.outbox_key"),
         "4"
     );
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn only_the_last_batch_takes_free_rows_and_only_on_the_server_that_it_has_looked_at() {
+    let mut shop = Shop::new();
+    shop.arrange(&[FREE]);
+    shop.me.look().expect("looked");
+    shop.me
+        .compare(&["boot/1".into()], &records(&[WAITING]), 0, false)
+        .expect("compared");
+    assert_eq!(shop.rows(), ["PENDING"]);
+
+    shop.server.sql(
+        "CREATE OR REPLACE FUNCTION onceward.server_id() RETURNS text LANGUAGE sql AS $$ SELECT 'promoted' $$;
+         UPDATE onceward.server SET id = 'promoted'; UPDATE onceward.agent SET compared = 'promoted'",
+    );
+    assert!(!shop.reconcile(&[WAITING]).may_send);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_new_schema_waits_as_after_a_failover_if_an_agent_remembers_another() {
+    let mut shop = Shop::new();
+    shop.server.sql("DELETE FROM onceward.agent");
+    shop.update("server SET since = now() - interval '31 s'");
+
+    assert!(!shop.reconcile(&[SENT]).may_send);
 }

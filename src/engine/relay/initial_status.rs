@@ -162,3 +162,25 @@ fn no_destination(message: &Message) -> String {
             .with(format_args!("the settings have no destination {name:?}")),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::tests::Server;
+
+    #[test]
+    fn an_invalid_message_is_parked_unless_an_opt_out_covers_every_channel() {
+        let server = Server::new();
+        let intake = server.start().context().intake;
+        let status = |channel: &str| {
+            let opt_out = OptOut {
+                channel: channel.into(),
+                ..OptOut::default()
+            };
+            intake.status_of_invalid(&Message::for_tests("a"), Unfit::new("invalid"), &[opt_out])
+        };
+
+        assert!(matches!(status("sms"), InitialStatus::Park(_)));
+        assert!(matches!(status(""), InitialStatus::Skip(_)));
+    }
+}

@@ -55,19 +55,15 @@ fn batch_of_requests(table: &str) -> String {
 
 #[test]
 fn a_message_that_must_not_or_cannot_be_sent_is_not_queued() {
-    let allowed = "allowed_recipients = ['01000000001', '01000000008', '01000000009']";
+    let allowed = "allowed_recipients = ['01000000001', '01000000009']";
     let server = Server::with(&format!("environment = 'test'\n{allowed}"));
     let outbox = server.outbox();
     run(
         &outbox,
-        "INSERT INTO suppress (recipient, channel) VALUES ('01000000009', ''), ('01000000008', 'sms')",
+        "INSERT INTO suppress (recipient) VALUES ('01000000009')",
     );
     let cases = [
         ("recipient = '01000000007'", "SKIPPED"),
-        (
-            r#"recipient = '01000000008', payload = '{"template": "unknown"}'"#,
-            "PARKED",
-        ),
         ("", "PENDING"),
         ("recipient = '01000000009'", "SKIPPED"),
         ("not_before_ms = 'tomorrow'", "PARKED"),
@@ -113,7 +109,7 @@ fn a_route_that_keeps_the_first_text_ignores_other_content() {
 fn a_row_keeps_the_destination_that_it_names_also_under_a_former_name() {
     let server = Server::new();
     let agent = server.start();
-    let rename = r#"UPDATE meta SET value = json_set(value, '$.former.old', json('{"renamed_to": "d", "heirs": ["d"]}'))
+    let rename = r#"UPDATE meta SET value = json_set(value, '$.former.old', json('{"renamed_to": "d", "heirs": ["d"], "is_certain": true}'))
                      WHERE key = 'destination names'"#;
     run(&server.inbox(), rename);
     add_row(&server.outbox(), "a", "destination = 'old'");
@@ -310,6 +306,40 @@ fn a_cancellation_of_a_new_row_is_applied_before_any_claim() {
         select(&outbox, "SELECT result FROM outbox_request"),
         "APPLIED"
     );
+}
+
+#[test]
+fn a_cancellation_is_not_answered_before_it_has_met_the_conflicts_of_its_key() {
+    let server = Server::new();
+    let outbox = server.outbox();
+    add_row(&outbox, "a", "");
+    let agent = server.start();
+    let mut relay = agent.relay(&server.own_source());
+    serve(&mut relay);
+
+    add_conflict(&outbox, "a");
+    run(
+        &outbox,
+        "INSERT INTO outbox_request (dedup_key, action) VALUES ('a', 'cancel')",
+    );
+    serve(&mut relay);
+    assert_eq!(server.states(), "CANCELLED, CANCELLED");
+}
+
+/// The look at `outbox.db` updates the opt-outs too, but the relays of other sources do not.
+#[test]
+fn an_ingest_knows_an_opt_out_that_was_just_added() {
+    let server = Server::new();
+    let (source, application) = server.add_application(&server.agent_id());
+    add_row(&application, "a", "");
+    let agent = server.start();
+    run(
+        &server.outbox(),
+        "INSERT INTO suppress (recipient) VALUES ('01000000001')",
+    );
+
+    agent.relay(&source).round(false).unwrap();
+    assert_eq!(server.states(), "SKIPPED");
 }
 
 #[test]
@@ -539,7 +569,10 @@ fn a_scheduled_message_whose_row_was_edited_is_held_when_it_is_due() {
         "UPDATE onceward_log SET not_before_ms = not_before_ms + 1 WHERE id = 1",
     );
     pass(Duration::from_secs(1_200));
-    relay.round(false).unwrap();
+    agent
+        .dispatcher
+        .requests
+        .report("shop", RequestProgress::now());
     assert_eq!(agent.jobs(), 0);
     serve(&mut relay);
     assert_eq!(agent.jobs(), 1);

@@ -173,9 +173,12 @@ fn a_log_is_read_whole_and_its_requests_are_applied_in_their_order() {
     let (mirror, application) = server.follow_application();
     Mirror::delete(&mirror).unwrap();
     add_message(&server.inbox(), "pruned", "source = 'shop'");
+    let page = "('early', NULL), ".repeat(256);
     append(
         &application,
-        "('pruned', 'cancel'), ('early', 'cancel'), ('early', NULL), ('late', NULL), ('late', 'cancel')",
+        &format!(
+            "('pruned', 'cancel'), ('early', 'cancel'), {page}('late', NULL), ('late', 'cancel')"
+        ),
     );
 
     command(&server, Adopt {}).unwrap();

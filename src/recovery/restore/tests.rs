@@ -286,3 +286,29 @@ fn a_final_backup_does_not_overwrite_a_later_retirement_or_another_agents() {
         assert_eq!(server.states(), "SENT");
     }
 }
+
+#[test]
+fn the_backups_missing_period_stays_unless_a_confirmed_and_whole_successor_has_ended_it() {
+    for change in [
+        "DROP TABLE lookup",
+        "INSERT INTO fact SELECT 1, 0, value, 'FORMER_AGENT', '' FROM meta WHERE key = 'agent';
+         UPDATE meta SET value = 'unwitnessed' WHERE key = 'agent'",
+    ] {
+        let server = Server::new();
+        run(
+            &server.inbox(),
+            "INSERT INTO meta VALUES ('missing period', '')",
+        );
+        let backup = server.back_up();
+        run(
+            &server.inbox(),
+            &format!("DELETE FROM meta WHERE key = 'missing period'; {change}"),
+        );
+
+        server.restore(&backup);
+        assert!(
+            MissingPeriod::read(&server.inbox()).unwrap().is_some(),
+            "{change}"
+        );
+    }
+}

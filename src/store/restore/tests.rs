@@ -103,6 +103,11 @@ fn two_rows_with_one_key_share_a_result_only_if_they_are_one_message() {
             "status = 'ERROR', payload = '[]'",
             "SENT a {}",
         ),
+        (
+            &format!("status = 'SENT', message_id = 'b', {wiped}"),
+            "",
+            &sent_and_wiped,
+        ),
     ] {
         assert_eq!(
             merge(&restored.file, [(ours, ""), (theirs, "")], false),

@@ -1,3 +1,4 @@
+use super::{Reloaded, follow_reload};
 use crate::engine::tests::Server;
 use crate::store::tests::{add_message, run, select};
 
@@ -35,4 +36,22 @@ fn a_shared_outbox_has_no_lease_at_a_start_even_if_it_has_left_the_settings() {
         server.start_sending().jobs();
     }
     assert_eq!(server.states(), "PENDING, ERROR");
+}
+
+#[test]
+fn a_reload_ends_the_retries_at_another_account() {
+    let server = Server::new();
+    let agent = server.start();
+    let retry = add_message(&server.inbox(), "a", "");
+    run(
+        &server.inbox(),
+        &format!("INSERT INTO doubt VALUES ({retry}, 0, 1 << 62, 1 << 62, 'RETRY', 1)"),
+    );
+
+    let settings = server.settings.clone();
+    let reloaded = Reloaded {
+        have_hours_changed: false,
+    };
+    agent.write(move |turn| follow_reload(turn, &settings, reloaded).unwrap());
+    assert_eq!(server.states(), "ERROR");
 }

@@ -45,6 +45,8 @@ struct Database {
     sees_copy_in_last: Option<bool>,
     are_opt_outs_locked: bool,
     opt_outs: usize,
+    has_drifted: bool,
+    during_read_of_reports: Option<Box<dyn FnOnce() + Send>>,
     cancels: Vec<String>,
     orders: Vec<PauseOrder>,
     report_epoch: String,
@@ -128,6 +130,14 @@ impl Outbox for Scripted {
         Some(self)
     }
 
+    fn drift(&mut self) -> Result<Drift, DbError> {
+        let mut drift = Drift::default();
+        if self.store.get().has_drifted {
+            drift.add_missing_row("server", "id");
+        }
+        Ok(drift)
+    }
+
     fn wait(&mut self, _: Duration) {}
 }
 
@@ -166,6 +176,18 @@ impl SharedStore for Store {
 
         database.opt_outs += rows.len();
         Ok(true)
+    }
+
+    /// The removal of an opt-out, long ago.
+    fn opt_outs_after(&mut self, _: i64) -> Result<Vec<OptOutChange>, DbError> {
+        Ok(vec![OptOutChange {
+            position: 1,
+            recipient: "01000000009".into(),
+            scope: OptOut::default(),
+            note: None,
+            is_removal: true,
+            at_ms: 1_600_000_000_000,
+        }])
     }
 
     fn answered_cancels(&mut self, after: i64, _: u32) -> Result<Vec<AnsweredCancel>, DbError> {
@@ -209,6 +231,9 @@ impl SharedStore for Store {
     }
 
     fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError> {
+        if let Some(hook) = self.get().during_read_of_reports.take() {
+            hook();
+        }
         Ok(ReportPage {
             reports: self.get().reports[position as usize..].to_vec(),
             last: None,
@@ -263,7 +288,6 @@ impl SharedStore for Store {
         decision(i64) -> Option<Decision>;
         import_keys(&[Record], &mut ImportCounts) -> ();
         tell_opt_outs(&[&str], &OptOut, Option<&str>, bool) -> i64;
-        opt_outs_after(i64) -> Vec<OptOutChange>;
         agents(&str) -> Vec<SharingAgent>;
         last_applied_change(&str) -> Option<i64>;
         reassign(&str, &str, &str, Duration) -> Reassigned;
@@ -620,6 +644,93 @@ fn a_new_opt_out_is_shared_without_a_reconciliation() {
 
     shop.rounds(1);
     assert_eq!(shop.database.get().opt_outs, 1);
+}
+
+#[test]
+fn every_page_of_opt_outs_is_shared_before_a_reconciliation() {
+    let server = server();
+    let mut shop = Shop::start(&server);
+    let count = crate::store::outbox::suppress::BATCH as usize + 1;
+    run(
+        &server.inbox(),
+        &format!(
+            "WITH RECURSIVE row (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM row WHERE n < {count})
+             INSERT INTO opt_out SELECT n, n, n, '', '', '', NULL, 0, '[]', NULL FROM row"
+        ),
+    );
+
+    opt_outs::publish_all(&mut shop.relay.link).unwrap();
+    assert_eq!(shop.database.get().opt_outs, count);
+}
+
+#[test]
+fn an_opt_out_that_is_newer_than_its_removal_is_shared_again_before_a_reconciliation() {
+    let server = server();
+    run(
+        &server.outbox(),
+        "INSERT INTO suppress (recipient) VALUES ('01000000009')",
+    );
+    let mut shop = Shop::with_lease(&server);
+    let session = shop.relay.link.outbox.shared().unwrap().session();
+    session.opt_outs.follow(session.store, 1).unwrap();
+
+    shop.database.get().are_opt_outs_locked = true;
+    assert!(opt_outs::publish_all(&mut shop.relay.link).is_err());
+}
+
+#[test]
+fn a_drifted_outbox_can_pause_the_agent_but_gets_no_hand_back() {
+    let server = server();
+    let mut shop = Shop::with_lease(&server);
+    let order = PauseOrder {
+        destination: "d".into(),
+        revision: 1,
+        is_paused: true,
+        who: "root".into(),
+        note: None,
+    };
+    shop.database.get().orders.push(order);
+    shop.database.get().has_drifted = true;
+
+    assert!(shop.try_round().is_err());
+    assert_eq!(
+        select(
+            &server.inbox(),
+            "SELECT name FROM destination WHERE paused_at_ms"
+        ),
+        "d"
+    );
+    shop.leave();
+    assert_eq!(shop.database.get().calls, [""; 0]);
+}
+
+/// An exchange records earlier confirmations first, and marks no row while it claims.
+#[test]
+fn an_ingest_records_the_confirmations_that_it_clears() {
+    let server = server();
+    let mut shop = Shop::with_lease(&server);
+    shop.add("a", UNCONFIRMED);
+    let membership = shop.relay.membership.as_mut().unwrap();
+    membership.confirmed.push(MessageId::new("a"));
+
+    membership
+        .confirm_and_ingest(&mut shop.relay.link, Vec::new())
+        .unwrap();
+    assert_eq!(shop.agent.jobs(), 1);
+}
+
+#[test]
+fn a_read_of_reports_does_not_undo_a_call_to_publish_them_again() {
+    let server = server();
+    let mut shop = Shop::with_lease(&server);
+    shop.add("a", "status = 'ERROR'");
+    shop.database.get().reports.push(shop.report_of("a"));
+    let inbox = server.inbox();
+    let republish = r#"REPLACE INTO meta VALUES ('reports of shop', '{"epoch": "", "read_to": 0, "republish_before": 99}')"#;
+    shop.database.get().during_read_of_reports = Some(Box::new(move || run(&inbox, republish)));
+
+    shop.rounds(2);
+    assert_eq!(shop.database.get().calls, ["append reports"]);
 }
 
 #[test]

@@ -182,6 +182,10 @@ fn a_tombstone_keeps_the_hold_of_its_message_until_it_is_wiped() {
     );
     ingest(&turn, "a", InitialStatus::Hold(record.reason.unwrap()));
     assert_eq!(states(&turn), "CANCELLED, HELD LIMIT_SAME_TEXT");
+    assert_eq!(
+        select(&turn, "SELECT limit_state FROM inbox WHERE status = 'HELD'"),
+        "HELD"
+    );
 
     for change in [
         "role = 'CONFLICT'".into(),
@@ -232,4 +236,21 @@ fn a_shared_report_settles_only_a_message_of_its_own_account() {
         turn.take_shared_reports(&[report]).unwrap();
         assert_eq!(states(&turn), expected);
     }
+}
+
+#[test]
+fn a_resume_does_not_end_a_later_pause_of_a_server_whose_clock_is_behind() {
+    let mut inbox = TestInbox::new();
+    let turn = inbox.turn();
+    turn.pause("d", &By::new("root", Did::Pause, None)).unwrap();
+    let resume = PauseOrder {
+        destination: "d".into(),
+        revision: NOW_MS + 1,
+        is_paused: false,
+        who: "root".into(),
+        note: None,
+    };
+
+    turn.apply_pause_orders("shop", &[resume], -1_000).unwrap();
+    assert_eq!(turn.paused().unwrap(), ["d"]);
 }

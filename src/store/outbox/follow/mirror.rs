@@ -275,3 +275,22 @@ fn remove(path: &Path) -> std::io::Result<()> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::tests::{AGENT, select};
+
+    #[test]
+    fn a_hold_or_a_choice_for_the_next_read_is_synced() {
+        let folder = tempfile::tempdir().unwrap();
+        let source = files::of(folder.path(), "shop");
+        Mirror::create(&source, AGENT, Review::default(), |_| Ok(())).unwrap();
+        let mirror = Mirror::open(&source).unwrap();
+
+        let mut level = String::new();
+        let read_level = |_: &mut Cursor| level = select(mirror.connection(), "PRAGMA synchronous");
+        mirror.change_cursor(read_level).unwrap();
+        assert_eq!(level, "2", "FULL");
+    }
+}

@@ -513,3 +513,33 @@ fn a_row_that_is_adopted_late_has_failed_if_the_vendor_has_its_copy() {
         .unwrap();
     assert_eq!(states(&turn), "FAILED, SENT");
 }
+
+/// The statements that change a text or a time refuse these messages too.
+#[test]
+fn neither_a_finished_message_nor_a_wiped_row_causes_a_revision() {
+    let mut inbox = TestInbox::new();
+    let wipe = |message: &mut Message| {
+        (message.recipient, message.payload) = ("".into(), FINGERPRINT.into())
+    };
+    for (message, row) in [
+        ("status = 'SENT'", ended(Status::Sent).rewritten()),
+        ("status = 'SENT'", open(true, "").revised("t1.").postponed()),
+        ("", ended(Status::Sent).with(wipe)),
+    ] {
+        let turn = inbox.turn();
+        add_message(&turn, KEY, message);
+        adopt(&turn, &row, STALE);
+        assert_eq!(select(&turn, "SELECT revision FROM inbox"), "", "{message}");
+    }
+}
+
+#[test]
+fn a_removed_message_returns_on_hold_if_another_history_has_changed_it() {
+    let mut inbox = TestInbox::new();
+    let turn = inbox.turn();
+    let id = add_message(&turn, KEY, REMOVED);
+
+    turn.settle_fork(id, &Revision::default().after(Edit::Time))
+        .unwrap();
+    assert_eq!(states(&turn), "HELD ROW_CHANGED");
+}

@@ -169,6 +169,7 @@ fn a_doubt_ends_only_with_the_word_of_a_file_that_must_know() {
 
     for (ours, theirs) in [
         ("", "status = 'ERROR'"),
+        ("status = 'CANCELLED'", ""),
         ("", "updated_at_ms = 9"),
         ("status = 'ERROR'", "status = 'CANCELLED'"),
     ] {
@@ -435,4 +436,14 @@ fn a_reminder_that_was_sent_leaves_a_mark_whichever_copy_wins() {
 
     merge(&turn, STRANGER);
     assert_eq!(select(&turn, "SELECT kind FROM main.mark"), "REMINDED");
+}
+
+#[test]
+fn a_doubt_comes_with_a_winner_or_with_a_file_that_may_be_stale() {
+    let mut files = Files::new();
+    assert_eq!(merge(&files.with("", ""), CONFIRMED), "PENDING (RESTORE)");
+
+    let turn = files.with("", "status = 'ERROR'");
+    doubt_theirs(&turn, "UNRECORDED");
+    assert_eq!(merge(&turn, CONTINUATION), "ERROR (UNRECORDED)");
 }

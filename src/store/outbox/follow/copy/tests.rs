@@ -318,8 +318,9 @@ fn a_skipped_key_stays_skipped_and_is_held_with_other_content() {
         shop.add(key, "");
     }
     shop.add("b", "recipient = '01000000002'");
+    shop.add("undated", "created_at_ms = NULL");
 
-    assert_eq!(shop.copy(), "new, b OTHER_CONTENT");
+    assert_eq!(shop.copy(), "new, b OTHER_CONTENT, undated");
 }
 
 #[test]
@@ -618,5 +619,35 @@ fn a_new_column_holds_a_row_that_it_would_cancel_or_postpone_by_days() {
     assert_eq!(
         shop.copy(),
         "plain, postponed ROW_CHANGED, cancelled ROW_CHANGED"
+    );
+}
+
+#[test]
+fn a_default_in_an_added_column_is_no_edit() {
+    let mut shop = Followed::new();
+    shop.run("ALTER TABLE onceward_log DROP COLUMN priority");
+    shop.add("a", "");
+    shop.copy();
+
+    shop.run("ALTER TABLE onceward_log ADD COLUMN priority INTEGER DEFAULT 3");
+    shop.copy();
+    assert_eq!(shop.edited_keys(&["a"]), [""; 0]);
+}
+
+/// The first row of the next page would show the break too, unless the log is empty by then.
+#[test]
+fn an_unknown_anchor_begins_a_review_at_once() {
+    let mut shop = Followed::new();
+    shop.add("a", "");
+    shop.copy();
+    shop.restore_to(0);
+    shop.add("b", "");
+
+    shop.mirror.copy_page(&mut shop.log, &shop.rules).unwrap();
+    assert!(
+        Cursor::read(shop.mirror.connection())
+            .unwrap()
+            .review
+            .is_some()
     );
 }
