@@ -349,9 +349,10 @@ fn a_result_overrules_an_open_row_and_a_waiting_message_takes_only_a_free_one() 
             SENT,
             "PUBLISHING me REASSIGNED",
         ),
+        (MY_DOUBTFUL_CLAIM, HELD, "PUBLISHING me REASSIGNED"),
     ]);
     assert!(compared.may_send);
-    assert_eq!(compared.lost, [1, 3, 7, 2]);
+    assert_eq!(compared.lost, [1, 3, 7, 8, 2]);
 }
 
 #[test]
