@@ -3,6 +3,8 @@
 //! unit itself, under systemd.
 
 use std::collections::BTreeSet;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use crate::support::{World, programs, wait_limit};
@@ -47,16 +49,44 @@ fn allowed_by(unit: &str) -> BTreeSet<String> {
     allowed
 }
 
+/// `strace` for an unprivileged user, as the service has, and a program that this user can run.
+/// Root makes further calls, such as `fchown`, so it gives the world to another user.
+fn unprivileged_strace(world: &World) -> (Command, PathBuf) {
+    const NOBODY: u32 = 65_534;
+
+    let mut strace = Command::new(programs::find("strace"));
+    let program = env!("CARGO_BIN_EXE_onceward");
+    if !rustix::process::geteuid().is_root() {
+        return (strace, program.into());
+    }
+
+    let handed_over = Command::new("sh")
+        .args([
+            "-ec",
+            &format!("cp \"$0\" onceward; chown -R {NOBODY}:{NOBODY} ."),
+            program,
+        ])
+        .current_dir(world.path("."))
+        .status();
+    assert!(handed_over.expect("sh runs").success());
+
+    strace.uid(NOBODY).gid(NOBODY).current_dir(world.path("."));
+    (strace, world.path("onceward"))
+}
+
 /// The system calls of an agent that starts, sends a message, answers `check` and stops.
 fn calls_of_an_agent() -> BTreeSet<String> {
     let world = World::new();
     world.insert("order");
+    let (mut strace, program) = unprivileged_strace(&world);
+
     // Without the test clock of `World::program`, so that the agent queries the kernel. With -D the
     // agent is our own child.
-    let agent = Command::new(programs::find("strace"))
+    let agent = strace
         .args(["-D", "-f", "-o"])
         .arg(world.path("trace"))
-        .args([env!("CARGO_BIN_EXE_onceward"), "run", "--config"])
+        .arg(program)
+        .args(["run", "--config"])
         .arg(world.path("onceward.toml"))
         .stderr(Stdio::piped())
         .spawn()
@@ -82,10 +112,7 @@ fn calls_of_an_agent() -> BTreeSet<String> {
 #[test]
 #[ignore = "needs strace and systemd-analyze"]
 fn the_unit_allows_the_system_calls_of_the_agent() {
-    let mut calls = calls_of_an_agent();
-    if rustix::process::geteuid().is_root() {
-        calls.remove("fchown"); // SQLite calls it only as root, and the service is never root
-    }
+    let calls = calls_of_an_agent();
     assert!(
         calls.iter().any(|call| call.contains("adjtime")),
         "the clock was never queried: {calls:?}"

@@ -88,10 +88,7 @@ fn create_like(database: &Metadata, path: &Path) -> std::io::Result<()> {
     let temporary = beside(path, &format!(".{}", random::<4>()));
     let file = File::create_new(&temporary)?;
 
-    // This fails under the unit's system call filter. The file then gets its group from a
-    // set-group-ID folder.
-    let owner = user::is_root().then_some(database.uid());
-    let _ = fchown(&file, owner, Some(database.gid()));
+    let _ = copy_ownership(database, &file);
     let prepared = file.set_permissions(Permissions::from_mode(database.mode() & 0o777));
     drop(file); // before SQLite can have locks on it
 
@@ -102,6 +99,18 @@ fn create_like(database: &Metadata, path: &Path) -> std::io::Result<()> {
         let _ = std::fs::remove_file(&temporary);
     }
     created
+}
+
+/// Gives a file the database's group and, as root, its owner. The unit's system call filter denies
+/// `fchown`, so the service relies on its own group or on a set-group-ID folder, and makes no call
+/// where either has done the job.
+fn copy_ownership(database: &Metadata, file: &File) -> std::io::Result<()> {
+    let owner = user::is_root().then_some(database.uid());
+    if owner.is_none() && file.metadata()?.gid() == database.gid() {
+        return Ok(());
+    }
+
+    fchown(file, owner, Some(database.gid()))
 }
 
 /// Whether a program has the database open in WAL mode with other side files than those in its
