@@ -517,3 +517,6 @@ impl Direction {
         Ok(Some(rendered))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -189,3 +189,6 @@ impl Turn<'_> {
         )
     }
 }
+
+#[cfg(test)]
+mod tests;
