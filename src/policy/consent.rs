@@ -215,6 +215,71 @@ mod tests {
         }
     }
 
+    fn scope(destination: &str, channel: &str, class: &str) -> OptOut {
+        OptOut {
+            destination: destination.into(),
+            channel: channel.into(),
+            class: class.into(),
+        }
+    }
+
+    #[test]
+    fn a_scope_covers_its_messages_however_it_is_spelled() {
+        let sms = message(Class::Transactional, "01000000001", r#"{"type":"sms"}"#);
+
+        for scope in [
+            scope(" BIZ ", "", ""),
+            scope(" ", "all", ""),
+            scope("", "", "damaged"),
+        ] {
+            assert!(
+                judge(std::slice::from_ref(&scope), &sms).is_some(),
+                "{scope:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn any_of_the_opt_outs_of_a_recipient_stops_a_message() {
+        let sms = message(Class::Transactional, "01000000001", r#"{"type":"sms"}"#);
+        let opt_outs = [scope("other", "", ""), scope("", "sms", "")];
+
+        assert!(judge(&opt_outs, &sms).is_some());
+    }
+
+    #[test]
+    fn a_payload_has_neutral_channels_only_at_a_destination_that_reads_it_so() {
+        let plain = "[[destination]]\nname = 'biz'\ntype = 'http'\nurl = 'https://d.example'\n";
+        let neutral = format!("{plain}payload = 'neutral'\nbody = '{{{{ text }}}}'");
+        let text = r#"{"text":"hello"}"#;
+        let talk_or_text = r#"{"alimtalk":{"template":"T","text":"talk"},"text":"hello"}"#;
+
+        for (settings, payload, channel, is_skipped) in [
+            (plain, text, "kakao", true), // its channel is unknown
+            (&neutral, text, "kakao", false),
+            (&neutral, text, "sms", true),
+            (&neutral, talk_or_text, "kakao", true),
+            (&neutral, talk_or_text, "sms", true),
+            (&neutral, r#"{"type":"at"}"#, "sms", false),
+        ] {
+            let settings: Settings = settings.parse().expect("valid");
+            let message = message(Class::Transactional, "01000000001", payload);
+
+            let reason = judge_at(&settings, &[scope("", channel, "")], &message);
+            assert_eq!(reason.is_some(), is_skipped, "{payload} {channel}");
+        }
+    }
+
+    #[test]
+    fn scopes_are_the_same_only_if_each_part_means_the_same() {
+        let own = scope("biz", "sms", "ADVERTISING");
+
+        assert!(own.is_same(&scope(" BIZ ", "lms", "ADVERTISING")));
+        assert!(!own.is_same(&scope("", "sms", "ADVERTISING")));
+        assert!(!own.is_same(&scope("biz", "", "ADVERTISING")));
+        assert!(!own.is_same(&scope("biz", "sms", "")));
+    }
+
     #[test]
     fn only_who_is_listed_gets_nothing() {
         let mut opt_outs = OptOuts::default();

@@ -244,3 +244,6 @@ pub(crate) fn page(
 fn keys(row: &rusqlite::Row<'_>) -> rusqlite::Result<Vec<String>> {
     Ok(serde_json::from_str(&row.lossy::<String>("keys")?).unwrap_or_default())
 }
+
+#[cfg(test)]
+mod tests;

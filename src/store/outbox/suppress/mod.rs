@@ -94,3 +94,6 @@ pub fn copy(from: &Connection, to: &mut Connection) -> rusqlite::Result<usize> {
 pub fn count(outbox: &Connection) -> rusqlite::Result<u32> {
     outbox.query_row("SELECT count(*) FROM suppress", [], |row| row.get(0))
 }
+
+#[cfg(test)]
+mod tests;
