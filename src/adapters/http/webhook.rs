@@ -252,3 +252,6 @@ fn parse(content: &[u8]) -> Option<Value> {
 fn looks_like_a_code(state: &str) -> bool {
     state.len() <= 40 && !state.contains([' ', '@']) && state.matches(char::is_numeric).count() < 7
 }
+
+#[cfg(test)]
+mod tests;

@@ -255,3 +255,6 @@ impl Planner<'_> {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

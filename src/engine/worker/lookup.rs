@@ -101,3 +101,6 @@ impl Fetcher {
         found
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -261,3 +261,6 @@ impl Fetcher {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

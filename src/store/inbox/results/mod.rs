@@ -13,3 +13,6 @@ pub(crate) mod no_result;
 pub(crate) mod recent_codes;
 pub(super) mod reports;
 pub(crate) mod vendor_list;
+
+#[cfg(test)]
+mod tests;
