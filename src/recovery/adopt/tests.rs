@@ -1,5 +1,8 @@
 //! What `adopt` reads before anything may be sent again, and when it refuses.
 
+use std::io::{BufRead, BufReader, Read};
+use std::process::{Command, Stdio};
+
 use super::*;
 use crate::engine::dispatcher::RequestProgress;
 use crate::engine::tests::{Agent, Server};
@@ -229,6 +232,46 @@ fn the_messages_of_outbox_db_are_in_doubt_if_no_witness_vouches_for_them() {
 
     command(&server, Adopt {}).unwrap();
     assert_eq!(server.states(), IN_DOUBT);
+}
+
+/// Only the locks of another process count, so this test starts itself as the application.
+#[test]
+fn a_log_whose_application_has_other_side_files_is_neither_served_nor_adopted() {
+    const FILE: &str = "ONCEWARD_TEST_APPLICATION_FILE";
+    if let Some(path) = std::env::var_os(FILE) {
+        let application = rusqlite::Connection::open(path).unwrap();
+        run(&application, "BEGIN");
+        eprintln!(
+            "{}",
+            select(&application, "SELECT count(*) FROM onceward_log")
+        );
+        std::io::stdin().read_to_end(&mut Vec::new()).unwrap();
+        return;
+    }
+
+    let server = Server::new();
+    let (mirror, _) = server.follow_application();
+    let mut application = Command::new(std::env::current_exe().unwrap())
+        .args([
+            "--exact",
+            "--nocapture",
+            std::thread::current().name().unwrap(),
+        ])
+        .env(FILE, server.path("shop.db"))
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut output = BufReader::new(application.stderr.take().unwrap()).lines();
+    assert_eq!(output.next().unwrap().unwrap(), "0");
+    std::fs::write(server.path("shop.db-shm"), "").unwrap();
+
+    let agent = server.start();
+    assert!(agent.relay(&mirror).round(false).is_err());
+    adopt::take(&mirror, "other").unwrap();
+    assert_eq!(ask(&server, &agent, Adopt {}).unwrap().left.len(), 1);
+    assert!(application.wait().unwrap().success());
 }
 
 #[test]
