@@ -109,6 +109,11 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
         None
     }
 
+    /// What a dry run points out about that request.
+    fn request_notes(&self, _destination: &DestinationSettings, _message: &Message) -> Vec<String> {
+        Vec::new()
+    }
+
     /// The settings that are valid, but probably do not do what their author expects.
     fn doubts(&self, destination: &DestinationSettings) -> Vec<String> {
         let text = "`url` contains {{, which is sent literally. Only type = \"http\" has templates";

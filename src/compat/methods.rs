@@ -7,7 +7,7 @@ use std::time::Instant;
 use rusqlite::Connection;
 
 use crate::adapters::contract::WebhookRequest;
-use crate::adapters::http::template::{Escaping, Input, Scope, Target, Template, Variables};
+use crate::adapters::http::template::{Escaping, General, Input, Scope, Template, Variables};
 use crate::base::clock;
 use crate::config::{Problem, SettingsError};
 use crate::engine::destination::{Destination, UNNAMED};
@@ -29,6 +29,7 @@ use crate::store::inbox::{
 const PLAIN: Scope<'static> = Scope {
     input: Input::Message,
     secrets: &BTreeMap::new(),
+    has_login: false,
 };
 
 impl Delivery {
@@ -41,7 +42,7 @@ impl Delivery {
 impl Template {
     /// Compiles a template. Fails if no message could fill it.
     pub fn compile(source: &str, escaping: Escaping) -> Result<Self, String> {
-        Self::compile_in(source, Target::Body(escaping), PLAIN)
+        Self::compile_in(source, escaping.into(), PLAIN)
     }
 
     /// Renders a message. Errors contain none of its values.
@@ -50,8 +51,8 @@ impl Template {
             message,
             recipient: &message.recipient,
             sms: None,
-            secrets: PLAIN.secrets,
             region: Region::default(),
+            general: General::new(PLAIN.secrets),
         };
         let body = self.fill(&variables).map_err(|error| error.detail)?;
         Ok(body.into_bytes())

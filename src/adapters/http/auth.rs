@@ -16,7 +16,7 @@ use crate::base::standard_webhooks::{self, SigningKey};
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets, place};
 
-const AUTHORIZATION: &str = "Authorization";
+pub(super) const AUTHORIZATION: &str = "Authorization";
 const NAVER_HEADERS: [&str; 3] = [
     "x-ncp-apigw-timestamp",
     "x-ncp-iam-access-key",
@@ -90,7 +90,7 @@ impl Basic {
         basic(self.user.reveal(), self.password.reveal())
     }
 
-    fn secrets(&self) -> Vec<String> {
+    pub(super) fn secrets(&self) -> Vec<String> {
         let secret = match self.password.reveal() {
             "" => self.user.reveal(),
             password => password,
@@ -176,9 +176,7 @@ impl Scheme {
             Self::Bearer(token) => token,
             Self::Session(grant) => match &**grant {
                 Grant::OAuth2(oauth2) => &oauth2.client_secret,
-                Grant::Login(login) => {
-                    return Vec::from_iter(login.basic.iter().flat_map(Basic::secrets));
-                }
+                Grant::Login(login) => return login.secrets(),
             },
             Self::Naver { secret_key, .. } => secret_key,
             Self::StandardWebhooks { secret } => secret,

@@ -2,9 +2,9 @@
 //! a secret or a URL.
 
 use super::auth::Scheme;
-use super::headers::Source;
 use super::matching::Verdict;
-use super::template::{Escaping, Recognised, Target, Template};
+use super::template::doubts::{about, about_literal, prints_urlencoded};
+use super::template::{Input, Recognised, Scope, Target, Template};
 use super::{HttpSettings, rule_doubts};
 use crate::base::text::pattern::{captures, is_match};
 
@@ -14,6 +14,7 @@ pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
     doubts.extend(hidden_decline(settings));
     doubts.extend(rule_doubts::all(settings, url));
     doubts.extend(literal_braces(settings, url));
+    doubts.extend(misread_bodies(settings));
     doubts.extend(other_charsets(settings));
     doubts.extend(encoded_twice(settings));
 
@@ -87,33 +88,60 @@ fn hidden_decline(settings: &HttpSettings) -> Option<String> {
 }
 
 fn literal_braces(settings: &HttpSettings, url: &str) -> Vec<String> {
-    let mut texts = vec![("`url`".to_owned(), url, Target::Url)];
-    for (name, value) in &settings.headers {
-        if !matches!(settings.written_headers.source(name, value), Source::Secret) {
-            texts.push((format!("the header {name}"), value.reveal(), Target::Header));
+    let scope = settings.scope();
+    let mut texts = vec![("`url`".to_owned(), url, Target::Url, scope)];
+    for (name, text) in settings.written_headers.texts(&settings.headers) {
+        texts.push((format!("the header {name}"), text, Target::Header, scope));
+    }
+
+    if let Some(login) = settings.auth.iter().find_map(Scheme::login) {
+        let scope = Scope {
+            input: Input::Login,
+            ..scope
+        };
+        let place = "`auth.login.url`".to_owned();
+        texts.extend(
+            login
+                .literal_url()
+                .map(|url| (place, url, Target::Url, scope)),
+        );
+        for (name, text) in login.headers.written.texts(&login.headers.values) {
+            texts.push((
+                format!("the login's header {name}"),
+                text,
+                Target::Header,
+                scope,
+            ));
         }
     }
 
     let mut doubts = Vec::new();
-    for (place, text, target) in texts {
-        if let Ok(Recognised::Literal(why)) = Template::recognise(text, target, settings.scope()) {
-            doubts.push(format!(
-                "{place} is sent literally, with its braces, because it {why}"
-            ));
-        }
+    for (place, text, target, scope) in texts {
+        let found = match Template::recognise(text, target, scope) {
+            Ok(Recognised::Template(template)) => about(&template),
+            Ok(Recognised::Literal(why)) => {
+                vec![format!(
+                    "is sent literally, with its braces, because it {why}"
+                )]
+            }
+            Ok(Recognised::Plain) | Err(_) => Vec::from_iter(about_literal(text)),
+        };
+        doubts.extend(found.iter().map(|what| format!("{place} {what}")));
+    }
+    doubts
+}
 
-        let pattern = captures!(
-            r"(?:^|[^{])\{\s*((?:message_id|dedup_key|recipient|kind|text|payload|secrets)(?:\.\w+)*)\s*\}",
-            text
-        );
-        if let Some(name) = pattern
-            .and_then(|found| found.get(1))
-            .map(|name| name.as_str())
-        {
-            doubts.push(format!(
-                "{place} has {{{name}}}, which is sent literally. Write {{{{ {name} }}}}"
-            ));
-        }
+fn misread_bodies(settings: &HttpSettings) -> Vec<String> {
+    let login = settings.auth.iter().find_map(Scheme::login);
+    let of_login = login.and_then(|login| login.templates().find(|one| one.target().is_body()));
+
+    let mut doubts = Vec::new();
+    for (place, body) in [
+        ("`body`", settings.body.as_ref()),
+        ("`auth.login.body`", of_login),
+    ] {
+        let found = body.map(about).unwrap_or_default();
+        doubts.extend(found.iter().map(|what| format!("{place} {what}")));
     }
     doubts
 }
@@ -157,26 +185,26 @@ fn encoded_twice(settings: &HttpSettings) -> Vec<String> {
         .auth
         .iter()
         .filter_map(Scheme::login)
-        .flat_map(|login| &login.templates);
+        .flat_map(|login| login.templates());
 
     let mut doubts = Vec::new();
     for template in settings.templates().chain(of_login) {
-        let is_form = template.target() == Target::Body(Escaping::Form);
+        let is_form = template.target() == Target::Form;
         let is_url = template.target() == Target::Url;
 
         let source = template.source();
-        if is_form && is_match!(r"(\||filter)\s*urlencode\b", source) {
+        if is_form && prints_urlencoded(template) {
             doubts.push(
                 "a form encodes each value itself, so `urlencode` encodes it twice. Remove that filter".into(),
             );
-        } else if !is_url && is_match!(r"urlencode\s*\|\s*urlencode\b", source) {
+        } else if !is_url && !template.signs && is_match!(r"urlencode\s*\|\s*urlencode\b", source) {
             doubts.push("a template applies `urlencode` twice. Remove one".into());
         }
 
         for (name, secret) in &settings.secrets {
             if (is_form || is_url)
                 && is_match!(r"%(2[BbFf]|3[Dd])", secret.reveal())
-                && template.uses_secret(name)
+                && template.uses(&format!("secrets.{name}"))
             {
                 doubts.push(format!(
                     "the secret {name} seems to be percent-encoded already, and is encoded twice. Store its decoded form"
@@ -186,4 +214,54 @@ fn encoded_twice(settings: &HttpSettings) -> Vec<String> {
     }
     doubts.dedup();
     doubts
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use crate::config::Settings;
+
+    /// The text of each file of settings, and of each TOML block in Markdown.
+    fn find_settings(path: &Path, found: &mut Vec<String>) {
+        let text = || std::fs::read_to_string(path).unwrap();
+
+        match path.extension().and_then(|one| one.to_str()) {
+            _ if path.is_dir() => {
+                for entry in path.read_dir().unwrap() {
+                    find_settings(&entry.unwrap().path(), found);
+                }
+            }
+            Some("toml") => found.push(text()),
+            Some("md") => {
+                for block in text().split("```toml").skip(1) {
+                    found.extend(block.split("```").next().map(str::to_owned));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    #[test]
+    fn no_template_in_the_manual_or_the_examples_gets_a_warning() {
+        let mut texts = Vec::new();
+        for name in ["README.md", "docs", "examples"] {
+            find_settings(
+                &Path::new(env!("CARGO_MANIFEST_DIR")).join(name),
+                &mut texts,
+            );
+        }
+        texts.retain(|text| text.contains("type = \"http\"") && text.contains("{{"));
+        assert!(texts.len() >= 12, "{}", texts.len());
+
+        let start = "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'";
+        texts.push(format!("{start}\n{}", include_str!("sample.toml")));
+
+        for text in texts {
+            let settings: Settings = text.parse().expect(&text);
+            for destination in &settings.destinations {
+                assert_eq!(destination.adapter().doubts(destination), [""; 0], "{text}");
+            }
+        }
+    }
 }

@@ -2,13 +2,12 @@
 //! they are never stored or logged. A dry run shows the result of the same code, with placeholders.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use super::HttpSettings;
 use super::auth::Request;
 use super::headers::Source;
 use super::session::token_lost;
-use super::template::{Escaping, RenderError, Template, Variables};
+use super::template::{Attempt, Escaping, General, RenderError, Template, Variables};
 use crate::adapters::{DestinationSettings, Prepared, Unfit, not_sent};
 use crate::base::{clock, json};
 use crate::model::content::{Limits, Neutral, Number, Sms};
@@ -19,6 +18,13 @@ use crate::settings::secret::Secret;
 
 pub(super) type Header<'a> = (&'a str, Cow<'a, str>);
 
+/// A message's request, as it is sent.
+pub(super) struct Outgoing<'a> {
+    pub url: Cow<'a, str>,
+    pub headers: Vec<Header<'a>>,
+    pub body: Cow<'a, [u8]>,
+}
+
 /// Builds the requests of one destination.
 #[derive(Clone, Copy)]
 pub(super) struct Encoder<'a> {
@@ -26,36 +32,65 @@ pub(super) struct Encoder<'a> {
     /// As it is written in the settings.
     pub url: &'a str,
     pub region: Region,
-    /// What stands for `secrets` in a request that is only shown. `None` for a real one.
-    pub placeholders: Option<&'a BTreeMap<String, Secret>>,
+    /// The secrets and the attempt, or what stands for them.
+    pub general: General<'a>,
+    /// Whether the request is only shown, with placeholders for its credentials.
+    pub is_shown: bool,
 }
 
 impl<'a> Encoder<'a> {
-    pub(super) fn new(settings: &'a HttpSettings, destination: &'a DestinationSettings) -> Self {
+    /// An encoder with stand-ins for the attempt.
+    pub(super) fn new(settings: &'a HttpSettings, url: &'a str, region: Region) -> Self {
         Self {
             settings,
-            url: &destination.url,
-            region: destination.region,
-            placeholders: None,
+            url,
+            region,
+            general: General::new(&settings.secrets),
+            is_shown: false,
         }
     }
 
-    /// The body and the headers that depend on the message. Also fails if it does not fit the URL.
+    pub(super) fn of(settings: &'a HttpSettings, destination: &'a DestinationSettings) -> Self {
+        Self::new(settings, &destination.url, destination.region)
+    }
+
+    pub(super) fn at(mut self, attempt: Attempt<'a>) -> Self {
+        self.general.attempt = attempt;
+        self
+    }
+
+    /// An encoder for a real request, with a new time and nonce if a template needs them.
+    pub(super) fn now(self, token: Option<&'a Secret>) -> Self {
+        if !self.settings.uses("request") {
+            return self;
+        }
+        let token = token.map_or("", Secret::reveal);
+        self.at(Attempt::new(clock::wall_ms(), token))
+    }
+
+    /// An encoder for the URL and the headers that go with this body.
+    pub(super) fn with_body(mut self, body: &'a [u8]) -> Self {
+        if self.settings.uses("request.body") {
+            self.general.attempt.body = str::from_utf8(body).unwrap_or_default();
+        }
+        self
+    }
+
+    /// Validates the message, and renders its body and headers. Those that use `request` have only
+    /// stand-ins yet, so [`Self::outgoing`] renders them again.
     pub(super) fn prepare(self, message: &Message) -> Result<Prepared, Unfit> {
         let body = match &self.settings.body {
             Some(template) => self.render(message, template, Template::fill)?,
             None => untouched_payload(self.settings, message)?,
         };
-        self.url(message)?;
+        let encoder = self.with_body(body.as_bytes());
+        encoder.url(message)?;
 
         let mut headers = self.id_headers(message)?;
-        for (name, value) in &self.settings.headers {
-            if let Source::Template(template) = self.settings.written_headers.source(name, value)
-                && template.needs_message()
-            {
-                let rendered = self.render(message, template, Template::fill);
-                let named = |unfit: Unfit| Unfit::new(format!("{} (header {name})", unfit.reason));
-                headers.push((name.clone(), rendered.map_err(named)?));
+        for (name, template) in self.headers_of_post() {
+            let value = encoder.header(message, name, template)?;
+            if !template.uses("request") {
+                headers.push((name.to_owned(), value));
             }
         }
 
@@ -66,8 +101,55 @@ impl<'a> Encoder<'a> {
         })
     }
 
+    /// The request of one attempt: first the body, then the URL and the headers, which may sign it.
+    /// An error is always *not sent*.
+    pub(super) fn outgoing(
+        self,
+        message: &Message,
+        prepared: &'a Prepared,
+        token: Option<&Secret>,
+    ) -> Result<Outgoing<'a>, Outcome> {
+        self.check_token(token)?;
+        // Only a caller that has skipped `prepare`, or a token that does not fit, gets here.
+        let refused = |unfit: Unfit| not_sent(NotSentKind::Refused, None, unfit.reason);
+
+        let body = match &self.settings.body {
+            Some(template) if template.uses("request") => {
+                let body = self.render(message, template, Template::fill);
+                Cow::Owned(body.map_err(refused)?.into_bytes())
+            }
+            _ => Cow::Borrowed(&prepared.body[..]),
+        };
+
+        let encoder = self.with_body(&body);
+        let url = match self.settings.url_template(self.url) {
+            Some(template) if !template.needs_message() => encoder.general_text(template)?.into(),
+            Some(_) => encoder.url(message).map_err(refused)?.into_owned().into(),
+            None => Cow::Borrowed(self.url),
+        };
+
+        let request = Request {
+            method: "POST",
+            url: &url,
+            id: message.message_id.as_str(),
+            body: &body,
+            token,
+        };
+        let mut headers = self.prepared_headers(&request, prepared)?;
+
+        for (name, template) in self.headers_of_post() {
+            if !template.needs_message() {
+                headers.push((name, encoder.general_text(template)?.into()));
+            } else if template.uses("request") {
+                let value = encoder.header(message, name, template).map_err(refused)?;
+                headers.push((name, value.into()));
+            }
+        }
+        Ok(Outgoing { url, headers, body })
+    }
+
     /// The message's URL. `Prepared` is public, and has no place for it.
-    pub(super) fn url(self, message: &Message) -> Result<Cow<'a, str>, Unfit> {
+    fn url(self, message: &Message) -> Result<Cow<'a, str>, Unfit> {
         match self.settings.url_template(self.url) {
             Some(template) => Ok(self.render(message, template, Template::fill)?.into()),
             None => Ok(self.url.into()),
@@ -77,13 +159,29 @@ impl<'a> Encoder<'a> {
     /// Like [`Self::url`], with marks around the inserted values.
     pub(super) fn marked_url(self, message: &Message) -> Result<String, Unfit> {
         match self.settings.url_template(self.url) {
-            Some(template) => self.render(message, template, Template::marked),
+            Some(template) => self.render(message, template, Template::marked_url),
             None => Ok(self.url.to_owned()),
         }
     }
 
-    /// All headers of a message's request. An error is always *not sent*.
-    pub(super) fn headers(
+    /// The configured headers that a lookup lacks.
+    fn headers_of_post(self) -> impl Iterator<Item = (&'a str, &'a Template)> {
+        let settings = self.settings;
+        settings.headers.iter().filter_map(|(name, value)| {
+            match settings.written_headers.source(name, value) {
+                Source::Template(template) if template.needs_post() => Some((&name[..], template)),
+                _ => None,
+            }
+        })
+    }
+
+    fn header(self, message: &Message, name: &str, template: &Template) -> Result<String, Unfit> {
+        self.render(message, template, Template::fill)
+            .map_err(|unfit| Unfit::new(format!("{} (header {name})", unfit.reason)))
+    }
+
+    /// The common headers, and those that `prepare` has rendered.
+    fn prepared_headers(
         self,
         request: &Request<'_>,
         prepared: &'a Prepared,
@@ -111,45 +209,51 @@ impl<'a> Encoder<'a> {
         Ok(headers)
     }
 
-    /// The credentials, and the configured headers that need no message. A lookup has only these.
+    /// The credentials, and the configured headers that need only the secrets and the token. A
+    /// lookup has only these.
     pub(super) fn common_headers(self, request: &Request<'_>) -> Result<Vec<Header<'a>>, Outcome> {
-        let misconfigured = |why: &str| {
-            not_sent(
-                NotSentKind::Denied,
-                None,
-                ReasonCode::Misconfigured.with(why),
-            )
-        };
+        self.check_token(request.token)?;
 
         let mut headers: Vec<Header<'a>> = Vec::new();
         for (name, value) in &self.settings.headers {
             let value = match self.settings.written_headers.source(name, value) {
-                Source::Secret if self.placeholders.is_some() => "SECRET".into(),
+                Source::Secret if self.is_shown => "SECRET".into(),
                 Source::Secret | Source::Text => value.reveal().into(),
-                Source::Template(template) if template.needs_message() => continue,
-                Source::Template(template) => match template.fill_secrets(self.secrets()) {
-                    Ok(rendered) => rendered.into(),
-                    Err(error) => return Err(misconfigured(&error.detail)),
-                },
+                Source::Template(template) if template.needs_post() => continue,
+                Source::Template(template) => self.general_text(template)?.into(),
             };
             headers.push((name, value));
         }
 
-        for scheme in &self.settings.auth {
-            let added = match self.placeholders {
-                Some(_) => Some(scheme.placeholders(request.id)),
-                None => scheme.headers(request, clock::wall_ms()),
+        for scheme in self.settings.schemes_with_headers() {
+            let added = if self.is_shown {
+                Some(scheme.placeholders(request.id))
+            } else {
+                scheme.headers(request, clock::wall_ms())
             };
             let Some(added) = added else {
-                return Err(match scheme.grant() {
-                    Some(_) => token_lost(),
-                    None => misconfigured("cannot sign the request; check `auth` and `url`"),
-                });
+                return Err(misconfigured(
+                    "cannot sign the request; check `auth` and `url`",
+                ));
             };
             headers.extend(added.into_iter().map(|(name, value)| (name, value.into())));
         }
 
         Ok(headers)
+    }
+
+    /// Another worker's request may have caused the token to be dropped.
+    fn check_token(self, token: Option<&Secret>) -> Result<(), Outcome> {
+        if token.is_none() && !self.is_shown && self.settings.grant().is_some() {
+            return Err(token_lost());
+        }
+        Ok(())
+    }
+
+    /// Renders a template that needs no message. Its failure would be the same for all messages.
+    fn general_text(self, template: &Template) -> Result<String, Outcome> {
+        let text = template.fill_general(self.general);
+        text.map_err(|error| misconfigured(&error.detail))
     }
 
     /// The headers that identify the message and its trace.
@@ -178,10 +282,6 @@ impl<'a> Encoder<'a> {
         Ok(headers)
     }
 
-    fn secrets(self) -> &'a BTreeMap<String, Secret> {
-        self.placeholders.unwrap_or(&self.settings.secrets)
-    }
-
     /// Calls `how` with the message's variables.
     fn render(
         self,
@@ -200,12 +300,17 @@ impl<'a> Encoder<'a> {
             message,
             recipient,
             sms: sms.as_ref(),
-            secrets: self.secrets(),
             region: self.region,
+            general: self.general,
         };
 
         how(template, &variables).map_err(|error| Unfit::new(error.code.with(error.detail)))
     }
+}
+
+pub(super) fn misconfigured(why: &str) -> Outcome {
+    let reason = ReasonCode::Misconfigured.with(why);
+    not_sent(NotSentKind::Denied, None, reason)
 }
 
 pub(super) fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {

@@ -23,6 +23,11 @@ const SET_BY_AGENT: [&str; 9] = [
 fn header_name(name: &str) -> Result<String, String> {
     let known = HeaderName::from_bytes(name.as_bytes())
         .map_err(|_| format!("is {name:?}, which is not a header name"))?;
+    if known == http::header::CONTENT_TYPE {
+        return Err(format!(
+            "is {name}, a header that the agent sets itself. Write content_type = \"...\" instead"
+        ));
+    }
     if SET_BY_AGENT.contains(&known.as_str()) {
         return Err(format!("is {name}, a header that the agent sets itself"));
     }
@@ -44,7 +49,7 @@ pub(super) fn media_type(value: &DeValue<'_>) -> Result<String, String> {
 }
 
 /// `headers`
-#[derive(Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct Headers {
     /// The names and values. A template's value is its source.
     pub values: Vec<(String, Secret)>,
@@ -74,6 +79,17 @@ impl Written {
         }
     }
 
+    /// The names and values of those `headers` that are no secrets.
+    pub(super) fn texts<'a>(
+        &'a self,
+        headers: &'a [(String, Secret)],
+    ) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let is_written =
+            |(name, value): &&(String, Secret)| !matches!(self.source(name, value), Source::Secret);
+        let written = headers.iter().filter(is_written);
+        written.map(|(name, value)| (name.as_str(), value.reveal()))
+    }
+
     pub(super) fn templates(&self) -> impl Iterator<Item = &Template> {
         self.0.iter().filter_map(|(_, template)| template.as_ref())
     }
@@ -90,6 +106,11 @@ impl Headers {
         headers
     }
 
+    pub(super) fn has(&self, name: &str) -> bool {
+        let mut names = self.values.iter().map(|(name, _)| name);
+        names.any(|known| known.eq_ignore_ascii_case(name))
+    }
+
     /// Reads one header: a reference to a secret, a template, or plain text.
     fn add(
         &mut self,
@@ -99,8 +120,7 @@ impl Headers {
         scope: Scope<'_>,
     ) -> Result<(), String> {
         header_name(name)?;
-        let is_duplicate = |(known, _): &(String, _)| known.eq_ignore_ascii_case(name);
-        if self.values.iter().any(is_duplicate) {
+        if self.has(name) {
             return Err("is set twice".into());
         }
 

@@ -1,16 +1,19 @@
-//! `auth.login`: a POST of the vendor's own design, whose response has a bearer token.
+//! `auth.login`: a POST of the vendor's own design, whose response has a token.
+
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 use toml::de::DeValue;
 
 use super::address::{self, NO_METHOD};
-use super::auth::Basic;
-use super::headers::media_type;
+use super::auth::{AUTHORIZATION, Basic};
+use super::headers::{Headers, Source, media_type};
 use super::rule_syntax::json_pointer;
 use super::session::{self, TokenRequest};
 use super::template::url::origin;
-use super::template::{Escaping, Scope, Target, Template};
+use super::template::{Attempt, General, RenderError, Scope, Template};
 use crate::adapters::token::Issued;
+use crate::base::clock;
 use crate::base::text::identifier;
 use crate::net::client::Answer;
 use crate::settings::reader::{Section, wrong};
@@ -22,15 +25,46 @@ const FIELDS_SHOWN: usize = 8;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Login {
-    /// The URL and the body need no message, so they are rendered once.
-    url: Secret,
-    body: Secret,
+    url: Part,
+    body: Part,
+    pub headers: Headers,
     pub basic: Option<Basic>,
     pub content_type: String,
     /// JSON pointer to the token in the response.
     token: String,
-    /// The templates of the URL and the body.
-    pub templates: Vec<Template>,
+    /// The destination's `secrets`.
+    secrets: BTreeMap<String, Secret>,
+}
+
+/// The URL or the body of a login.
+#[derive(Clone, PartialEq, Debug, Default)]
+struct Part {
+    /// What the account hash covers: the text as it is sent, or the source of a template that gives
+    /// another text for each login.
+    text: Secret,
+    template: Option<Template>,
+}
+
+impl Part {
+    fn of(template: Template, scope: Scope<'_>) -> Result<Self, String> {
+        let rendered = template.fill_general(General::new(scope.secrets));
+        let mut text = rendered.map_err(|error| error.detail)?;
+        if template.uses("request") {
+            text = template.source().to_owned();
+        }
+
+        Ok(Self {
+            text: Secret::new(text),
+            template: Some(template),
+        })
+    }
+
+    fn render(&self, general: General<'_>) -> Result<String, RenderError> {
+        match &self.template {
+            Some(template) => template.fill_general(general),
+            None => Ok(self.text.reveal().to_owned()),
+        }
+    }
 }
 
 impl Login {
@@ -39,51 +73,104 @@ impl Login {
         let content_type = section.get("content_type", "'application/json'", media_type);
         section.refuse("method", NO_METHOD);
 
-        let render = |template: Template| {
-            let text = template.fill_secrets(scope.secrets);
-            Ok((text.map_err(|error| error.detail)?, Some(template)))
-        };
         let url = |value: &DeValue<'_>| {
             let text = value.as_str().unwrap_or_default();
             let Some(template) = address::template(text, scope)? else {
-                return safe_url(insecure_http)(value).map(|_| (text.to_owned(), None));
+                safe_url(insecure_http)(value)?;
+                let text = Secret::new(text.to_owned());
+                return Ok(Part {
+                    text,
+                    template: None,
+                });
             };
             safe_url(insecure_http)(&DeValue::String(origin(text).into()))?;
-            render(template)
+            Part::of(template, scope)
         };
         let body = |value: &DeValue<'_>| {
             let source = value.as_str().ok_or_else(|| wrong(value, "a template"))?;
-            let target = Target::Body(Escaping::of(&content_type));
-            render(Template::compile_in(source, target, scope)?)
+            Part::of(Template::compile_body(source, &content_type, scope)?, scope)
         };
 
-        let (url, url_template) = section.required("url", "\"https://api.example.com/token\"", url);
-        let (body, body_template) = section.get("body", "''", body);
+        let url = section.required("url", "\"https://api.example.com/token\"", url);
+        let body = section.get("body", "''", body);
         let basic = section.table("basic");
 
+        let headers = Headers::read(&section.table("headers"), secrets, scope);
+        if section.has("basic") && headers.has(AUTHORIZATION) {
+            let what = "sets the header Authorization, which `basic` also sets; remove one";
+            section.problem("headers", what);
+        }
+
         Self {
-            url: Secret::new(url),
-            body: Secret::new(body),
+            url,
+            body,
+            headers,
             basic: section.has("basic").then(|| Basic::read(&basic, secrets)),
             token: section.get("token", "'/access_token'", json_pointer),
-            templates: Vec::from_iter(url_template.into_iter().chain(body_template)),
+            secrets: scope.secrets.clone(),
             content_type,
         }
     }
 
+    /// The URL as it is written, unless it is a template.
+    pub(super) fn literal_url(&self) -> Option<&str> {
+        self.url.template.is_none().then(|| self.url.text.reveal())
+    }
+
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Template> {
+        let url_and_body = self.url.template.iter().chain(&self.body.template);
+        url_and_body.chain(self.headers.written.templates())
+    }
+
+    pub(super) fn signs_the_time(&self) -> bool {
+        self.templates().any(|one| one.uses("request.time_ms"))
+    }
+
     pub(super) fn identity(&self) -> Vec<&str> {
-        let mut parts = vec!["login", self.url.reveal(), self.body.reveal()];
+        let mut parts = vec!["login", self.url.text.reveal(), self.body.text.reveal()];
         parts.extend(self.basic.iter().flat_map(Basic::identity));
+        for (name, value) in &self.headers.values {
+            parts.extend([name, value.reveal()]);
+        }
         parts
     }
 
-    pub(super) fn request(&self) -> TokenRequest<'_> {
-        TokenRequest {
-            url: self.url.reveal(),
-            content_type: &self.content_type,
-            authorization: self.basic.as_ref().map(Basic::header),
-            body: self.body.reveal().to_owned(),
+    /// The credentials that a response must not show.
+    pub(super) fn secrets(&self) -> Vec<String> {
+        let mut all = Vec::from_iter(self.basic.iter().flat_map(Basic::secrets));
+        for (name, value) in &self.headers.values {
+            if matches!(self.headers.written.source(name, value), Source::Secret) {
+                all.push(value.reveal().to_owned());
+            }
         }
+        all
+    }
+
+    /// Renders a new login: first the body, then the URL and the headers, which may sign it.
+    pub(super) fn request(&self) -> Result<TokenRequest<'_>, RenderError> {
+        let mut general = General::new(&self.secrets);
+        general.attempt = Attempt::new(clock::wall_ms(), "");
+
+        let body = self.body.render(general)?;
+        general.attempt.body = &body;
+        let url = self.url.render(general)?;
+
+        let mut headers =
+            Vec::from_iter(self.basic.iter().map(|one| (AUTHORIZATION, one.header())));
+        for (name, value) in &self.headers.values {
+            let value = match self.headers.written.source(name, value) {
+                Source::Secret | Source::Text => value.reveal().to_owned(),
+                Source::Template(template) => template.fill_general(general)?,
+            };
+            headers.push((name, value));
+        }
+
+        Ok(TokenRequest {
+            url,
+            content_type: &self.content_type,
+            headers,
+            body,
+        })
     }
 
     /// The token in a successful response.

@@ -109,18 +109,31 @@ pub(super) fn recipient(text: &str, recipient: &str, region: Region) -> String {
     masked
 }
 
-/// Masks these digits, also with separators between them.
+/// Masks these digits, also with separators between them. The separators stay, because they are a
+/// part of the number's format.
 fn number(text: &str, digits: &str) -> String {
-    const SEPARATORS: &str = r"(?:[-. ()+]|%20|%28|%29)*";
+    const SEPARATORS: &str = r"((?:[-. ()+]|%20|%28|%29)*)";
 
     let pattern = Vec::from_iter(digits.chars().map(String::from)).join(SEPARATORS);
-    let masked = format!("{}{MASK}{}", &digits[..2], &digits[digits.len() - 2..]);
+    let hidden = 2..digits.len() - 2;
+    let compact = format!("{}{MASK}{}", &digits[..hidden.start], &digits[hidden.end..]);
+
+    let mask = |found: &Captures<'_>| {
+        if found[0].len() == digits.len() {
+            return compact.clone();
+        }
+
+        let mut masked = String::new();
+        for (index, digit) in digits.chars().enumerate() {
+            masked.push(if hidden.contains(&index) { '*' } else { digit });
+            masked.extend(found.get(index + 1).map(|separator| separator.as_str()));
+        }
+        masked
+    };
 
     match Regex::new(&pattern) {
-        Ok(pattern) => pattern
-            .replace_all(text, |_: &Captures<'_>| &masked)
-            .into_owned(),
-        Err(_) => text.replace(digits, &masked),
+        Ok(pattern) => pattern.replace_all(text, mask).into_owned(),
+        Err(_) => text.replace(digits, &compact),
     }
 }
 
@@ -151,8 +164,12 @@ mod tests {
         for (to, text, shown) in [
             ("010-1234-5678", "to=01012345678", "to=010****78"),
             ("01012345678", "%2B821012345678", "%2B8210****78"),
-            ("+821012345678", "010%201234%205678", "010****78"),
-            ("01012345678", "\"+82 10-1234-5678\"", "\"+82 10****78\""),
+            ("+821012345678", "010%201234%205678", "010%20****%20**78"),
+            (
+                "01012345678",
+                "\"+82 10-1234-5678\"",
+                "\"+82 10-****-**78\"",
+            ),
             ("kim@shop.test", "/kim%40shop.test/x", "/****/x"),
             ("Ann", "Annual", "Annual"),
         ] {

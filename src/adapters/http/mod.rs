@@ -35,7 +35,7 @@ use std::sync::{Mutex, PoisonError};
 
 use percent_encoding::utf8_percent_encode;
 
-use self::auth::{Request, Scheme};
+use self::auth::Request;
 use self::encode::{Encoder, borrowed};
 pub use self::lookup::LookUpSettings;
 use self::lookup_probe::LookupProbe;
@@ -48,9 +48,9 @@ pub use self::settings::HttpSettings;
 use self::template::ENCODED;
 pub(crate) use self::template::url::origin;
 use super::link::Link;
-use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, not_sent, rest};
+use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, rest};
 use crate::base::clock;
-use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
+use crate::model::message::{Message, MessageId, Outcome, Reply, Sending};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
 use crate::model::reports::LookedUp;
@@ -90,11 +90,7 @@ impl Http {
             url: destination.url.clone(),
             region: destination.region,
             settings: settings.clone(),
-            session: settings
-                .auth
-                .iter()
-                .find_map(Scheme::grant)
-                .map(Session::new),
+            session: settings.grant().map(Session::new),
             link: Link::default(),
             lookup_probe: LookupProbe::default(),
             demand: Mutex::default(),
@@ -106,17 +102,13 @@ impl Http {
     }
 
     fn encoder(&self) -> Encoder<'_> {
-        Encoder {
-            settings: &self.settings,
-            url: &self.url,
-            region: self.region,
-            placeholders: None,
-        }
+        Encoder::new(&self.settings, &self.url, self.region)
     }
 
     /// Describes an exchange for `check --reveal`.
     fn transcript(
         &self,
+        encoder: Encoder<'_>,
         message: &Message,
         token: Option<&Secret>,
         exchange: &Exchange,
@@ -127,8 +119,8 @@ impl Http {
         };
 
         Transcript {
-            request: show::request(self.encoder(), message).unwrap_or_default(),
-            response: answer.map(|answer| show::response(self.encoder(), message, token, answer)),
+            request: show::request(encoder, message).unwrap_or_default(),
+            response: answer.map(|answer| show::response(encoder, message, token, answer)),
             rule: answer.map(|answer| rules::explain(&self.settings, answer)),
         }
     }
@@ -189,6 +181,7 @@ impl Http {
         };
         let headers = self
             .encoder()
+            .now(token)
             .common_headers(&request)
             .map_err(login_failure)?;
 
@@ -246,6 +239,7 @@ impl Http {
         };
 
         match &in_use {
+            Some(_) if self.settings.lookup_lacks_token() => {}
             Some(in_use) if answer.status == 401 => in_use.forget(),
             Some(in_use) if found.is_err() => in_use.note_failed_lookup(),
             _ => {}
@@ -279,35 +273,22 @@ impl Vendor for Http {
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
 
-        let url = match self.encoder().url(message) {
-            Ok(url) => url,
-            // Only a caller that has skipped `prepare` gets here.
-            Err(unfit) => {
-                return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason));
-            }
-        };
         let in_use = self.use_token();
         let token = in_use.as_ref().map(|in_use| &in_use.token);
-        let request = Request {
-            method: "POST",
-            url: &url,
-            id: message.message_id.as_str(),
-            body: &prepared.body,
-            token,
-        };
-        let headers = match self.encoder().headers(&request, prepared) {
-            Ok(headers) => headers,
+        let encoder = self.encoder().now(token);
+        let request = match encoder.outgoing(message, prepared, token) {
+            Ok(request) => request,
             Err(outcome) => return Reply::without_answer(outcome),
         };
 
         let (exchange, timing) = self.client.post_before(
             prepared.begin_before,
-            &url,
-            &borrowed(&headers),
-            &prepared.body,
+            &request.url,
+            &borrowed(&request.headers),
+            &request.body,
         );
         if let Some(slot) = &sending.transcript {
-            slot.put(self.transcript(message, token, &exchange));
+            slot.put(self.transcript(encoder, message, token, &exchange));
         }
 
         self.link.reply(exchange, timing, |answer| {

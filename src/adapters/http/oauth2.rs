@@ -4,7 +4,7 @@ use percent_encoding::utf8_percent_encode;
 use serde_json::Value;
 use toml::de::DeValue;
 
-use super::auth::{basic, identifier};
+use super::auth::{AUTHORIZATION, basic, identifier};
 use super::session::{self, TokenRequest};
 use super::template::ENCODED;
 use crate::adapters::token::Issued;
@@ -77,11 +77,11 @@ impl OAuth2 {
             ("scope", &self.scope),
             ("audience", &self.audience),
         ];
-        let mut authorization = None;
+        let mut headers = Vec::new();
         if self.credentials_in_body {
             fields.extend([("client_id", id), ("client_secret", secret)]);
         } else {
-            authorization = Some(basic(&encoded(id), &encoded(secret)));
+            headers.push((AUTHORIZATION, basic(&encoded(id), &encoded(secret))));
         }
 
         fields.retain(|(_, value)| !value.is_empty());
@@ -91,9 +91,9 @@ impl OAuth2 {
             .collect();
 
         TokenRequest {
-            url: &self.token_url,
+            url: self.token_url.clone(),
             content_type: "application/x-www-form-urlencoded",
-            authorization,
+            headers,
             body: form.join("&"),
         }
     }

@@ -94,13 +94,17 @@ impl Adapter for HttpSettings {
     }
 
     fn check(&self, destination: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
-        Encoder::new(self, destination)
+        Encoder::of(self, destination)
             .prepare(message)
             .map(|_| Fit::default())
     }
 
     fn show_request(&self, destination: &DestinationSettings, message: &Message) -> Option<String> {
-        show::request(Encoder::new(self, destination), message)
+        show::request(Encoder::of(self, destination).now(None), message)
+    }
+
+    fn request_notes(&self, destination: &DestinationSettings, message: &Message) -> Vec<String> {
+        show::notes(Encoder::of(self, destination), message)
     }
 
     fn doubts(&self, destination: &DestinationSettings) -> Vec<String> {
@@ -167,6 +171,7 @@ mod tests {
             "auth.login = { url = 'https://d.example', basic = { user = 'a', password = 'file:key' } }",
             "secrets.key = 'file:key'\nauth.login = { url = 'https://d.example', body = '{{ secrets.key }}' }",
             "secrets.key = 'file:key'\nheaders.Key = 'Token {{ secrets.key }}'",
+            "auth.login = { url = 'https://d.example', headers.Key = 'file:key' }",
             "auth.basic = { user = 'file:key' }",
             "auth.basic = { user = 'a', password = 'file:key' }",
             "auth.oauth2 = { token_url = 'https://d.example', client_id = 'a', client_secret = 'file:key' }",
@@ -177,6 +182,13 @@ mod tests {
             let [one, other] = ["A", "B"].map(|letter| account_hash(settings, &letter.repeat(32)));
             assert_ne!(one, other, "{settings}");
         }
+    }
+
+    #[test]
+    fn the_account_hash_covers_no_time_or_nonce() {
+        let settings = "body = '{{ request.nonce }}'
+            auth.login = { url = 'https://d.example/{{ request.time_ms }}', body = '{{ request.nonce }}' }";
+        assert_eq!(account_hash(settings, "A"), account_hash(settings, "A"));
     }
 
     /// The hash is stored with messages in doubt, so an upgrade must not change it.

@@ -56,8 +56,8 @@ fn unproven_absence(settings: &HttpSettings, url: &str) -> Option<String> {
     }
 
     let doubt = if settings.lookup_lacks_headers() {
-        "`lookup.never_received` is ignored, because a lookup lacks the headers that depend on a message, \
-         and so may miss one that the vendor has"
+        "`lookup.never_received` is ignored, because a lookup lacks the parts of a request that depend on a message \
+         or on `request`, and so may miss one that the vendor has"
     } else if settings.url_template(url).is_some() && has_variable_path(url) {
         "the path of `url` depends on the message, but a lookup knows only its ID. If `lookup.url` cannot find \
          the messages of every path, `lookup.never_received` sends one twice: remove that rule"

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::encode::misconfigured;
 use super::login::Login;
 use super::oauth2::{self, OAuth2};
 use super::token_life;
@@ -37,9 +38,9 @@ pub(super) enum Grant {
 
 /// The POST that asks for a token.
 pub(super) struct TokenRequest<'a> {
-    pub url: &'a str,
+    pub url: String,
     pub content_type: &'a str,
-    pub authorization: Option<String>,
+    pub headers: Vec<(&'a str, String)>,
     pub body: String,
 }
 
@@ -47,17 +48,26 @@ impl Grant {
     fn log_in(&self, client: &Client) -> Result<Issued, Box<Reply>> {
         let request = match self {
             Self::OAuth2(oauth2) => oauth2.request(),
-            Self::Login(login) => login.request(),
+            Self::Login(login) => login.request().map_err(|error| {
+                let outcome = misconfigured(&format!("login: {}", error.detail));
+                Reply::without_answer(outcome)
+            })?,
         };
-        let mut headers = vec![
-            ("Content-Type", request.content_type),
-            ("Accept", "application/json"),
-        ];
-        if let Some(authorization) = &request.authorization {
-            headers.push(("Authorization", authorization));
-        }
 
-        let (exchange, _) = client.post_once(request.url, &headers, request.body.as_bytes());
+        let own_headers = request
+            .headers
+            .iter()
+            .map(|(name, value)| (*name, &value[..]));
+        let mut headers = vec![("Content-Type", request.content_type)];
+        if !own_headers
+            .clone()
+            .any(|(name, _)| name.eq_ignore_ascii_case("Accept"))
+        {
+            headers.push(("Accept", "application/json"));
+        }
+        headers.extend(own_headers);
+
+        let (exchange, _) = client.post_once(&request.url, &headers, request.body.as_bytes());
         let outcome = match exchange {
             Exchange::Answered(answer) => match self.issued(&answer) {
                 Some(issued) => return Ok(issued),
@@ -112,7 +122,10 @@ impl Grant {
             _ => (NotSentKind::Unreachable, refusal_code(status)),
         };
 
-        let detail = format!("login: status {status} and {what}");
+        let mut detail = format!("login: status {status} and {what}");
+        if kind == NotSentKind::Denied && matches!(self, Self::Login(one) if one.signs_the_time()) {
+            detail += "; check the key, and this server's clock";
+        }
         not_sent(kind, Some(status.to_string()), code.with(detail))
     }
 }

@@ -13,7 +13,8 @@ use super::headers::{Headers, Written, header_name_or_none, media_type};
 use super::lookup::LookUpSettings;
 use super::matching::{Match, MoreRules, RuleSet, Verdict};
 use super::rule_syntax::json_pointer;
-use super::template::{Escaping, Input, Scope, Target, Template};
+use super::session::Grant;
+use super::template::{Input, Scope, Template};
 use super::webhook::Webhook;
 use crate::model::content::Limits;
 use crate::net::client::certificate::ClientCertificate;
@@ -72,9 +73,11 @@ impl HttpSettings {
         let content_type = section.get("content_type", "'application/json'", media_type);
         let neutral = read_neutral(section);
         let named_secrets = read_secrets(&section.table("secrets"), secrets);
-        let scope = scope(neutral, &named_secrets);
+        let auth = section.table("auth");
+        let has_login = auth.has("login") || auth.has("oauth2");
+        let scope = scope(neutral, &named_secrets, has_login);
         let login_scope = Scope {
-            input: Input::Secrets,
+            input: Input::Login,
             ..scope
         };
 
@@ -110,7 +113,7 @@ impl HttpSettings {
             vendor_ref: section.get("vendor_ref", "''", unless_empty(json_pointer)),
             vendor_code: section.get("vendor_code", "''", unless_empty(json_pointer)),
             lookup: LookUpSettings::read(section),
-            auth: Scheme::read_all(&section.table("auth"), secrets, login_scope),
+            auth: Scheme::read_all(&auth, secrets, login_scope),
             reports: Webhook::read(section, secrets),
             secrets: named_secrets,
             content_type,
@@ -121,9 +124,12 @@ impl HttpSettings {
         if section.are_sound(&["body", "url", "headers", "auth"]) {
             settings.check_variables_are_used(section);
         }
-        if section.are_sound(&["reference_header", "idempotency_header"]) {
+        // A template with an error may be the one that places the token.
+        let knows_headers = !has_login || section.are_sound(&["body", "url", "headers"]);
+        if knows_headers && section.are_sound(&["reference_header", "idempotency_header"]) {
             settings.check_headers(section);
         }
+        settings.check_retries_are_identical(section);
         if section.are_sound(&["accepted", "rejected", "not_sent", "denied"]) {
             settings.check_rules(section);
         }
@@ -132,7 +138,7 @@ impl HttpSettings {
     }
 
     pub(super) fn scope(&self) -> Scope<'_> {
-        scope(self.neutral, &self.secrets)
+        scope(self.neutral, &self.secrets, self.grant().is_some())
     }
 
     /// The template that `url` is. A Rust caller may have replaced the URL since it was read.
@@ -144,6 +150,26 @@ impl HttpSettings {
     pub(super) fn templates(&self) -> impl Iterator<Item = &Template> {
         let url_and_body = self.url_template.iter().chain(&self.body);
         url_and_body.chain(self.written_headers.templates())
+    }
+
+    /// Whether a template of a message's request uses this variable or field.
+    pub(super) fn uses(&self, path: &str) -> bool {
+        self.templates().any(|template| template.uses(path))
+    }
+
+    pub(super) fn grant(&self) -> Option<&Grant> {
+        self.auth.iter().find_map(Scheme::grant)
+    }
+
+    /// The schemes that add their own headers. A login does not if a template places its token.
+    pub(super) fn schemes_with_headers(&self) -> impl Iterator<Item = &Scheme> {
+        let adds_headers = |one: &&Scheme| one.grant().is_none() || !self.uses("request.token");
+        self.auth.iter().filter(adds_headers)
+    }
+
+    /// Whether a message's request has the time, so that a wrong clock looks like a wrong key.
+    pub(super) fn signs_the_time(&self) -> bool {
+        self.auth.iter().any(Scheme::signs_the_time) || self.uses("request.time_ms")
     }
 
     /// Whether a template reads phone numbers, which ingest has not normalised.
@@ -160,9 +186,14 @@ impl HttpSettings {
 
     /// Whether a lookup lacks some of a message's headers, which may choose the user or the account.
     pub(super) fn lookup_lacks_headers(&self) -> bool {
-        self.written_headers
-            .templates()
-            .any(Template::needs_message)
+        self.written_headers.templates().any(Template::needs_post) || self.lookup_lacks_token()
+    }
+
+    /// Whether the token stands only in parts of a request that a lookup does not have.
+    pub(super) fn lookup_lacks_token(&self) -> bool {
+        let mut headers = self.written_headers.templates();
+        self.uses("request.token")
+            && !headers.any(|one| one.uses("request.token") && !one.needs_post())
     }
 
     pub(crate) fn client_cert(&self) -> Option<&Path> {
@@ -198,6 +229,21 @@ impl HttpSettings {
         }
     }
 
+    /// A vendor that deduplicates may refuse a changed request, or take it for a new one.
+    fn check_retries_are_identical(&self, section: &Section<'_>) {
+        if self.idempotency_header.is_empty() {
+            return;
+        }
+
+        for (key, template) in [("url", &self.url_template), ("body", &self.body)] {
+            if template.as_ref().is_some_and(|one| one.uses("request")) {
+                let what = "uses `request`, which changes with each attempt, but a retry with \
+                            `idempotency_header` may change only headers. Use message_id or created_at_ms";
+                section.problem(key, what);
+            }
+        }
+    }
+
     /// The rules of each verdict, in order of precedence.
     pub(super) fn rules(&self) -> [RuleSet<'_>; 4] {
         [
@@ -208,8 +254,12 @@ impl HttpSettings {
         ]
     }
 
-    /// Checks that no two settings set the same header.
+    /// Checks that there is one token, and that no two settings set the same header.
     fn check_headers(&self, section: &Section<'_>) {
+        if self.uses("request.token") && self.auth.iter().filter_map(Scheme::grant).count() > 1 {
+            section.problem("auth", "has both login and oauth2; remove one");
+        }
+
         let mut used = vec![
             self.reference_header.as_str(),
             self.idempotency_header.as_str(),
@@ -227,7 +277,7 @@ impl HttpSettings {
             used.push(name);
         }
 
-        for name in self.auth.iter().flat_map(Scheme::header_names) {
+        for name in self.schemes_with_headers().flat_map(Scheme::header_names) {
             // `webhook-id` is the message id, so it can also serve as the reference or the
             // idempotency key.
             let others = if *name == "webhook-id" {
@@ -320,12 +370,20 @@ fn read_denied(section: &Section<'_>, more_rules: &mut MoreRules) -> Match {
     }
 }
 
-fn scope(neutral: Option<Limits>, secrets: &BTreeMap<String, Secret>) -> Scope<'_> {
+fn scope(
+    neutral: Option<Limits>,
+    secrets: &BTreeMap<String, Secret>,
+    has_login: bool,
+) -> Scope<'_> {
     let input = match neutral {
         Some(_) => Input::Neutral,
         None => Input::Message,
     };
-    Scope { input, secrets }
+    Scope {
+        input,
+        secrets,
+        has_login,
+    }
 }
 
 /// Compiles `url` if it is a template. The key itself belongs to the settings of every type.
@@ -337,13 +395,11 @@ fn read_url(section: &Section<'_>, scope: Scope<'_>) -> Option<Template> {
 }
 
 fn read_body(section: &Section<'_>, content_type: &str, scope: Scope<'_>) -> Option<Template> {
-    let target = Target::Body(Escaping::of(content_type));
-
     section.get("body", "'payload'", |value: &DeValue<'_>| {
         match value.as_str() {
             Some("payload") => Ok(None),
             Some(source) if source.is_empty() || source.contains('{') => {
-                Template::compile_in(source, target, scope).map(Some)
+                Template::compile_body(source, content_type, scope).map(Some)
             }
             _ => Err(wrong(
                 value,

@@ -1,13 +1,18 @@
 //! A request and its response as an operator may see them, for `enqueue --dry-run` and
 //! `check --reveal`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use super::auth::{Request, Scheme};
-use super::encode::Encoder;
+use base64::Engine;
+use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
+
+use super::auth::Scheme;
+use super::encode::{Encoder, Outgoing};
 use super::headers::Source;
 use super::masking;
-use super::template::url;
+use super::template::doubts::missing_fields;
+use super::template::{Attempt, General, Observer, TOKEN, url};
 use crate::model::message::Message;
 use crate::net::client::Answer;
 use crate::settings::secret::Secret;
@@ -25,20 +30,31 @@ const BODY_LINES_MAX: usize = 40;
 
 /// The method, URL, headers and body for a message. `None` if the message is invalid.
 pub(super) fn request(encoder: Encoder<'_>, message: &Message) -> Option<String> {
-    let with = |placeholder: fn(&str) -> String| {
+    let observer = Observer::of_shown_text();
+    let with = |placeholder: fn(&str) -> String, token| {
         let names = encoder.settings.secrets.keys();
         let placeholders: BTreeMap<String, Secret> = names
             .map(|name| (name.clone(), Secret::new(placeholder(name))))
             .collect();
+        let general = General {
+            secrets: &placeholders,
+            attempt: Attempt {
+                token,
+                ..encoder.general.attempt
+            },
+            observer: Some(&observer),
+        };
         let encoder = Encoder {
-            placeholders: Some(&placeholders),
+            general,
+            is_shown: true,
             ..encoder
         };
         render(encoder, message)
     };
 
     // A filter such as `int` takes only a number.
-    let text = with(|name| format!("SECRET.{name}")).or_else(|| with(|_| "0".into()))?;
+    let text = with(|name| format!("SECRET.{name}"), TOKEN);
+    let text = text.or_else(|| with(|_| "0".into(), "0"))?;
     Some(masking::recipient(
         &text,
         &message.recipient,
@@ -48,25 +64,46 @@ pub(super) fn request(encoder: Encoder<'_>, message: &Message) -> Option<String>
 
 fn render(encoder: Encoder<'_>, message: &Message) -> Option<String> {
     let prepared = encoder.prepare(message).ok()?;
-    let request = Request {
-        method: "POST",
-        url: &url::masked(&encoder.marked_url(message).ok()?),
-        id: message.message_id.as_str(),
-        body: &prepared.body,
-        token: None,
-    };
+    let Outgoing { headers, body, .. } = encoder.outgoing(message, &prepared, None).ok()?;
+    let marked_url = encoder.with_body(&body).marked_url(message).ok()?;
 
-    let mut text = format!("{} {}", request.method, request.url);
-    for (name, value) in encoder.headers(&request, &prepared).ok()? {
+    let mut text = format!("POST {}", url::masked(&marked_url));
+    for (name, value) in &headers {
         text += &format!("\n{name}: {value}");
     }
-    if !prepared.body.is_empty() {
-        text += &format!("\n\n{}", String::from_utf8_lossy(&prepared.body));
+    if !body.is_empty() {
+        text += &format!("\n\n{}", String::from_utf8_lossy(&body));
     }
     Some(text)
 }
 
-/// The status, some headers and the start of the body. `token` is that of a login.
+/// What a dry run points out about a message's request.
+pub(super) fn notes(encoder: Encoder<'_>, message: &Message) -> Vec<String> {
+    let observer = Arc::default();
+    let is_valid = observed(encoder, &observer).prepare(message).is_ok();
+    if !is_valid || !observer.has_missing_field() {
+        return Vec::new();
+    }
+
+    let templates = encoder.settings.templates();
+    let fields = templates.flat_map(|template| missing_fields(template, &message.payload));
+    let fields = Vec::from_iter(BTreeSet::from_iter(fields));
+    let (subject, example) = match fields.first() {
+        Some(first) => (fields.join(", "), first.as_str()),
+        None => ("a field".to_owned(), "payload.NAME"),
+    };
+    vec![format!(
+        "{subject} is missing, and goes as null. To park such a message instead, write {example} | string, or {example} | int"
+    )]
+}
+
+fn observed<'a>(mut encoder: Encoder<'a>, observer: &'a Arc<Observer>) -> Encoder<'a> {
+    encoder.general.observer = Some(observer);
+    encoder
+}
+
+/// The status, some headers and the start of the body. `encoder` is that of the attempt, and `token`
+/// that of a login.
 pub(super) fn response(
     encoder: Encoder<'_>,
     message: &Message,
@@ -101,20 +138,30 @@ fn secrets(encoder: Encoder<'_>, message: &Message, token: Option<&Secret>) -> V
     let mut all = Vec::from_iter(named.map(|secret| secret.reveal().to_owned()));
     all.extend(settings.auth.iter().flat_map(Scheme::secrets));
 
-    let of_message = encoder.prepare(message).map(|prepared| prepared.headers);
+    // The same attempt gives the same request again.
+    let observer = Arc::default();
+    let encoder = observed(encoder, &observer);
+    let prepared = encoder.prepare(message).ok();
+    let outgoing = prepared
+        .as_ref()
+        .and_then(|prepared| encoder.outgoing(message, prepared, token).ok());
+    let sent_headers = outgoing.as_ref().map_or(&[][..], |sent| &sent.headers);
+
     for (name, value) in &settings.headers {
         match settings.written_headers.source(name, value) {
             Source::Secret => all.push(value.reveal().to_owned()),
             // A filter may have changed a secret beyond recognition.
-            Source::Template(template) if !template.needs_message() => {
-                all.extend(template.fill_secrets(&settings.secrets).ok());
-            }
             Source::Template(template) if template.has_secrets() => {
-                let rendered = of_message.iter().flatten().filter(|(one, _)| one == name);
-                all.extend(rendered.map(|(_, value)| value.clone()));
+                let rendered = sent_headers.iter().filter(|(one, _)| one == name);
+                all.extend(rendered.map(|(_, value)| value.to_string()));
             }
             Source::Template(_) | Source::Text => {}
         }
+    }
+    for digest in observer.digests() {
+        let in_base64 = [STANDARD_NO_PAD, URL_SAFE_NO_PAD].map(|engine| engine.encode(&digest));
+        all.extend(in_base64);
+        all.push(hex::encode(digest));
     }
 
     let marked_url = encoder.marked_url(message).unwrap_or_default();

@@ -55,7 +55,7 @@ pub(crate) struct Preview {
     pub recipient: String,
     pub is_neutral: bool,
     pub texts: Vec<FinalText>,
-    /// Who else gets the fallback.
+    /// Warnings, such as who else gets the fallback.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     /// The request to an HTTP destination, without secrets.
@@ -89,10 +89,15 @@ impl Preview {
         let outgoing = &accepted.outgoing;
         let destination = settings.destination(outgoing.destination.as_str());
 
-        Self {
-            request: destination.and_then(|one| one.adapter().show_request(one, outgoing)),
-            ..Self::of(&accepted.message, outgoing, settings)
+        let mut preview = Self::of(&accepted.message, outgoing, settings);
+        if let Some(destination) = destination {
+            let adapter = destination.adapter();
+            preview.request = adapter.show_request(destination, outgoing);
+            preview
+                .notes
+                .extend(adapter.request_notes(destination, outgoing));
         }
+        preview
     }
 }
 

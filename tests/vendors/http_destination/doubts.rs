@@ -75,6 +75,26 @@ fn each_doubtful_setting_gets_one_warning_and_a_sound_one_none() {
         ),
         ("?k={{ secrets.k }}", "secrets.k = 'file:encoded'", "twice"),
         ("?k={{ kind | urlencode }}", "", ""),
+        (
+            "",
+            &format!("{FORM}\nbody = 's={{{{ kind | urlencode | md5 | hex }}}}'"),
+            "",
+        ),
+        (
+            "",
+            r##"body = '{"to": {{ recipient }}, "text": "#{text}"}'"##,
+            "`body` has #{text}",
+        ),
+        (
+            "",
+            &format!("{FORM}\nbody = \"a={{{{ kind }}}}\\n&b=1\""),
+            "line break",
+        ),
+        (
+            "",
+            r#"headers.X-Data = '{"a": "{{ kind }}"}'"#,
+            "the header X-Data has JSON",
+        ),
     ] {
         world.configure(&format!("accepted = {{ status = [200] }}\n{keys}"));
         edit_settings(&world, "/send", &format!("/send{path}"));

@@ -5,6 +5,7 @@
 //! `standardwebhooks` and Naver's `ncloud-server`.
 
 mod auth;
+mod bodies;
 mod certificates;
 mod doubts;
 mod links;
@@ -12,12 +13,14 @@ mod login;
 mod lookups;
 mod nginx;
 mod presets;
+mod ready_settings;
 mod receiver;
 mod recipes;
 mod reports;
 mod rules;
 mod settings;
 mod showing;
+mod signing;
 mod stale_tokens;
 mod templates;
 

@@ -11,7 +11,7 @@ const NUMBER: &str = "010-1234-5678";
 const KEYS: &str = r#"
     secrets.key = 'file:key'
     auth.bearer = 'file:signing'
-    headers = { X-Api-Key = 'file:key', X-Shop = 'seven', X-User = '{{ recipient | e164 }}' }
+    headers = { X-Api-Key = 'file:key', X-Shop = 'seven', X-User = '{{ recipient | e164 }}', X-Typed = '{{ recipient }}' }
     body = '{"to": {{ recipient | digits }}, "text": {{ payload.text }}, "key": {{ secrets.key }}}'
     accepted = { status = [200] }"#;
 
@@ -52,6 +52,7 @@ fn a_dry_run_shows_the_request_without_secrets_or_the_number() {
     Authorization: Bearer SECRET
     Content-Type: application/json
     X-Reference: ow-000000000000000000000000000
+    X-Typed: 010-****-**78
     X-User: +8210****78
 
     {{"to": "010****78", "text": "예약 1+1", "key": "SECRET.key"}}

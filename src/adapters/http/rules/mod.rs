@@ -18,7 +18,6 @@
 //!   is accepted only if the settings give `accepted`.
 
 use super::HttpSettings;
-use super::auth::Scheme;
 use super::body::Body;
 use super::matching::{Matched, RuleSet, Verdict, may_hide_refusal};
 use crate::adapters::{not_sent, refusal_code};
@@ -241,7 +240,7 @@ fn outcome(
             (NotSentKind::Denied, ReasonCode::NoBalance.with(why()))
         }
         Verdict::Denied => {
-            let is_timed = settings.auth.iter().any(Scheme::signs_the_time);
+            let is_timed = settings.signs_the_time();
             let clock = if is_timed {
                 ", and this server's clock"
             } else {

@@ -1,76 +1,56 @@
 //! The filters and tests of templates. They are listed one by one, so that none can bypass the
 //! escaping.
 
-use std::error::Error as _;
-
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use minijinja::value::{Rest, Value, ValueKind, ValueOrKwargs};
+use minijinja::value::{Kwargs, Rest, Value, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, State, filters, tests};
 use percent_encoding::utf8_percent_encode;
 
-use super::escaping::{ENCODED, Target, to_json};
+use super::escaping::{ENCODED, Target};
+use super::marks::{Kind, mark};
+use super::refusal::BadInput;
+use super::signing;
+use super::values::{check_usable, concat, is_prose, json_filter, plain, printable};
 use crate::model::content::Number;
-use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
 
-/// Why a filter refused its input. Unlike the library's errors, these texts never quote a value.
-#[derive(Clone, Copy, Debug, thiserror::Error)]
-pub(super) enum BadInput {
-    #[error("the value is already escaped by tojson or a set block; apply the filter earlier")]
-    Escaped,
-    #[error("the value is not an integer")]
-    NotInteger,
-    #[error(
-        "a fraction or a very long number would not arrive as it is written; write it as a string"
-    )]
-    Inexact,
-    #[error("the value is not a number")]
-    NotNumber,
-    #[error("the value is not a phone number")]
-    NotPhoneNumber,
-    #[error("the phone number belongs to another country")]
-    Abroad,
-    #[error("the region is not a two-letter code such as \"KR\"")]
-    UnknownRegion,
-}
-
-impl BadInput {
-    /// The refusal that caused a rendering error, if a filter did.
-    pub(super) fn behind(error: &Error) -> Option<Self> {
-        error.source()?.downcast_ref().copied()
+/// `signs` says whether the template has a digest.
+pub(super) fn add_all(environment: &mut Environment<'static>, target: Target, signs: bool) {
+    for (name, filter) in filters_of_values() {
+        let prepare = move |argument: &Value| checked(argument, target);
+        add_checked(environment, name, filter, prepare);
     }
-
-    pub(super) fn code(self) -> ReasonCode {
-        match self {
-            Self::NotPhoneNumber | Self::Abroad => ReasonCode::InvalidRecipient,
-            _ => ReasonCode::InvalidPayload,
-        }
+    for (name, filter) in filters_of_text() {
+        let prepare = move |argument: &Value| as_text(argument, target);
+        add_checked(environment, name, filter, prepare);
     }
-}
+    signing::add_all(environment, target);
 
-impl From<BadInput> for Error {
-    fn from(input: BadInput) -> Self {
-        Self::from(ErrorKind::InvalidOperation).with_source(input)
-    }
-}
-
-pub(super) fn add_all(environment: &mut Environment<'static>, target: Target) {
-    environment.add_filter("tojson", move |value: Value| to_json(&value, target));
     environment.add_filter("default", filters::default);
-
-    for (name, filter) in checked_filters(target) {
-        environment.add_filter(
-            name,
-            move |state: &mut State, arguments: Rest<ValueOrKwargs>| {
-                let arguments = arguments.into_values();
-                for argument in &arguments {
-                    check_argument(argument)?;
-                }
-                filter.call(state, &arguments)
-            },
-        );
-    }
+    environment.add_filter("tojson", move |state: &State, value: Value| {
+        json_filter(state, &value, target)
+    });
+    environment.add_filter("urlencode", move |value: Value| {
+        urlencode(&value, target, signs)
+    });
+    environment.add_filter(
+        "format",
+        move |state: &mut State, pattern: Value, arguments: Rest<ValueOrKwargs>| {
+            format(state, &pattern, arguments.into_values(), target)
+        },
+    );
+    environment.add_filter(
+        "join",
+        move |state: &mut State,
+              items: Value,
+              separator: Option<Value>,
+              attribute: Option<Value>,
+              named: Kwargs| {
+            let separator = separator.or(named.get("d")?).unwrap_or_else(|| "".into());
+            let attribute = attribute.or(named.get("attribute")?);
+            named.assert_all_used()?;
+            join(state, items, &separator, attribute, target)
+        },
+    );
 
     environment.add_test("defined", tests::is_defined);
     environment.add_test("undefined", tests::is_undefined);
@@ -83,40 +63,50 @@ pub(super) fn add_all(environment: &mut Environment<'static>, target: Target) {
     environment.add_test("endingwith", tests::is_endingwith);
 }
 
-/// The filters whose arguments must pass [`check_argument`].
-fn checked_filters(target: Target) -> Vec<(&'static str, Value)> {
-    let urlencode = match target {
-        // A URL encodes each value anyway, and must do so only once.
-        Target::Url => Value::from_function(|value: Value| value),
-        _ => Value::from_function(|text: String| utf8_percent_encode(&text, ENCODED).to_string()),
-    };
+fn add_checked(
+    environment: &mut Environment<'static>,
+    name: &'static str,
+    filter: Value,
+    prepare: impl Fn(&Value) -> Result<Value, Error> + Send + Sync + 'static,
+) {
+    environment.add_filter(
+        name,
+        move |state: &mut State, arguments: Rest<ValueOrKwargs>| {
+            let arguments: Result<Vec<Value>, Error> =
+                arguments.into_values().iter().map(&prepare).collect();
+            filter.call(state, &arguments?)
+        },
+    );
+}
 
+/// The filters that turn nothing into text.
+fn filters_of_values() -> Vec<(&'static str, Value)> {
     vec![
         ("abs", Value::from_function(filters::abs)),
-        ("capitalize", Value::from_function(filters::capitalize)),
         ("first", Value::from_function(filters::first)),
-        ("format", Value::from_function(filters::format)),
         ("items", Value::from_function(filters::items)),
-        ("join", Value::from_function(filters::join)),
         ("last", Value::from_function(filters::last)),
         ("length", Value::from_function(filters::length)),
         ("list", Value::from_function(filters::list)),
-        ("lower", Value::from_function(filters::lower)),
         ("map", Value::from_function(filters::map)),
-        ("replace", Value::from_function(filters::replace)),
         ("round", Value::from_function(filters::round)),
         ("sort", Value::from_function(filters::sort)),
+        ("sum", Value::from_function(filters::sum)),
+    ]
+}
+
+/// The filters that read their input as text.
+fn filters_of_text() -> Vec<(&'static str, Value)> {
+    vec![
+        ("capitalize", Value::from_function(filters::capitalize)),
+        ("lower", Value::from_function(filters::lower)),
+        ("replace", Value::from_function(filters::replace)),
         ("split", Value::from_function(filters::split)),
         ("string", Value::from_function(filters::string)),
-        ("sum", Value::from_function(filters::sum)),
         ("title", Value::from_function(filters::title)),
         ("trim", Value::from_function(filters::trim)),
         ("upper", Value::from_function(filters::upper)),
-        (
-            "base64",
-            Value::from_function(|text: String| STANDARD.encode(text)),
-        ),
-        ("urlencode", urlencode),
+        ("date", Value::from_function(date)),
         ("digits", Value::from_function(digits)),
         ("int", Value::from_function(int)),
         ("thousands", Value::from_function(thousands)),
@@ -128,20 +118,123 @@ fn checked_filters(target: Target) -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// Refuses null and escaped values. A filter would turn null into the word "None", and could cut an
-/// escape sequence in half.
-fn check_argument(value: &Value) -> Result<(), Error> {
+/// Refuses null, and a `set` block with a part of the request's syntax: the filter's result is a
+/// value, so that syntax would be escaped.
+fn checked(value: &Value, target: Target) -> Result<Value, Error> {
     match value.kind() {
         ValueKind::Undefined | ValueKind::None => Err(ErrorKind::UndefinedError.into()),
         ValueKind::Seq | ValueKind::Iterable => {
+            let mut items = Vec::new();
+            let mut has_marks = false;
             for item in value.try_iter()? {
-                check_argument(&item)?;
+                has_marks |= item.is_safe();
+                items.push(checked(&item, target)?);
             }
-            Ok(())
+            Ok(if has_marks {
+                items.into()
+            } else {
+                value.clone()
+            })
         }
-        _ if value.is_safe() => Err(BadInput::Escaped.into()),
-        _ => Ok(()),
+        _ if value.is_safe() && !is_prose(&value.to_string(), target) => {
+            Err(BadInput::Escaped.into())
+        }
+        _ => check_usable(value).and_then(|()| plain(value, target)),
     }
+}
+
+fn as_text(value: &Value, target: Target) -> Result<Value, Error> {
+    if value.is_kwargs() {
+        return Ok(value.clone());
+    }
+    printable(&checked(value, target)?, target)
+}
+
+fn urlencode(value: &Value, target: Target, signs: bool) -> Result<Value, Error> {
+    // A URL encodes each value anyway, and must do so only once.
+    if target == Target::Url && !signs {
+        return checked(value, target);
+    }
+
+    let text = printable(value, target)?.to_string();
+    let encoded = utf8_percent_encode(&text, ENCODED).to_string();
+    Ok(match target {
+        // A digest needs the encoded text.
+        Target::Url => Value::from_safe_string(mark(Kind::Encoded, &encoded)),
+        _ => encoded.into(),
+    })
+}
+
+fn format(
+    state: &mut State,
+    pattern: &Value,
+    mut arguments: Vec<Value>,
+    target: Target,
+) -> Result<Value, Error> {
+    let pattern = checked(pattern, target)?;
+    let mut apply = |arguments: &[Value]| {
+        let all = Vec::from_iter([&pattern].into_iter().chain(arguments).cloned());
+        Value::from_function(filters::format).call(state, &all)
+    };
+
+    // Only the fields that the pattern names are printed.
+    let text = pattern.to_string();
+    if let [fields] = &arguments[..]
+        && fields.kind() == ValueKind::Map
+        && text.contains("%(")
+    {
+        let mut named = Vec::new();
+        for name in fields.try_iter()? {
+            if text.contains(&format!("%({name})")) {
+                named.push((name.clone(), as_text(&fields.get_item(&name)?, target)?));
+            }
+        }
+        return apply(&[Value::from_pairs(named)]);
+    }
+
+    for index in 0..arguments.len() {
+        let converted = as_text(&arguments[index], target)?;
+        let original = std::mem::replace(&mut arguments[index], converted);
+        // `%d` takes a boolean as 0 or 1, but refuses a text.
+        if original.kind() == ValueKind::Bool && apply(&arguments).is_err() {
+            arguments[index] = original;
+        }
+    }
+    apply(&arguments)
+}
+
+fn join(
+    state: &mut State,
+    mut items: Value,
+    separator: &Value,
+    attribute: Option<Value>,
+    target: Target,
+) -> Result<Value, Error> {
+    if let Some(attribute) = attribute {
+        let named = Kwargs::from_iter([("attribute", attribute), ("default", "".into())]);
+        items = state.apply_filter("map", &[items, named.into()])?;
+    }
+    if items.kind() != ValueKind::Seq && items.kind() != ValueKind::Iterable {
+        items = checked(&items, target)?;
+    }
+
+    let mut parts = Vec::new();
+    for item in items.try_iter()? {
+        if item.is_undefined() || item.is_none() {
+            return Err(ErrorKind::UndefinedError.into());
+        }
+        if !parts.is_empty() && separator.as_str() != Some("") {
+            parts.push(separator.clone());
+        }
+        parts.push(item);
+    }
+    concat(state, &parts, target)
+}
+
+fn date(time_ms: String, format: &str, zone: Option<&str>, named: Kwargs) -> Result<String, Error> {
+    let zone = zone.or(named.get("zone")?);
+    named.assert_all_used()?;
+    Ok(signing::date(&time_ms, format, zone)?)
 }
 
 fn digits(text: String) -> String {
@@ -222,7 +315,7 @@ fn phone_number(state: &State, text: &str) -> Result<Number, BadInput> {
     Number::parse(text, agent_region(state)).map_err(|_| BadInput::NotPhoneNumber)
 }
 
-fn agent_region(state: &State) -> Region {
+pub(super) fn agent_region(state: &State) -> Region {
     state
         .lookup("_region")
         .and_then(|region| region.as_str()?.parse().ok())

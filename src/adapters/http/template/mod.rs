@@ -1,30 +1,57 @@
 //! The templates that render a message as a request: its body, its URL and its headers.
 //!
-//! Message data can never change the structure of the request. Errors never quote a value.
+//! The rule is that **the vendor's parser reads back exactly the value, or the message is refused.**
+//! Errors never quote a value. Where the parser cannot be known, `doubts/` has a warning.
+//!
+//! 1. `rewrite.rs` adapts the source, and `trial.rs` checks it while the settings are read.
+//! 2. The engine renders it. `values.rs` writes each value between the marks of `marks.rs`.
+//! 3. `json.rs`, `xml.rs`, `multipart.rs` or `url.rs` escapes each value for its position.
 
+pub(super) mod doubts;
 mod escaping;
 mod filters;
+mod json;
+mod marks;
+mod multipart;
+mod observer;
+mod payload;
+mod refusal;
+mod rewrite;
+mod signing;
+mod syntax;
+mod trial;
 pub(super) mod url;
+mod values;
 mod variables;
+mod xml;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeSet;
 use std::fmt;
 
-use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, Value};
+use minijinja::value::Rest;
+use minijinja::{
+    AutoEscape, Environment, Error, ErrorKind, HtmlEscape, State, UndefinedBehavior, Value,
+};
+use percent_encoding::utf8_percent_encode;
 
 pub(crate) use self::escaping::Target;
 pub use self::escaping::{ENCODED, Escaping};
-use self::escaping::{MARKS, insert, walk};
-use self::filters::BadInput;
-pub(crate) use self::variables::{Input, Scope, Variables};
-use crate::base::json::place;
+use self::marks::{Kind, MARKS};
+use self::multipart::Parts;
+pub(crate) use self::observer::Observer;
+use self::refusal::BadInput;
+use self::rewrite::Edits;
+pub(crate) use self::signing::TOKEN;
+use self::syntax::Tree;
+use self::variables::GENERAL;
+pub(crate) use self::variables::{Attempt, General, Input, Scope, Variables};
 use crate::base::text::pattern::is_match;
 use crate::model::reason::ReasonCode;
-use crate::settings::secret::Secret;
 
 /// The name of a template in its own environment.
 const NAME: &str = "body";
-const EVERYDAY_WORDS: [&str; 3] = ["kind", "class", "priority"];
+/// Our variables that a vendor's own template could have, too.
+const EVERYDAY_WORDS: [&str; 4] = ["kind", "class", "priority", "request"];
 const HEADER_BYTES_MAX: usize = 4_096;
 
 /// Why a message cannot be rendered.
@@ -57,8 +84,12 @@ pub struct Template {
     environment: Environment<'static>,
     target: Target,
     source: String,
-    /// The variables that it uses, without their fields.
-    variables: HashSet<String>,
+    edits: Edits,
+    /// The variables that it uses, with their fields, such as `payload.text`.
+    paths: BTreeSet<String>,
+    parts: Parts,
+    /// Whether it has a digest.
+    pub(crate) signs: bool,
     /// Whether it may have a filter that reads a phone number.
     pub(crate) reads_numbers: bool,
 }
@@ -72,9 +103,9 @@ impl PartialEq for Template {
 // Part of the stored account hash, so the format must not change.
 impl fmt::Debug for Template {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.target {
-            Target::Body(escaping) => write!(f, "{escaping:?} {:?}", Some(&self.source)),
-            target => write!(f, "{target:?} {:?}", self.source),
+        match self.target.escaping() {
+            Some(escaping) => write!(f, "{escaping:?} {:?}", Some(&self.source)),
+            None => write!(f, "{:?} {:?}", self.target, self.source),
         }
     }
 }
@@ -91,6 +122,19 @@ impl Template {
         Ok(template)
     }
 
+    /// Like [`Self::compile_in`], for a body of this type.
+    pub(crate) fn compile_body(
+        source: &str,
+        content_type: &str,
+        scope: Scope<'_>,
+    ) -> Result<Self, String> {
+        let mut template = Self::compile_in(source, Target::body(content_type), scope)?;
+        if template.target == Target::Multipart {
+            template.parts = Parts::new(content_type, source, template.tree().constants());
+        }
+        Ok(template)
+    }
+
     /// Compiles a text if it parses, and uses one of our variables.
     pub(crate) fn recognise(
         source: &str,
@@ -102,7 +146,7 @@ impl Template {
         }
 
         let template = match Self::parse(source, target) {
-            Ok(template) if template.variables.is_empty() => {
+            Ok(template) if template.paths.is_empty() => {
                 return Ok(Recognised::Literal("uses no variable".into()));
             }
             Ok(template) => template,
@@ -110,12 +154,11 @@ impl Template {
         };
 
         // Beside an unknown name, an everyday word is more likely a part of the vendor's own template.
-        let names = || template.variables.iter().map(String::as_str);
+        let check = |path: &String| scope.check_available(path, target);
+        let paths = || template.paths.iter();
         let is_clearly_ours =
-            names().any(|name| scope.check_name(name).is_ok() && !EVERYDAY_WORDS.contains(&name));
-        let unknown = names()
-            .filter_map(|name| scope.check_name(name).err())
-            .min();
+            paths().any(|path| check(path).is_ok() && !EVERYDAY_WORDS.contains(&variable_of(path)));
+        let unknown = paths().filter_map(|path| check(path).err()).min();
         if let Some(why) = unknown.filter(|_| !is_clearly_ours) {
             return Ok(Recognised::Literal(why));
         }
@@ -128,41 +171,44 @@ impl Template {
         if source.contains(MARKS) {
             return Err("contains a control character".to_owned());
         }
+        let invalid = |error: Error| {
+            let what = describe(&error, source, &Edits::default());
+            format!("is not a valid template: {what}")
+        };
 
-        let mut environment = Environment::empty();
-        environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        // The formatter does the escaping. This only makes the engine treat `set` blocks as already
-        // escaped.
-        environment.set_auto_escape_callback(|_| AutoEscape::Custom("row".into()));
-        environment.set_formatter(move |output, _, value| insert(output, value, target));
-        filters::add_all(&mut environment, target);
+        let tree = Tree::parse(source).map_err(invalid)?;
+        let signs = tree.filters().any(|one| signing::is_digest(one.name));
+        let edits = Edits::of(source, &tree, target);
 
+        let mut environment = environment(target, signs);
+        let as_written = environment.template_from_str(source).map_err(invalid)?;
+        let paths = BTreeSet::from_iter(as_written.undeclared_variables(true));
         environment
-            .add_template_owned(NAME, source.to_owned())
-            .map_err(|error| {
-                format!(
-                    "is not a valid template: {}",
-                    without_values(&error, source)
-                )
-            })?;
+            .add_template_owned(NAME, edits.apply(source))
+            .map_err(invalid)?;
 
-        let mut template = Self {
+        Ok(Self {
             environment,
             target,
             source: source.to_owned(),
-            variables: HashSet::new(),
+            edits,
+            paths,
+            parts: Parts::default(),
+            signs,
             reads_numbers: is_match!(
                 r"(\||filter)\s*(e164|national|country_code|without_country)\b",
                 source
             ),
-        };
-        template.variables = template.compiled().undeclared_variables(false);
-        Ok(template)
+        })
     }
 
     fn compiled(&self) -> minijinja::Template<'_, '_> {
         let compiled = self.environment.get_template(NAME);
         compiled.expect("`parse` has added it")
+    }
+
+    fn tree(&self) -> Tree<'_> {
+        Tree::parse(&self.source).expect("`parse` has parsed it")
     }
 
     pub(crate) fn source(&self) -> &str {
@@ -173,73 +219,51 @@ impl Template {
         self.target
     }
 
-    /// Whether it uses anything but secrets.
+    /// Whether it uses this variable or field, such as `payload` or `request.token`.
+    pub(crate) fn uses(&self, path: &str) -> bool {
+        let mut rests = self.paths.iter().filter_map(|one| one.strip_prefix(path));
+        rests.any(|rest| rest.is_empty() || rest.starts_with('.'))
+    }
+
     pub(crate) fn needs_message(&self) -> bool {
-        self.variables.iter().any(|name| name != "secrets")
+        let mut variables = self.paths.iter().map(|path| variable_of(path));
+        variables.any(|name| !GENERAL.contains(&name))
     }
 
+    /// Whether only a message's own request has all of its values. A lookup has just the secrets
+    /// and the token.
+    pub(crate) fn needs_post(&self) -> bool {
+        let of_attempt = ["request.time_ms", "request.nonce", "request.body"];
+        self.needs_message() || of_attempt.iter().any(|path| self.uses(path))
+    }
+
+    /// Whether it uses a secret or the token.
     pub(crate) fn has_secrets(&self) -> bool {
-        self.variables.contains("secrets")
-    }
-
-    /// Whether it names this secret.
-    pub(crate) fn uses_secret(&self, name: &str) -> bool {
-        let paths = self.compiled().undeclared_variables(true);
-        paths.contains(&format!("secrets.{name}"))
-    }
-
-    /// Renders a sample message. Only errors that are independent of the payload count: a real
-    /// payload may take another branch, or have a number where the sample has a string.
-    fn try_out(&self, scope: Scope<'_>) -> Result<(), String> {
-        let template = self.compiled();
-        let sample = scope.sample(&template.undeclared_variables(true))?;
-
-        let fails_for_any_message = |error: &Error| {
-            matches!(
-                error.kind(),
-                ErrorKind::TemplateNotFound
-                    | ErrorKind::UnknownFilter
-                    | ErrorKind::UnknownFunction
-                    | ErrorKind::UnknownMethod
-                    | ErrorKind::UnknownTest
-            )
-        };
-        match template.render(sample) {
-            Err(error) if fails_for_any_message(&error) => Err(format!(
-                "cannot be rendered for any message: {}",
-                without_values(&error, &self.source)
-            )),
-            Ok(marked) if !self.source.contains("{%") => match self.finish(marked) {
-                // The sample's own values are harmless.
-                Err(what) if self.has_secrets() && !matches!(self.target, Target::Body(_)) => {
-                    Err(format!("{what}. The cause may be in one of its secrets"))
-                }
-                finished => finished.map(drop),
-            },
-            _ => Ok(()),
-        }
+        self.uses("secrets") || self.uses("request.token")
     }
 
     /// Renders it for a message.
     pub(crate) fn fill(&self, variables: &Variables<'_>) -> Result<String, RenderError> {
-        self.complete(self.marked(variables)?)
+        self.complete(&self.marked(variables)?)
     }
 
     /// Renders a template that needs no message.
-    pub(crate) fn fill_secrets(
-        &self,
-        secrets: &BTreeMap<String, Secret>,
-    ) -> Result<String, RenderError> {
-        self.complete(self.evaluate(variables::only_secrets(secrets))?)
+    pub(crate) fn fill_general(&self, general: General<'_>) -> Result<String, RenderError> {
+        self.complete(&self.evaluate(general.context(self.uses("request")))?)
     }
 
-    /// Renders it for a message, but leaves the marks around each value, and checks nothing.
-    pub(super) fn marked(&self, variables: &Variables<'_>) -> Result<String, RenderError> {
-        let reads_payload = match self.target {
-            Target::Body(_) => !self.source.is_empty(),
-            Target::Url | Target::Header => self.variables.contains("payload"),
+    /// Renders a URL for a message, but leaves the marks around each value, and checks nothing.
+    pub(super) fn marked_url(&self, variables: &Variables<'_>) -> Result<String, RenderError> {
+        Ok(url::encode_values(&self.marked(variables)?))
+    }
+
+    fn marked(&self, variables: &Variables<'_>) -> Result<String, RenderError> {
+        let reads_payload = if self.target.is_body() {
+            !self.source.is_empty()
+        } else {
+            self.uses("payload")
         };
-        let context = variables.context(reads_payload);
+        let context = variables.context(reads_payload, self.uses("request"));
         self.evaluate(context.map_err(RenderError::payload)?)
     }
 
@@ -250,43 +274,78 @@ impl Template {
             detail: format!(
                 "{} cannot be rendered: {}",
                 self.label(),
-                without_values(&error, &self.source)
+                self.without_values(&error)
             ),
         })
     }
 
-    fn complete(&self, marked: String) -> Result<String, RenderError> {
+    fn complete(&self, marked: &str) -> Result<String, RenderError> {
         self.finish(marked)
             .map_err(|what| RenderError::payload(format!("{} {what}", self.label())))
     }
 
     fn label(&self) -> &'static str {
         match self.target {
-            Target::Body(_) => "the body template",
             Target::Url => "the template of `url`",
             Target::Header => "the template of a header",
+            _ => "the body template",
         }
     }
 
-    /// Resolves the marks of `escaping.rs`, and validates the result.
-    fn finish(&self, marked: String) -> Result<String, String> {
+    /// Escapes the marked values, and validates the result.
+    fn finish(&self, marked: &str) -> Result<String, String> {
+        let each_value = |escape: fn(&str) -> String| {
+            String::from_iter(marks::pieces(marked).map(|piece| match piece.kind {
+                Kind::Literal => piece.text,
+                _ => escape(&piece.text).into(),
+            }))
+        };
+
         match self.target {
-            Target::Body(Escaping::Json) if !self.source.is_empty() => {
-                let body = walk(&marked)?;
-                match serde_json::from_str::<serde::de::IgnoredAny>(&body) {
-                    Ok(_) => Ok(body),
-                    Err(error) => Err(format!("does not produce valid JSON: {}", place(&error))),
-                }
-            }
-            Target::Body(_) => Ok(marked),
-            Target::Url => url::finish(&marked),
-            Target::Header => check_header(&marked).map(|()| marked),
+            Target::Json if !self.source.is_empty() => json::finish(marked),
+            Target::Json | Target::Plain => Ok(marks::unmarked(marked)),
+            Target::Form => Ok(each_value(|value| {
+                utf8_percent_encode(value, ENCODED).to_string()
+            })),
+            Target::Html => Ok(each_value(|value| HtmlEscape(value).to_string())),
+            Target::Xml => xml::finish(marked),
+            Target::Multipart => self.parts.finish(marked),
+            Target::Url => url::finish(marked),
+            Target::Header => checked_header(marks::unmarked(marked)),
         }
+    }
+
+    fn without_values(&self, error: &Error) -> String {
+        describe(error, &self.source, &self.edits)
     }
 }
 
+fn environment(target: Target, signs: bool) -> Environment<'static> {
+    let mut environment = Environment::empty();
+    environment.set_undefined_behavior(UndefinedBehavior::Strict);
+    // This only makes the engine flag the output of a `set` block, which already has its marks.
+    environment.set_auto_escape_callback(|_| AutoEscape::Custom("row".into()));
+    environment.set_formatter(move |output, state, value| {
+        let marked = values::marked(state, value, target)?;
+        Ok(output.write_str(&marked)?)
+    });
+
+    filters::add_all(&mut environment, target, signs);
+    environment.add_function(rewrite::CONCAT, move |state: &State, parts: Rest<Value>| {
+        values::concat(state, &parts, target)
+    });
+    environment.add_function(rewrite::PLAIN, move |value: Value| {
+        values::plain(&value, target)
+    });
+    environment
+}
+
+fn variable_of(path: &str) -> &str {
+    path.split('.').next().unwrap_or_default()
+}
+
 /// Refuses a header that would not arrive as it is.
-fn check_header(value: &str) -> Result<(), String> {
+fn checked_header(value: String) -> Result<String, String> {
     if !value.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
         return Err("produces a character that is not printable ASCII".into());
     }
@@ -296,11 +355,11 @@ fn check_header(value: &str) -> Result<(), String> {
     if value.len() > HEADER_BYTES_MAX {
         return Err(format!("produces more than {HEADER_BYTES_MAX} bytes"));
     }
-    Ok(())
+    Ok(value)
 }
 
 /// Describes the error and its position. The library's own text could quote a value.
-fn without_values(error: &Error, source: &str) -> String {
+fn describe(error: &Error, source: &str, edits: &Edits) -> String {
     let what = match error.kind() {
         ErrorKind::UndefinedError => "a field is missing".to_owned(),
         ErrorKind::BadSerialization => "a value is not allowed at this position".to_owned(),
@@ -308,7 +367,7 @@ fn without_values(error: &Error, source: &str) -> String {
     };
     let place = error
         .range()
-        .and_then(|range| source.get(..range.end))
+        .and_then(|range| source.get(..edits.original_offset(range.end)))
         .and_then(|before| {
             let tag = before.rfind("{{").max(before.rfind("{%"))?;
             Some(before[tag + 2..].trim_start_matches(['-', ' ']))

@@ -6,9 +6,10 @@
 use std::ops::Range;
 
 use http::Uri;
-use percent_encoding::percent_decode_str;
+use percent_encoding::{percent_decode_str, utf8_percent_encode};
 
-use super::escaping::{END, TEXT};
+use super::escaping::ENCODED;
+use super::marks::{END, Kind, TEXT, mark, pieces};
 
 /// Servers refuse longer request lines, often with a status that no rule lists.
 const BYTES_MAX: usize = 8_000;
@@ -24,8 +25,21 @@ pub(crate) fn origin(url: &str) -> &str {
     }
 }
 
-/// Removes the marks around the values, and checks that none can leave its place.
+/// Percent-encodes the values, and leaves the marks `TEXT` and `END` around each.
+pub(super) fn encode_values(marked: &str) -> String {
+    String::from_iter(pieces(marked).map(|piece| match piece.kind {
+        Kind::Literal => piece.text.into_owned(),
+        Kind::Encoded => mark(Kind::Text, &piece.text),
+        Kind::Text | Kind::Scalar => {
+            let encoded = utf8_percent_encode(&piece.text, ENCODED);
+            mark(Kind::Text, &encoded.to_string())
+        }
+    }))
+}
+
+/// Encodes the values, and checks that none can leave its place.
 pub(super) fn finish(marked: &str) -> Result<String, String> {
+    let marked = encode_values(marked);
     let mut url = String::with_capacity(marked.len());
 
     // The template's own text and the values alternate.

@@ -1,8 +1,17 @@
+mod doubts;
+mod exactness;
+mod properties;
+mod signing;
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use serde_json::json;
 
 use super::*;
 use crate::model::message::DestinationName;
 use crate::model::message::Message;
+use crate::settings::secret::Secret;
 
 fn message(payload: &str) -> Message {
     Message {
@@ -16,10 +25,51 @@ fn message(payload: &str) -> Message {
     }
 }
 
+const JSON: &str = "application/json";
+const FORM: &str = "application/x-www-form-urlencoded";
+const XML: &str = "text/xml";
+const PLAIN: &str = "text/plain";
+const MULTIPART: &str = "multipart/form-data; boundary=XyZ";
+/// Stand for a content type, to make a template one of `url` or of a header.
+const URL: &str = "url";
+const HEADER: &str = "header";
+
+static SECRETS: LazyLock<BTreeMap<String, Secret>> = LazyLock::new(|| {
+    let secrets = [("key", "Jefe"), ("encoded", "SmVmZQ=="), ("odd", "a b!")];
+    BTreeMap::from(secrets.map(|(name, text)| (name.into(), Secret::new(text.into()))))
+});
+
+fn compile(source: &str, content_type: &str) -> Result<Template, String> {
+    let scope = Scope {
+        input: Input::Message,
+        secrets: &SECRETS,
+        has_login: true,
+    };
+    match content_type {
+        URL => Template::compile_in(source, Target::Url, scope),
+        HEADER => Template::compile_in(source, Target::Header, scope),
+        _ => Template::compile_body(source, content_type, scope),
+    }
+}
+
+fn fill(template: &Template, payload: &str, general: General<'_>) -> Result<String, String> {
+    let message = message(payload);
+    let variables = Variables {
+        message: &message,
+        recipient: &message.recipient,
+        sms: None,
+        region: Default::default(),
+        general,
+    };
+    template.fill(&variables).map_err(|error| error.detail)
+}
+
 fn render(source: &str, content_type: &str, payload: &str) -> Result<String, String> {
-    let template = Template::compile(source, Escaping::of(content_type))?;
-    let body = template.render(&message(payload))?;
-    Ok(String::from_utf8(body).expect("text"))
+    fill(
+        &compile(source, content_type)?,
+        payload,
+        General::new(&SECRETS),
+    )
 }
 
 #[track_caller]
@@ -224,12 +274,12 @@ fn filters_refuse_what_they_would_garble() {
     refused("{{ payload.two | e164 }}", payload, "not a phone number");
     refused("{{ payload.us | national }}", payload, "another country");
     refused(
-        "{% set a %}{{ payload.name }}{% endset %}{{ a | replace('H', '') }}",
+        r#"{% set a %}"a": {{ payload.name }}{% endset %}{{ a | replace('H', '') }}"#,
         payload,
         "already escaped",
     );
     refused(
-        "{{ [payload.name | tojson] | join }}",
+        "{{ payload.name | tojson | upper }}",
         payload,
         "already escaped",
     );

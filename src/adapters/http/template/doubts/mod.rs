@@ -1,0 +1,76 @@
+//! Templates that render, but that the vendor will probably not read as they were meant. These are
+//! guesses, so they only warn. No text here quotes the template, which may have a credential.
+
+mod form;
+mod nested;
+mod outline;
+mod placeholders;
+
+use minijinja::machinery::ast::{Expr, Stmt};
+
+use self::outline::Outline;
+use super::syntax::{as_filter, as_path, inner_statements, operands};
+use super::{Target, Template};
+use crate::base::text::pattern::is_match;
+
+/// The warnings about a template, each to follow the name of its setting.
+pub(in crate::adapters::http) fn about(template: &Template) -> Vec<String> {
+    let outline = Outline::of(&template.tree());
+    let target = template.target;
+
+    let mut doubts = Vec::new();
+    doubts.extend(nested::json(&outline, target));
+    doubts.extend(nested::xml(&outline, target));
+
+    let texts = [&outline.printed].into_iter().chain(&outline.blocks);
+    doubts.extend(texts.filter_map(|text| placeholders::stray(text)).take(1));
+
+    if target == Target::Form {
+        doubts.extend(form::misread(&outline.printed));
+    }
+    doubts
+}
+
+/// Like [`about`], for a URL or a header that is no template.
+pub(in crate::adapters::http) fn about_literal(text: &str) -> Option<String> {
+    placeholders::stray(text)
+}
+
+/// Whether a template prints the result of `urlencode`. One with a digest may use that filter only
+/// for the text that it signs.
+pub(in crate::adapters::http) fn prints_urlencoded(template: &Template) -> bool {
+    fn prints_it(statement: &Stmt<'_>) -> bool {
+        match statement {
+            Stmt::EmitExpr(print) => {
+                as_filter(&print.expr).is_some_and(|one| one.name == "urlencode")
+            }
+            Stmt::SetBlock(_) | Stmt::FilterBlock(_) => false,
+            _ => inner_statements(statement).into_iter().any(prints_it),
+        }
+    }
+
+    if template.signs {
+        return prints_it(template.tree().root());
+    }
+    is_match!(r"(\||filter)\s*urlencode\b", &template.source)
+}
+
+/// The fields that stand in a template's lists and maps, but that this payload lacks.
+pub(in crate::adapters::http) fn missing_fields(template: &Template, payload: &str) -> Vec<String> {
+    let payload: serde_json::Value = serde_json::from_str(payload).unwrap_or_default();
+    let is_missing = |path: &String| {
+        let fields = path.strip_prefix("payload.");
+        fields.is_some_and(|fields| {
+            payload
+                .pointer(&format!("/{}", fields.replace('.', "/")))
+                .is_none()
+        })
+    };
+
+    let tree = template.tree();
+    let mut containers = tree.expressions();
+    containers.retain(|one| matches!(one, Expr::Map(_) | Expr::List(_) | Expr::Tuple(_)));
+
+    let items = containers.into_iter().flat_map(operands);
+    items.filter_map(as_path).filter(is_missing).collect()
+}

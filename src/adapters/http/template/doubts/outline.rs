@@ -1,0 +1,169 @@
+//! A template's own text, with one character for each value. All branches are included.
+
+use std::collections::{BTreeMap, HashSet};
+
+use minijinja::machinery::ast::{BinOpKind, CallArg, Expr, Stmt};
+
+use crate::adapters::http::template::syntax::{
+    Tree, argument, as_filter, as_path, as_string, inner_statements, joined_parts,
+};
+use crate::adapters::http::template::variable_of;
+
+/// A value that can be any text.
+pub(super) const ANY_TEXT: char = '\u{1}';
+/// A value that is JSON already, or has no character that JSON or XML would need escaped.
+pub(super) const TAME: char = '\u{2}';
+pub(super) const VALUES: [char; 2] = [ANY_TEXT, TAME];
+
+const TAME_VARIABLES: [&str; 8] = [
+    "message_id",
+    "class",
+    "priority",
+    "created_at_ms",
+    "type",
+    "request",
+    "secrets",
+    "loop",
+];
+const TAME_FILTERS: [&str; 16] = [
+    "abs",
+    "base64",
+    "country_code",
+    "date",
+    "digits",
+    "e164",
+    "hex",
+    "int",
+    "length",
+    "national",
+    "round",
+    "sum",
+    "thousands",
+    "tojson",
+    "urlencode",
+    "without_country",
+];
+
+#[derive(Default)]
+pub(super) struct Outline {
+    /// What the template prints.
+    pub printed: String,
+    /// The `set` blocks that are not printed as they are.
+    pub blocks: Vec<String>,
+    /// The texts that it builds with `~` or `format`.
+    pub joined: Vec<String>,
+}
+
+impl Outline {
+    pub(super) fn of(tree: &Tree<'_>) -> Self {
+        let mut reader = Reader::default();
+        let printed = reader.text_of(tree.root());
+
+        let joined = tree.expressions().into_iter();
+        let joined = Vec::from_iter(joined.filter_map(|one| reader.built_text(one)));
+
+        let mut blocks = reader.blocks;
+        blocks.retain(|name, _| !reader.printed_blocks.contains(name));
+        Self {
+            printed,
+            blocks: blocks.into_values().collect(),
+            joined,
+        }
+    }
+}
+
+#[derive(Default)]
+struct Reader {
+    blocks: BTreeMap<String, String>,
+    printed_blocks: HashSet<String>,
+    tame_variables: HashSet<String>,
+}
+
+impl Reader {
+    fn text_of(&mut self, statement: &Stmt<'_>) -> String {
+        let inner = inner_statements(statement).into_iter();
+        let inner = String::from_iter(inner.map(|one| self.text_of(one)));
+
+        match statement {
+            Stmt::EmitRaw(text) => text.raw.to_owned(),
+            Stmt::EmitExpr(print) => self.printed(&print.expr),
+            Stmt::FilterBlock(block) => self.value(&block.filter).into(),
+            Stmt::SetBlock(block) => {
+                self.blocks
+                    .extend(as_path(&block.target).map(|name| (name, inner)));
+                String::new()
+            }
+            Stmt::Set(set) if self.is_tame(&set.expr) => {
+                self.tame_variables.extend(as_path(&set.target));
+                String::new()
+            }
+            _ => inner,
+        }
+    }
+
+    fn printed(&mut self, expression: &Expr<'_>) -> String {
+        let name = as_path(expression).unwrap_or_default();
+        match self.blocks.get(&name) {
+            Some(text) => {
+                self.printed_blocks.insert(name);
+                text.clone()
+            }
+            None => self.value(expression).into(),
+        }
+    }
+
+    fn built_text(&self, expression: &Expr<'_>) -> Option<String> {
+        if let Some(parts) = joined_parts(expression) {
+            let text_of =
+                |part| as_string(part).map_or_else(|| self.value(part).into(), String::from);
+            return Some(parts.into_iter().map(text_of).collect());
+        }
+
+        let filter = as_filter(expression).filter(|filter| filter.name == "format")?;
+        let mut text = as_string(filter.expr.as_ref()?)?.to_owned();
+        for one in &filter.args {
+            let value = self.value(argument(one));
+            text = text.replacen("%s", &value.to_string(), 1);
+        }
+        Some(text)
+    }
+
+    fn value(&self, expression: &Expr<'_>) -> char {
+        if self.is_tame(expression) {
+            TAME
+        } else {
+            ANY_TEXT
+        }
+    }
+
+    fn is_tame(&self, expression: &Expr<'_>) -> bool {
+        match expression {
+            Expr::Const(_) | Expr::Compare(_) | Expr::Test(_) | Expr::UnaryOp(_) => true,
+            Expr::Filter(filter) if TAME_FILTERS.contains(&filter.name) => true,
+            // The author escapes it with `replace`.
+            Expr::Filter(filter) if filter.name == "replace" && escapes(&filter.args) => true,
+            Expr::Filter(filter) if matches!(filter.name, "lower" | "upper" | "replace") => {
+                filter.expr.as_ref().is_some_and(|one| self.is_tame(one))
+            }
+            Expr::Slice(slice) => self.is_tame(&slice.expr),
+            Expr::IfExpr(choice) => {
+                let mut results = [&choice.true_expr].into_iter().chain(&choice.false_expr);
+                results.all(|one| self.is_tame(one))
+            }
+            Expr::BinOp(operation) => match operation.op {
+                BinOpKind::Concat | BinOpKind::Add | BinOpKind::ScAnd | BinOpKind::ScOr => {
+                    self.is_tame(&operation.left) && self.is_tame(&operation.right)
+                }
+                _ => true,
+            },
+            _ => as_path(expression).is_some_and(|path| {
+                TAME_VARIABLES.contains(&variable_of(&path)) || self.tame_variables.contains(&path)
+            }),
+        }
+    }
+}
+
+fn escapes(arguments: &[CallArg<'_>]) -> bool {
+    let replacement = arguments.get(1).map(argument).and_then(as_string);
+    replacement.is_some_and(|text| text.starts_with(['\\', '&']))
+}

@@ -1,0 +1,190 @@
+//! Rewrites a template's source where the engine has no hook.
+//!
+//! - `a ~ b` becomes a call of `values::concat`, which treats null and booleans as printing does.
+//! - A `set` block that is compared or sliced first loses its marks.
+//! - A CDATA section with tags gets a mark for `xml.rs`.
+//!
+//! Lines stay where they are, and errors are mapped back to the source as it was written.
+
+use std::collections::HashSet;
+
+use minijinja::machinery::ast::{BinOpKind, Expr, Stmt};
+
+use super::escaping::Target;
+use super::syntax::{Tree, as_path, expressions_of, joined_parts, operands};
+use super::xml::{self, CDATA_END, CDATA_START};
+
+pub(super) const CONCAT: &str = "_onceward_concat";
+pub(super) const PLAIN: &str = "_onceward_plain";
+
+#[derive(Clone)]
+struct Edit {
+    /// The offset in the source as it was written.
+    at: usize,
+    removed: usize,
+    inserted: String,
+}
+
+/// The changes to a source, in the order of their positions.
+#[derive(Clone, Default)]
+pub(super) struct Edits(Vec<Edit>);
+
+impl Edits {
+    pub(super) fn of(source: &str, tree: &Tree<'_>, target: Target) -> Self {
+        let mut rewriter = Rewriter {
+            source,
+            blocks: possible_blocks(tree),
+            edits: Vec::new(),
+        };
+
+        for statement in tree.statements() {
+            for expression in expressions_of(statement) {
+                let is_iterated =
+                    matches!((statement, expression), (Stmt::ForLoop(_), Expr::Var(_)));
+                rewriter.visit(expression, is_iterated);
+            }
+            // Without automatic escaping, the engine would take a block's marks for data.
+            if let Stmt::AutoEscape(block) = statement {
+                rewriter.insert(block.enabled.span().end_offset, " and true or true");
+            }
+        }
+        if target == Target::Xml {
+            rewriter.mark_sections_with_tags(tree);
+        }
+
+        rewriter.edits.sort_by_key(|edit| edit.at);
+        Self(rewriter.edits)
+    }
+
+    pub(super) fn apply(&self, source: &str) -> String {
+        let mut rewritten = String::new();
+        let mut copied = 0;
+        for edit in &self.0 {
+            rewritten += &source[copied..edit.at];
+            rewritten += &edit.inserted;
+            copied = edit.at + edit.removed;
+        }
+        rewritten + &source[copied..]
+    }
+
+    /// The offset in the written source that corresponds to one in the rewritten source.
+    pub(super) fn original_offset(&self, offset: usize) -> usize {
+        let mut growth = 0;
+        for edit in &self.0 {
+            if offset <= edit.at + growth {
+                break;
+            }
+            if offset < edit.at + growth + edit.inserted.len() {
+                return edit.at;
+            }
+            growth += edit.inserted.len() - edit.removed;
+        }
+        offset - growth
+    }
+}
+
+/// The variables that may hold the output of a `set` block.
+fn possible_blocks(tree: &Tree<'_>) -> HashSet<String> {
+    let statements = tree.statements();
+    if !statements
+        .iter()
+        .any(|one| matches!(one, Stmt::SetBlock(_)))
+    {
+        return HashSet::new();
+    }
+
+    let mut targets = Vec::new();
+    for statement in statements {
+        match statement {
+            Stmt::SetBlock(block) => targets.push(&block.target),
+            Stmt::Set(set) => targets.push(&set.target),
+            Stmt::ForLoop(each) => targets.push(&each.target),
+            Stmt::WithBlock(block) => targets.extend(block.assignments.iter().map(|(to, _)| to)),
+            _ => {}
+        }
+    }
+    targets.into_iter().filter_map(as_path).collect()
+}
+
+struct Rewriter<'a> {
+    source: &'a str,
+    blocks: HashSet<String>,
+    edits: Vec<Edit>,
+}
+
+impl Rewriter<'_> {
+    fn insert(&mut self, at: u32, text: &str) {
+        self.edits.push(Edit {
+            at: at as usize,
+            removed: 0,
+            inserted: text.to_owned(),
+        });
+    }
+
+    /// `is_examined` says that an operator looks at the characters of the expression's value.
+    fn visit(&mut self, expression: &Expr<'_>, is_examined: bool) {
+        let span = expression.span();
+
+        if let Some(parts) = joined_parts(expression) {
+            self.insert(span.start_offset, &format!(" {CONCAT}("));
+            for (index, part) in parts.iter().enumerate() {
+                self.visit(part, is_examined);
+                if index + 1 < parts.len() {
+                    self.replace_next_tilde(part.span().end_offset as usize);
+                }
+            }
+            self.insert(span.end_offset, ")");
+        } else if let Expr::Var(variable) = expression {
+            if is_examined && self.blocks.contains(variable.id) {
+                self.insert(span.start_offset, &format!("{PLAIN}("));
+                self.insert(span.end_offset, ")");
+            }
+        } else {
+            for operand in operands(expression) {
+                self.visit(operand, is_examined || examines_operands(expression));
+            }
+        }
+    }
+
+    /// Only spaces and closing parentheses can stand between an operand and its operator.
+    fn replace_next_tilde(&mut self, from: usize) {
+        let distance = self.source[from..].find('~');
+        self.edits.extend(distance.map(|distance| Edit {
+            at: from + distance,
+            removed: 1,
+            inserted: ",".into(),
+        }));
+    }
+
+    fn mark_sections_with_tags(&mut self, tree: &Tree<'_>) {
+        // The source with a digit for each byte that is not the template's own text.
+        let mut own_text = "0".repeat(self.source.len()).into_bytes();
+        for statement in tree.statements() {
+            if let Stmt::EmitRaw(text) = statement {
+                let start = text.raw.as_ptr().addr() - self.source.as_ptr().addr();
+                own_text[start..start + text.raw.len()].copy_from_slice(text.raw.as_bytes());
+            }
+        }
+        let own_text = String::from_utf8_lossy(&own_text);
+
+        for (at, _) in own_text.match_indices(CDATA_START) {
+            let start = at + CDATA_START.len();
+            let section = own_text[start..].split(CDATA_END).next();
+            if section.is_some_and(xml::has_tags) {
+                self.insert(start as u32, &xml::mark_of_tags());
+            }
+        }
+    }
+}
+
+fn examines_operands(expression: &Expr<'_>) -> bool {
+    match expression {
+        Expr::Slice(_) | Expr::GetItem(_) | Expr::Compare(_) => true,
+        Expr::Test(test) => matches!(test.name, "startingwith" | "endingwith"),
+        Expr::BinOp(operation) => !matches!(
+            operation.op,
+            BinOpKind::Add | BinOpKind::ScAnd | BinOpKind::ScOr
+        ),
+        _ => false,
+    }
+}

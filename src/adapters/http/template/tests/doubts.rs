@@ -1,0 +1,178 @@
+//! Which templates get a warning.
+
+use super::{FORM, HEADER, JSON, MULTIPART, PLAIN, URL, XML, compile};
+use crate::adapters::http::template::doubts::about;
+
+/// An empty `expected` means no warning.
+#[track_caller]
+fn warns(expected: &str, cases: &[(&str, &str)]) {
+    for (content_type, source) in cases {
+        let found = about(&compile(source, content_type).expect(source));
+        match &found[..] {
+            [] => assert_eq!(expected, "", "{source}"),
+            [one] => assert!(
+                !expected.is_empty() && one.contains(expected),
+                "{source}: {one}"
+            ),
+            many => panic!("{source}: {many:?}"),
+        }
+    }
+}
+
+#[test]
+fn json_inside_another_format_names_tojson() {
+    warns(
+        "} | tojson }}",
+        &[
+            (
+                FORM,
+                r#"data={"to":"{{ recipient | national }}","msg":"{{ payload.text }}"}"#,
+            ),
+            (FORM, "data=%7B%22msg%22%3A%22{{ payload.text }}%22%7D"),
+            (FORM, r#"to=["{{ payload.to }}"]"#),
+            (
+                FORM,
+                r#"{% set j %}{"a":"{{ kind }}"}{% endset %}data={{ j | tojson }}"#,
+            ),
+            (FORM, r#"data={{ '{"a":"' ~ kind ~ '"}' }}"#),
+            (FORM, r#"data={{ '{"a":"%s"}' | format(kind) }}"#),
+            (PLAIN, r#"{"msg": "{{ payload.text }}"}"#),
+            (XML, r#"<a><![CDATA[{"msg": "{{ payload.text }}"}]]></a>"#),
+            (
+                XML,
+                "<a b='{&quot;msg&quot;: &quot;{{ payload.text }}&quot;}'/>",
+            ),
+            (
+                MULTIPART,
+                "--XyZ\r\n\r\n{\"a\": [{\"b\": \"{{ kind }}\"}]}\r\n--XyZ--",
+            ),
+            (HEADER, r#"{"a": "{{ kind }}"}"#),
+            (URL, "/?a=%7B%22a%22:%22{{ kind }}%22%7D"),
+        ],
+    );
+    warns(
+        "tojson | tojson }}",
+        &[(JSON, r#"{"content": "{\"text\": \"{{ payload.text }}\"}"}"#)],
+    );
+    warns(
+        "has XML",
+        &[(FORM, "xml=<sms><msg>{{ payload.text }}</msg></sms>")],
+    );
+}
+
+#[test]
+fn a_placeholder_in_another_syntax_names_ours() {
+    warns(
+        "Write {{ payload.text }}",
+        &[
+            (JSON, r##"{"to": {{ recipient }}, "text": "#{text}"}"##),
+            (JSON, r##"{"text": "#{text}", "to": {{ recipient }}}"##),
+            (JSON, r#"{"to": {{ recipient }}, "msg": "${text}"}"#),
+            (JSON, r#"{"to": {{ recipient }}, "msg": "%text%"}"#),
+            (JSON, r#"{"to": {{ recipient }}, "msg": "$text"}"#),
+            (FORM, "to={{ recipient }}&msg={payload.text}"),
+            (XML, "<a b='{{ kind }}'>[[text]]</a>"),
+        ],
+    );
+    warns(
+        "has #{고객명}",
+        &[(JSON, r##"{"to": {{ recipient }}, "text": "#{고객명}님"}"##)],
+    );
+}
+
+#[test]
+fn form_text_that_is_decoded_otherwise_names_its_encoding() {
+    warns(
+        "line break",
+        &[
+            (FORM, "to={{ recipient }}\n&msg={{ kind }}"),
+            (FORM, "to={{ recipient }}&\n  msg={{ kind }}"),
+            (FORM, "to={{ recipient }} &msg={{ kind }}"),
+            (
+                FORM,
+                "to={{ recipient }}\n{% if kind %}&msg={{ kind }}{% endif %}",
+            ),
+        ],
+    );
+    warns(
+        "%2B",
+        &[
+            (FORM, "from=+8221234567&to={{ recipient }}"),
+            (FORM, "to=+{{ recipient | digits }}"),
+            (FORM, "msg=1+1 {{ kind }}"),
+            (FORM, "id=a+b@shop.test&msg={{ kind }}"),
+        ],
+    );
+    warns(
+        "%25",
+        &[(FORM, "msg=50% {{ kind }}"), (FORM, "msg={{ priority }}%")],
+    );
+    warns(
+        "%26",
+        &[(FORM, "msg=Q&A {{ kind }}"), (FORM, "a=1&amp;b={{ kind }}")],
+    );
+}
+
+#[test]
+fn a_right_template_gets_no_warning() {
+    warns(
+        "",
+        &[
+            (
+                JSON,
+                r#"{"a": {"b": ["{{ kind }}"]}, "c": "say \"{{ kind }}\"", "d": "$5, 10%"}"#,
+            ),
+            (
+                JSON,
+                r#"{"content": {{ {"text": payload.text} | tojson | tojson }}}"#,
+            ),
+            (
+                JSON,
+                r#"{% set j %}{"a": {{ kind }}}{% endset %}{"content": {{ j | tojson }}}"#,
+            ),
+            (
+                JSON,
+                r##"{"variables": {"#{name}": {{ payload.name }}, "#{shop}": "Seven"}}"##,
+            ),
+            (
+                JSON,
+                r##"{"text": "Hi #{name}", "values": {"name": {{ payload.name }}}}"##,
+            ),
+            (
+                JSON,
+                r##"{"text": "Hi #{name}", "templateParameter": {{ payload.values }}}"##,
+            ),
+            (
+                JSON,
+                r##"{"list": [{"key": "#{name}", "value": {{ payload.name }}}]}"##,
+            ),
+            (
+                JSON,
+                r#"{"text": "<b>{{ kind }}</b> {% raw %}{{text}}{% endraw %}"}"#,
+            ),
+            (
+                FORM,
+                r#"data={{ {"msg": payload.text} | tojson }}&b={"a":1}&c={{ kind }}"#,
+            ),
+            (
+                FORM,
+                r#"data={"to":"{{ recipient | national }}","msg":{{ payload.text | tojson }}}"#,
+            ),
+            (
+                FORM,
+                "msg=[가게] 안녕하세요\n{{ kind }}&from=%2B82&debug&b=Hello+{{ kind }}\n",
+            ),
+            (
+                FORM,
+                "{% for k, v in payload | items %}{{ k }}={{ v }}&{% endfor %}",
+            ),
+            (
+                FORM,
+                "{% set s %}a+ {{ kind }}\n%{% endset %}sign={{ s | md5 | hex }}",
+            ),
+            (FORM, "parse_mode=HTML&text=<b>{{ kind }}</b>"),
+            (XML, "<a><![CDATA[{{ payload.text }}]]></a>"),
+            (PLAIN, "[{{ kind }}] \"{{ payload.text }}\""),
+        ],
+    );
+}

@@ -1,0 +1,114 @@
+//! Finds the mistakes in a template that no message could avoid, while the settings are read.
+
+use minijinja::machinery::ast::{CallArg, Expr, Filter, Stmt};
+use minijinja::{Error, ErrorKind};
+
+use super::Template;
+use super::refusal::BadInput;
+use super::signing::{self, decode_base64, is_digest};
+use super::syntax::{Tree, argument, as_filter, as_path, as_string, joined_parts};
+use super::variables::Scope;
+
+impl Template {
+    /// Renders a sample message. Only errors that are independent of the payload count: a real
+    /// payload may take another branch, or have a number where the sample has a string.
+    pub(super) fn try_out(&self, scope: Scope<'_>) -> Result<(), String> {
+        let sample = scope.sample(&self.paths, self.target)?;
+
+        // The sample may stop early, and takes only one branch.
+        let tree = self.tree();
+        check_no_bytes_are_printed(&tree)?;
+        for filter in tree.filters() {
+            check_date(filter)?;
+            check_base64(filter, scope)?;
+        }
+
+        match self.compiled().render(sample) {
+            Err(error) if self.fails_for_any_message(&error) => Err(format!(
+                "cannot be rendered for any message: {}",
+                self.without_values(&error)
+            )),
+            Ok(marked) if !self.source.contains("{%") => match self.finish(&marked) {
+                // The sample's own values are harmless.
+                Err(what) if self.has_secrets() && !self.target.is_body() => {
+                    Err(format!("{what}. The cause may be in one of its secrets"))
+                }
+                finished => finished.map(drop),
+            },
+            _ => Ok(()),
+        }
+    }
+
+    fn fails_for_any_message(&self, error: &Error) -> bool {
+        let is_unknown_name = matches!(
+            error.kind(),
+            ErrorKind::TemplateNotFound
+                | ErrorKind::UnknownFilter
+                | ErrorKind::UnknownFunction
+                | ErrorKind::UnknownMethod
+                | ErrorKind::UnknownTest
+        );
+
+        match BadInput::behind(error) {
+            Some(BadInput::Bytes) => true,
+            Some(BadInput::UnknownZone | BadInput::DateFormat) => !self.uses("payload"),
+            _ => is_unknown_name || !self.needs_message() && (self.signs || self.uses("request")),
+        }
+    }
+}
+
+fn check_no_bytes_are_printed(tree: &Tree<'_>) -> Result<(), String> {
+    let mut printed: Vec<&Expr<'_>> = Vec::new();
+    for statement in tree.statements() {
+        match statement {
+            Stmt::EmitExpr(print) => printed.push(&print.expr),
+            Stmt::FilterBlock(block) => printed.push(&block.filter),
+            _ => {}
+        }
+    }
+    printed.extend(
+        tree.expressions()
+            .into_iter()
+            .filter_map(joined_parts)
+            .flatten(),
+    );
+
+    let mut names = printed
+        .into_iter()
+        .filter_map(as_filter)
+        .map(|one| one.name);
+    match names.find(|name| is_digest(name) || *name == "from_base64") {
+        Some(name) => Err(format!("inserts the result of {name}: {}", BadInput::Bytes)),
+        None => Ok(()),
+    }
+}
+
+fn check_date(filter: &Filter<'_>) -> Result<(), String> {
+    if filter.name != "date" {
+        return Ok(());
+    }
+
+    let (format, zone) = match filter.args.as_slice() {
+        [CallArg::Pos(format)] => (format, None),
+        [CallArg::Pos(format), zone] => (format, as_string(argument(zone))),
+        _ => return Err("has a `date` that is not date(FORMAT) or date(FORMAT, ZONE)".into()),
+    };
+    signing::date("0", as_string(format).unwrap_or("%F"), zone)
+        .map(drop)
+        .map_err(|why| format!("has a `date` in which {why}"))
+}
+
+fn check_base64(filter: &Filter<'_>, scope: Scope<'_>) -> Result<(), String> {
+    let input = filter.expr.as_ref().and_then(as_path).unwrap_or_default();
+    let name = input.strip_prefix("secrets.").unwrap_or_default();
+
+    if filter.name == "from_base64"
+        && let Some(secret) = scope.secrets.get(name)
+        && decode_base64(secret.reveal().as_bytes()).is_none()
+    {
+        return Err(format!(
+            "applies from_base64 to the secret {name}, which is not base64"
+        ));
+    }
+    Ok(())
+}
