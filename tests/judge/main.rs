@@ -5,13 +5,14 @@
 //! People hold, release and cancel. The vendor breaks in all its ways, and the agent is killed
 //! again and again. Then the faults cease, and all must end.
 //! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and
-//! erases.
+//! erases, and `gateway.rs` a vendor with a login, signatures and a firewall.
 //!
 //! `JUDGE_MINUTES=60 cargo test --test judge -- --include-ignored --nocapture` goes on for an hour,
 //! with new numbers in each round. `JUDGE_SEED=N` makes the choices of one round again; its timing
 //! is never the same.
 
 mod careless;
+mod gateway;
 #[path = "../support/mod.rs"]
 mod support;
 mod verdict;
@@ -81,6 +82,12 @@ fn a_careless_operator_causes_no_duplicate_and_no_unwanted_message() {
 #[ignore = "needs restic"]
 fn a_careless_operator_who_restores_off_site_copies_causes_no_duplicate_and_no_unwanted_message() {
     play_rounds(careless::round_with_offsite_copies);
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_gateway_with_a_login_signatures_and_a_firewall_gets_each_text_once() {
+    play_rounds(gateway::round);
 }
 
 fn play_rounds(round: fn(Rng)) {
