@@ -12,7 +12,7 @@ use crate::adapters::{DestinationSettings, Prepared, Unfit, not_sent};
 use crate::base::{clock, json};
 use crate::model::content::{Limits, Neutral, Number, Sms};
 use crate::model::message::{Message, NotSentKind, Outcome};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
 use crate::settings::secret::Secret;
 
@@ -34,8 +34,6 @@ pub(super) struct Encoder<'a> {
     pub region: Region,
     /// The secrets and the attempt, or what stands for them.
     pub general: General<'a>,
-    /// Whether the request is only shown, with placeholders for its credentials.
-    pub is_shown: bool,
 }
 
 impl<'a> Encoder<'a> {
@@ -46,7 +44,6 @@ impl<'a> Encoder<'a> {
             url,
             region,
             general: General::new(&settings.secrets),
-            is_shown: false,
         }
     }
 
@@ -54,18 +51,18 @@ impl<'a> Encoder<'a> {
         Self::new(settings, &destination.url, destination.region)
     }
 
-    pub(super) fn at(mut self, attempt: Attempt<'a>) -> Self {
-        self.general.attempt = attempt;
-        self
+    /// Whether the request is only shown, with placeholders for its credentials.
+    fn is_shown(self) -> bool {
+        self.general.observer.is_some_and(|one| one.is_shown())
     }
 
     /// An encoder for a real request, with a new time and nonce if a template needs them.
-    pub(super) fn now(self, token: Option<&'a Secret>) -> Self {
-        if !self.settings.uses("request") {
-            return self;
+    pub(super) fn now(mut self, token: Option<&'a Secret>) -> Self {
+        if self.settings.uses("request") {
+            let token = token.map_or("", Secret::reveal);
+            self.general.attempt = Attempt::new(clock::wall_ms(), token);
         }
-        let token = token.map_or("", Secret::reveal);
-        self.at(Attempt::new(clock::wall_ms(), token))
+        self
     }
 
     /// An encoder for the URL and the headers that go with this body.
@@ -84,7 +81,10 @@ impl<'a> Encoder<'a> {
             None => untouched_payload(self.settings, message)?,
         };
         let encoder = self.with_body(body.as_bytes());
-        encoder.url(message)?;
+        // `Prepared` is public, and has no place for the URL.
+        if let Some(template) = self.settings.url_template(self.url) {
+            encoder.render(message, template, Template::fill)?;
+        }
 
         let mut headers = self.id_headers(message)?;
         for (name, template) in self.headers_of_post() {
@@ -110,13 +110,11 @@ impl<'a> Encoder<'a> {
         token: Option<&Secret>,
     ) -> Result<Outgoing<'a>, Outcome> {
         self.check_token(token)?;
-        // Only a caller that has skipped `prepare`, or a token that does not fit, gets here.
-        let refused = |unfit: Unfit| not_sent(NotSentKind::Refused, None, unfit.reason);
 
         let body = match &self.settings.body {
             Some(template) if template.uses("request") => {
                 let body = self.render(message, template, Template::fill);
-                Cow::Owned(body.map_err(refused)?.into_bytes())
+                Cow::Owned(body.map_err(|unfit| refusal(template, unfit))?.into_bytes())
             }
             _ => Cow::Borrowed(&prepared.body[..]),
         };
@@ -124,7 +122,10 @@ impl<'a> Encoder<'a> {
         let encoder = self.with_body(&body);
         let url = match self.settings.url_template(self.url) {
             Some(template) if !template.needs_message() => encoder.general_text(template)?.into(),
-            Some(_) => encoder.url(message).map_err(refused)?.into_owned().into(),
+            Some(template) => {
+                let url = encoder.render(message, template, Template::fill);
+                url.map_err(|unfit| refusal(template, unfit))?.into()
+            }
             None => Cow::Borrowed(self.url),
         };
 
@@ -141,22 +142,15 @@ impl<'a> Encoder<'a> {
             if !template.needs_message() {
                 headers.push((name, encoder.general_text(template)?.into()));
             } else if template.uses("request") {
-                let value = encoder.header(message, name, template).map_err(refused)?;
+                let value = encoder.header(message, name, template);
+                let value = value.map_err(|unfit| refusal(template, unfit))?;
                 headers.push((name, value.into()));
             }
         }
         Ok(Outgoing { url, headers, body })
     }
 
-    /// The message's URL. `Prepared` is public, and has no place for it.
-    fn url(self, message: &Message) -> Result<Cow<'a, str>, Unfit> {
-        match self.settings.url_template(self.url) {
-            Some(template) => Ok(self.render(message, template, Template::fill)?.into()),
-            None => Ok(self.url.into()),
-        }
-    }
-
-    /// Like [`Self::url`], with marks around the inserted values.
+    /// The message's URL, with marks around the inserted values.
     pub(super) fn marked_url(self, message: &Message) -> Result<String, Unfit> {
         match self.settings.url_template(self.url) {
             Some(template) => self.render(message, template, Template::marked_url),
@@ -217,7 +211,7 @@ impl<'a> Encoder<'a> {
         let mut headers: Vec<Header<'a>> = Vec::new();
         for (name, value) in &self.settings.headers {
             let value = match self.settings.written_headers.source(name, value) {
-                Source::Secret if self.is_shown => "SECRET".into(),
+                Source::Secret if self.is_shown() => "SECRET".into(),
                 Source::Secret | Source::Text => value.reveal().into(),
                 Source::Template(template) if template.needs_post() => continue,
                 Source::Template(template) => self.general_text(template)?.into(),
@@ -226,7 +220,7 @@ impl<'a> Encoder<'a> {
         }
 
         for scheme in self.settings.schemes_with_headers() {
-            let added = if self.is_shown {
+            let added = if self.is_shown() {
                 Some(scheme.placeholders(request.id))
             } else {
                 scheme.headers(request, clock::wall_ms())
@@ -244,7 +238,7 @@ impl<'a> Encoder<'a> {
 
     /// Another worker's request may have caused the token to be dropped.
     fn check_token(self, token: Option<&Secret>) -> Result<(), Outcome> {
-        if token.is_none() && !self.is_shown && self.settings.grant().is_some() {
+        if token.is_none() && !self.is_shown() && self.settings.grant().is_some() {
             return Err(token_lost());
         }
         Ok(())
@@ -306,6 +300,15 @@ impl<'a> Encoder<'a> {
 
         how(template, &variables).map_err(|error| Unfit::new(error.code.with(error.detail)))
     }
+}
+
+/// The outcome if a message that `prepare` has accepted cannot be rendered for its attempt.
+fn refusal(template: &Template, unfit: Unfit) -> Outcome {
+    if template.uses("request.token") {
+        let detail = Reason::parse(&unfit.reason).detail;
+        return misconfigured(&format!("with the login's token, {detail}"));
+    }
+    not_sent(NotSentKind::Refused, None, unfit.reason)
 }
 
 pub(super) fn misconfigured(why: &str) -> Outcome {

@@ -22,6 +22,7 @@ use crate::settings::values::{safe_url, yes_or_no};
 
 /// The most fields of a response that an error names.
 const FIELDS_SHOWN: usize = 8;
+const CODE_LIMIT: u64 = 100_000_000;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Login {
@@ -199,8 +200,16 @@ impl Login {
         if fields.is_empty() {
             return lack;
         }
+
+        // A short number cannot be a token.
+        let code = json["code"]
+            .as_i64()
+            .filter(|code| code.unsigned_abs() < CODE_LIMIT);
+        let code = code
+            .map(|code| format!(" (code {code})"))
+            .unwrap_or_default();
         format!(
-            "{lack}, which has {}; check the credentials, and `token`",
+            "{lack}, which has {}{code}; check the credentials, and `token`",
             fields.join(", ")
         )
     }

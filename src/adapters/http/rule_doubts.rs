@@ -55,7 +55,7 @@ fn unproven_absence(settings: &HttpSettings, url: &str) -> Option<String> {
         return None;
     }
 
-    let doubt = if settings.lookup_lacks_headers() {
+    let doubt = if settings.lookup_lacks_parts() {
         "`lookup.never_received` is ignored, because a lookup lacks the parts of a request that depend on a message \
          or on `request`, and so may miss one that the vendor has"
     } else if settings.url_template(url).is_some() && has_variable_path(url) {

@@ -14,7 +14,7 @@ use super::lookup::LookUpSettings;
 use super::matching::{Match, MoreRules, RuleSet, Verdict};
 use super::rule_syntax::json_pointer;
 use super::session::Grant;
-use super::template::{Input, Scope, Template};
+use super::template::{Input, Scope, Target, Template};
 use super::webhook::Webhook;
 use crate::model::content::Limits;
 use crate::net::client::certificate::ClientCertificate;
@@ -181,12 +181,20 @@ impl HttpSettings {
     pub(super) fn lookup_may_miss(&self) -> bool {
         self.lookup
             .as_ref()
-            .is_some_and(|lookup| self.lookup_lacks_headers() || lookup.has_literal_placeholder())
+            .is_some_and(|lookup| self.lookup_lacks_parts() || lookup.has_literal_placeholder())
     }
 
-    /// Whether a lookup lacks some of a message's headers, which may choose the user or the account.
-    pub(super) fn lookup_lacks_headers(&self) -> bool {
-        self.written_headers.templates().any(Template::needs_post) || self.lookup_lacks_token()
+    /// Whether a lookup lacks a signature, the token, or a header that may choose the user or the
+    /// account.
+    pub(super) fn lookup_lacks_parts(&self) -> bool {
+        let is_signed = self
+            .templates()
+            .any(|one| one.signs && one.target() != Target::Header);
+        is_signed
+            || self.uses("request.time_ms")
+            || self.uses("request.nonce")
+            || self.written_headers.templates().any(Template::needs_post)
+            || self.lookup_lacks_token()
     }
 
     /// Whether the token stands only in parts of a request that a lookup does not have.

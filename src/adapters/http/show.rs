@@ -4,15 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use base64::Engine;
-use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
-
 use super::auth::Scheme;
 use super::encode::{Encoder, Outgoing};
 use super::headers::Source;
 use super::masking;
 use super::template::doubts::missing_fields;
-use super::template::{Attempt, General, Observer, TOKEN, url};
+use super::template::{Attempt, General, Observer, SECRET, TOKEN, url};
 use crate::model::message::Message;
 use crate::net::client::Answer;
 use crate::settings::secret::Secret;
@@ -27,10 +24,12 @@ const HEADERS: [&str; 4] = [
 const HEADER_CHARACTERS_MAX: usize = 300;
 const BODY_CHARACTERS_MAX: usize = 2_000;
 const BODY_LINES_MAX: usize = 40;
+/// A shorter result of an encoder would be found by chance.
+const ENCODED_BYTES_MIN: usize = 8;
 
 /// The method, URL, headers and body for a message. `None` if the message is invalid.
 pub(super) fn request(encoder: Encoder<'_>, message: &Message) -> Option<String> {
-    let observer = Observer::of_shown_text();
+    let observer = Observer::of_shown_text(&message.recipient, encoder.region);
     let with = |placeholder: fn(&str) -> String, token| {
         let names = encoder.settings.secrets.keys();
         let placeholders: BTreeMap<String, Secret> = names
@@ -44,16 +43,11 @@ pub(super) fn request(encoder: Encoder<'_>, message: &Message) -> Option<String>
             },
             observer: Some(&observer),
         };
-        let encoder = Encoder {
-            general,
-            is_shown: true,
-            ..encoder
-        };
-        render(encoder, message)
+        render(Encoder { general, ..encoder }, message)
     };
 
     // A filter such as `int` takes only a number.
-    let text = with(|name| format!("SECRET.{name}"), TOKEN);
+    let text = with(|name| format!("{SECRET}{name}"), TOKEN);
     let text = text.or_else(|| with(|_| "0".into(), "0"))?;
     Some(masking::recipient(
         &text,
@@ -151,17 +145,19 @@ fn secrets(encoder: Encoder<'_>, message: &Message, token: Option<&Secret>) -> V
         match settings.written_headers.source(name, value) {
             Source::Secret => all.push(value.reveal().to_owned()),
             // A filter may have changed a secret beyond recognition.
-            Source::Template(template) if template.has_secrets() => {
+            Source::Template(template) if template.has_secrets() && !template.signs => {
                 let rendered = sent_headers.iter().filter(|(one, _)| one == name);
                 all.extend(rendered.map(|(_, value)| value.to_string()));
             }
             Source::Template(_) | Source::Text => {}
         }
     }
-    for digest in observer.digests() {
-        let in_base64 = [STANDARD_NO_PAD, URL_SAFE_NO_PAD].map(|engine| engine.encode(&digest));
-        all.extend(in_base64);
-        all.push(hex::encode(digest));
+    for encoded in observer.encoded() {
+        let encoded = encoded.trim_end_matches('=');
+        if encoded.len() >= ENCODED_BYTES_MIN {
+            let for_urls = encoded.replace('+', "-").replace('/', "_");
+            all.extend([encoded.to_owned(), for_urls]);
+        }
     }
 
     let marked_url = encoder.marked_url(message).unwrap_or_default();

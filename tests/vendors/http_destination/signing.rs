@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::receiver::Receiver;
 use super::{SECRET, column, wait_for_status, wait_until_closed, world_for};
-use crate::support::{manual, wait};
+use crate::support::{World, manual, wait};
 
 const SIGNED: &str = r#"
     secrets.key = 'file:key'
@@ -141,6 +141,11 @@ fn a_message_waits_while_the_login_fails_or_its_token_does_not_fit() {
     for (login_status, path, why) in [
         (401, "/send", "this server's clock"),
         (200, "/{{ request.token }}", "MISCONFIGURED"),
+        (
+            200,
+            "/{{ request.token }}/{{ kind }}",
+            "with the login's token",
+        ),
     ] {
         let receiver =
             Receiver::start(move |_, _| Answer::json(login_status, r#"{"access_token": "a/b"}"#));
@@ -168,6 +173,8 @@ fn a_lookup_that_lacks_the_signature_or_the_token_never_causes_a_resend() {
             true,
         ),
         ("body = '[{{ request.token }}]'", false),
+        ("body = '[{{ recipient | md5 | hex }}]'", false),
+        ("body = '[{{ request.nonce }}]'", false),
     ] {
         let receiver =
             with_login(|head| Answer::json(if head.method == "GET" { 404 } else { 500 }, "{}"));
@@ -198,10 +205,62 @@ fn a_lookup_that_lacks_the_signature_or_the_token_never_causes_a_resend() {
 }
 
 #[test]
+fn a_401_for_a_lookup_without_the_token_keeps_that_token() {
+    let receiver =
+        with_login(|head| Answer::json(if head.method == "GET" { 401 } else { 500 }, "{}"));
+    let origin = receiver.origin();
+    let keys = format!(
+        "body = '[{{{{ request.token }}}}]'
+         auth.login.url = '{origin}/token'
+         lookup = {{ url = '{origin}/{{message_id}}', accepted = {{ status = [200] }} }}"
+    );
+    let world = world_for(&receiver.url, &keys);
+    let id = world.insert("1");
+    let count = |path: &str| {
+        let requests = receiver.requests();
+        requests
+            .iter()
+            .filter(|(head, _)| head.path().ends_with(path))
+            .count()
+    };
+
+    let _agent = world.start();
+    wait("it was looked up twice", || {
+        world.skip(Duration::from_secs(30));
+        count(&id) >= 2
+    });
+    assert_eq!(count("/token"), 1);
+}
+
+#[test]
+fn an_encoded_body_does_not_reveal_the_masked_number() {
+    let keys = "body = '{{ recipient | national }}'\nheaders.X-Copy = '{{ request.body | hex }}'";
+    let world = World::with(keys);
+
+    let to = "010-1234-5678";
+    let said = world.exits(
+        0,
+        &[
+            "enqueue",
+            "--key",
+            "1",
+            "--kind",
+            "K",
+            "--to",
+            to,
+            "--text",
+            "a",
+            "--dry-run",
+        ],
+    );
+    assert!(said.contains(&hex::encode("\"010****78\"")), "{said}");
+}
+
+#[test]
 fn no_digest_is_shown_even_if_the_vendor_repeats_it() {
     let receiver = Receiver::start(|_, body| Answer::text(400, format!("expected {body}")));
     let keys = "secrets.key = 'file:key'
-                body = '[{{ (recipient ~ request.nonce) | sha1 | hex | upper }}, {{ recipient | md5 | base64 }}]'";
+                body = '[{{ (recipient ~ request.nonce) | sha1 | hex | upper }}, {{ recipient | md5 | hex | upper | base64 }}]'";
     let world = world_for(&receiver.url, keys);
     let _agent = world.start();
 
@@ -224,7 +283,7 @@ fn no_digest_is_shown_even_if_the_vendor_repeats_it() {
         1,
         &["check", "gateway", "--send-to", to, "--yes", "--reveal"],
     );
-    assert!(said.contains(r#"expected ["****", "****=="]"#), "{said}");
+    assert!(said.contains(r#"expected ["****", "****="]"#), "{said}");
     for digest in serde_json::from_str::<[String; 2]>(&receiver.bodies()[0]).unwrap() {
         assert!(!said.contains(&digest[..8]), "{said}");
     }
@@ -263,6 +322,14 @@ fn settings_that_cannot_work_are_refused_and_foreign_braces_still_load() {
             "only headers",
         ),
         ("", "body = '{{ request.token }}'", "requires auth.login"),
+        ("?a={{request.body.title}}", "", ""),
+        (
+            "?a={{request.token}}",
+            &format!(
+                "{login} }}\nauth.oauth2 = {{ token_url = 'https://d.example', client_id = 'a', client_secret = 'file:a' }}"
+            ),
+            "both login and oauth2",
+        ),
         (
             "",
             "headers.Authorization = '{{ request.token }}'",

@@ -8,8 +8,8 @@ use percent_encoding::utf8_percent_encode;
 use super::escaping::{ENCODED, Target};
 use super::marks::{Kind, mark};
 use super::refusal::BadInput;
-use super::signing;
 use super::values::{check_usable, concat, is_prose, json_filter, plain, printable};
+use super::{signing, stand_ins};
 use crate::model::content::Number;
 use crate::model::recipient::{self, Region};
 
@@ -101,7 +101,7 @@ fn filters_of_text() -> Vec<(&'static str, Value)> {
         ("capitalize", Value::from_function(filters::capitalize)),
         ("lower", Value::from_function(filters::lower)),
         ("replace", Value::from_function(filters::replace)),
-        ("split", Value::from_function(filters::split)),
+        ("split", Value::from_function(split)),
         ("string", Value::from_function(filters::string)),
         ("title", Value::from_function(filters::title)),
         ("trim", Value::from_function(filters::trim)),
@@ -231,6 +231,17 @@ fn join(
     concat(state, &parts, target)
 }
 
+fn split(state: &mut State, arguments: Rest<ValueOrKwargs>) -> Result<Value, Error> {
+    let arguments = arguments.into_values();
+    match arguments
+        .first()
+        .and_then(|text| stand_ins::split(state, text))
+    {
+        Some(parts) => Ok(parts),
+        None => Value::from_function(filters::split).call(state, &arguments),
+    }
+}
+
 fn date(time_ms: String, format: &str, zone: Option<&str>, named: Kwargs) -> Result<String, Error> {
     let zone = zone.or(named.get("zone")?);
     named.assert_all_used()?;
@@ -315,7 +326,7 @@ fn phone_number(state: &State, text: &str) -> Result<Number, BadInput> {
     Number::parse(text, agent_region(state)).map_err(|_| BadInput::NotPhoneNumber)
 }
 
-pub(super) fn agent_region(state: &State) -> Region {
+fn agent_region(state: &State) -> Region {
     state
         .lookup("_region")
         .and_then(|region| region.as_str()?.parse().ok())

@@ -18,6 +18,7 @@ mod payload;
 mod refusal;
 mod rewrite;
 mod signing;
+mod stand_ins;
 mod syntax;
 mod trial;
 pub(super) mod url;
@@ -41,7 +42,7 @@ use self::multipart::Parts;
 pub(crate) use self::observer::Observer;
 use self::refusal::BadInput;
 use self::rewrite::Edits;
-pub(crate) use self::signing::TOKEN;
+pub(crate) use self::stand_ins::{SECRET, TOKEN};
 use self::syntax::Tree;
 use self::variables::GENERAL;
 pub(crate) use self::variables::{Attempt, General, Input, Scope, Variables};
@@ -87,6 +88,9 @@ pub struct Template {
     edits: Edits,
     /// The variables that it uses, with their fields, such as `payload.text`.
     paths: BTreeSet<String>,
+    /// Those that the settings must provide. Templates with a mistake in another one have always
+    /// loaded.
+    checked_paths: BTreeSet<String>,
     parts: Parts,
     /// Whether it has a digest.
     pub(crate) signs: bool,
@@ -155,10 +159,13 @@ impl Template {
 
         // Beside an unknown name, an everyday word is more likely a part of the vendor's own template.
         let check = |path: &String| scope.check_available(path, target);
-        let paths = || template.paths.iter();
-        let is_clearly_ours =
-            paths().any(|path| check(path).is_ok() && !EVERYDAY_WORDS.contains(&variable_of(path)));
-        let unknown = paths().filter_map(|path| check(path).err()).min();
+        let is_ours = |path| check(path).is_ok() && !EVERYDAY_WORDS.contains(&variable_of(path));
+        let is_clearly_ours = template.checked_paths.iter().any(is_ours);
+        let unknown = template
+            .paths
+            .iter()
+            .filter_map(|path| check(path).err())
+            .min();
         if let Some(why) = unknown.filter(|_| !is_clearly_ours) {
             return Ok(Recognised::Literal(why));
         }
@@ -182,7 +189,16 @@ impl Template {
 
         let mut environment = environment(target, signs);
         let as_written = environment.template_from_str(source).map_err(invalid)?;
-        let paths = BTreeSet::from_iter(as_written.undeclared_variables(true));
+        let mut checked_paths = BTreeSet::from_iter(as_written.undeclared_variables(true));
+        let mut paths = tree.overlooked_paths();
+        checked_paths.extend(
+            paths
+                .iter()
+                .filter(|path| variable_of(path) == "request")
+                .cloned(),
+        );
+        paths.extend(checked_paths.iter().cloned());
+
         environment
             .add_template_owned(NAME, edits.apply(source))
             .map_err(invalid)?;
@@ -193,6 +209,7 @@ impl Template {
             source: source.to_owned(),
             edits,
             paths,
+            checked_paths,
             parts: Parts::default(),
             signs,
             reads_numbers: is_match!(

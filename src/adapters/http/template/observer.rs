@@ -6,20 +6,24 @@ use std::sync::{Arc, Mutex, PoisonError};
 use minijinja::State;
 use minijinja::value::Object;
 
+use crate::adapters::http::masking;
+use crate::model::recipient::Region;
+
 #[derive(Debug, Default)]
 pub(crate) struct Observer {
-    /// Whether the result is shown to a person, so that it must have no real digest.
-    pub(super) is_shown: bool,
-    digests: Mutex<Vec<Vec<u8>>>,
+    /// The message's recipient, if the result is shown to a person.
+    hidden_recipient: Option<(String, Region)>,
+    encoded: Mutex<Vec<String>>,
+    pub(super) has_digest: AtomicBool,
     has_missing_field: AtomicBool,
 }
 
 impl Object for Observer {}
 
 impl Observer {
-    pub(crate) fn of_shown_text() -> Arc<Self> {
+    pub(crate) fn of_shown_text(recipient: &str, region: Region) -> Arc<Self> {
         Arc::new(Self {
-            is_shown: true,
+            hidden_recipient: Some((recipient.to_owned(), region)),
             ..Self::default()
         })
     }
@@ -29,10 +33,22 @@ impl Observer {
         state.lookup("_observer")?.downcast_object()
     }
 
-    /// The digests that were computed.
-    pub(crate) fn digests(&self) -> Vec<Vec<u8>> {
-        let digests = self.digests.lock();
-        digests.unwrap_or_else(PoisonError::into_inner).clone()
+    /// Whether the result is shown to a person, so that it must have no credential or digest.
+    pub(crate) fn is_shown(&self) -> bool {
+        self.hidden_recipient.is_some()
+    }
+
+    pub(super) fn without_recipient(&self, text: &str) -> String {
+        match &self.hidden_recipient {
+            Some((recipient, region)) => masking::recipient(text, recipient, *region),
+            None => text.to_owned(),
+        }
+    }
+
+    /// The results of `hex` and `base64`. A digest reaches a request only through those filters.
+    pub(crate) fn encoded(&self) -> Vec<String> {
+        let encoded = self.encoded.lock();
+        encoded.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Whether a missing field was written as JSON's `null`.
@@ -40,9 +56,9 @@ impl Observer {
         self.has_missing_field.load(Ordering::Relaxed)
     }
 
-    pub(super) fn note_digest(&self, digest: &[u8]) {
-        let mut digests = self.digests.lock().unwrap_or_else(PoisonError::into_inner);
-        digests.push(digest.to_vec());
+    pub(super) fn note_encoded(&self, text: &str) {
+        let mut encoded = self.encoded.lock().unwrap_or_else(PoisonError::into_inner);
+        encoded.push(text.to_owned());
     }
 
     pub(super) fn note_missing_field(state: &State) {

@@ -11,7 +11,7 @@ use std::collections::HashSet;
 use minijinja::machinery::ast::{BinOpKind, Expr, Stmt};
 
 use super::escaping::Target;
-use super::syntax::{Tree, as_path, expressions_of, joined_parts, operands};
+use super::syntax::{Tree, expressions_of, joined_parts, operands};
 use super::xml::{self, CDATA_END, CDATA_START};
 
 pub(super) const CONCAT: &str = "_onceward_concat";
@@ -86,24 +86,14 @@ impl Edits {
 /// The variables that may hold the output of a `set` block.
 fn possible_blocks(tree: &Tree<'_>) -> HashSet<String> {
     let statements = tree.statements();
-    if !statements
+    if statements
         .iter()
         .any(|one| matches!(one, Stmt::SetBlock(_)))
     {
-        return HashSet::new();
+        tree.own_variables()
+    } else {
+        HashSet::new()
     }
-
-    let mut targets = Vec::new();
-    for statement in statements {
-        match statement {
-            Stmt::SetBlock(block) => targets.push(&block.target),
-            Stmt::Set(set) => targets.push(&set.target),
-            Stmt::ForLoop(each) => targets.push(&each.target),
-            Stmt::WithBlock(block) => targets.extend(block.assignments.iter().map(|(to, _)| to)),
-            _ => {}
-        }
-    }
-    targets.into_iter().filter_map(as_path).collect()
 }
 
 struct Rewriter<'a> {

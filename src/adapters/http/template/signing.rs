@@ -3,6 +3,8 @@
 //! A digest is a secret. Even one made with a placeholder for the key would reveal the masked
 //! number to anyone who tries all numbers, so a request that is shown has only the word `DIGEST`.
 
+use std::sync::atomic::Ordering;
+
 use base64::Engine;
 use base64::alphabet;
 use base64::engine::DecodePaddingMode;
@@ -16,14 +18,11 @@ use minijinja::{Environment, Error, State};
 use ring::{digest, hmac};
 
 use super::escaping::Target;
-use super::filters::agent_region;
 use super::observer::Observer;
 use super::refusal::BadInput;
+use super::stand_ins::{self, TOKEN};
 use super::values::printable;
-use crate::adapters::http::masking;
 
-/// The placeholders in a request that is shown.
-pub(crate) const TOKEN: &str = "TOKEN";
 const DIGEST: &str = "DIGEST";
 
 type Function = fn(&[u8]) -> Vec<u8>;
@@ -58,10 +57,15 @@ pub(super) fn add_all(environment: &mut Environment<'static>, target: Target) {
     }
 
     environment.add_filter("hex", move |state: &State, data: Value| {
-        encode(state, &data, target, hex::encode)
+        Ok::<_, Error>(encode(state, bytes(&data, target)?, hex::encode))
     });
-    environment.add_filter("base64", move |state: &State, data: Value| {
-        encode(state, &data, target, |data| STANDARD.encode(data))
+    environment.add_filter("base64", move |state: &State, value: Value| {
+        // Unlike the other filters, it has always taken a list.
+        let data = match value.kind() {
+            ValueKind::Bytes => bytes(&value, target)?,
+            _ => printable(&value, target)?.to_string().into_bytes(),
+        };
+        Ok::<_, Error>(encode(state, data, |data| STANDARD.encode(data)))
     });
     environment.add_filter("from_base64", move |state: &State, text: Value| {
         from_base64(state, bytes(&text, target)?)
@@ -84,52 +88,53 @@ fn bytes(value: &Value, target: Target) -> Result<Vec<u8>, Error> {
 
 /// A digest as the template gets it.
 fn guarded(state: &State, digest: Vec<u8>) -> Value {
-    match Observer::of(state) {
-        Some(observer) if observer.is_shown => return Value::from_bytes(DIGEST.into()),
-        Some(observer) => observer.note_digest(&digest),
-        None => {}
-    }
-    Value::from_bytes(digest)
+    let Some(observer) = Observer::of(state).filter(|observer| observer.is_shown()) else {
+        return Value::from_bytes(digest);
+    };
+
+    observer.has_digest.store(true, Ordering::Relaxed);
+    Value::from_bytes(DIGEST.into())
 }
 
-fn encode(
-    state: &State,
-    value: &Value,
-    target: Target,
-    encoder: fn(Vec<u8>) -> String,
-) -> Result<String, Error> {
-    let data = match value.kind() {
-        ValueKind::Bytes => bytes(value, target)?,
-        _ => printable(value, target)?.to_string().into_bytes(),
+fn encode(state: &State, data: Vec<u8>, encoder: fn(Vec<u8>) -> String) -> String {
+    let Some(observer) = Observer::of(state) else {
+        return encoder(data);
     };
-    if !Observer::of(state).is_some_and(|observer| observer.is_shown) {
-        return Ok(encoder(data));
+    if !observer.is_shown() {
+        let encoded = encoder(data);
+        observer.note_encoded(&encoded);
+        return encoded;
     }
 
     // A placeholder stays readable, and the number is masked while it can still be recognised.
     let text = String::from_utf8_lossy(&data);
-    let uses_request = !state.lookup("request").unwrap_or_default().is_undefined();
-    if text.to_ascii_uppercase().contains(DIGEST) {
-        return Ok(DIGEST.into());
+    if let Some(placeholder) = placeholder_in(state, &text) {
+        return placeholder.into();
     }
-    if uses_request && text.contains(TOKEN) {
-        return Ok(TOKEN.into());
-    }
-
-    let recipient = state.lookup("recipient").unwrap_or_default().to_string();
-    let masked = masking::recipient(&text, &recipient, agent_region(state));
-    Ok(encoder(if masked == text { data } else { masked.into() }))
+    let masked = observer.without_recipient(&text);
+    encoder(if masked == text { data } else { masked.into() })
 }
 
-fn from_base64(state: &State, text: Vec<u8>) -> Result<Value, Error> {
-    let has_stand_ins = state.lookup("_stand_ins").is_some_and(|has| has.is_true());
-    let is_shown = Observer::of(state).is_some_and(|observer| observer.is_shown);
+/// The placeholder that a text of a shown request contains.
+fn placeholder_in(state: &State, text: &str) -> Option<&'static str> {
+    let observer = Observer::of(state).filter(|observer| observer.is_shown())?;
+    let has_digest = observer.has_digest.load(Ordering::Relaxed);
+    let uses_request = !state.lookup("request").unwrap_or_default().is_undefined();
 
-    match decode_base64(&text) {
-        // A placeholder must stay recognisable, even if it happens to be valid.
-        _ if is_shown => Ok(Value::from_bytes(text)),
-        Some(data) => Ok(Value::from_bytes(data)),
-        None if has_stand_ins => Ok(Value::from_bytes(text)),
+    if has_digest && text.to_ascii_uppercase().contains(DIGEST) {
+        Some(DIGEST)
+    } else {
+        (uses_request && text.contains(TOKEN)).then_some(TOKEN)
+    }
+}
+
+fn from_base64(state: &State, data: Vec<u8>) -> Result<Value, Error> {
+    let text = String::from_utf8_lossy(&data);
+    let decoded = decode_base64(&data).filter(|_| placeholder_in(state, &text).is_none());
+
+    match decoded {
+        Some(decoded) => Ok(Value::from_bytes(decoded)),
+        None if stand_ins::may_be_in(state, &text) => Ok(Value::from_bytes(data)),
         None => Err(BadInput::NotBase64.into()),
     }
 }

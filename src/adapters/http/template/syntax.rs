@@ -1,5 +1,7 @@
 //! Walks a template's syntax tree, for the checks that do not depend on a message.
 
+use std::collections::{BTreeSet, HashSet};
+
 use minijinja::Error;
 use minijinja::machinery::ast::{BinOpKind, CallArg, Expr, Filter, Stmt};
 use minijinja::machinery::parse;
@@ -41,11 +43,63 @@ impl<'a> Tree<'a> {
         self.expressions().into_iter().filter_map(as_filter)
     }
 
+    /// The variables that the template sets itself.
+    pub(super) fn own_variables(&self) -> HashSet<String> {
+        let mut targets = Vec::new();
+        for statement in self.statements() {
+            match statement {
+                Stmt::SetBlock(block) => targets.push(&block.target),
+                Stmt::Set(set) => targets.push(&set.target),
+                Stmt::ForLoop(each) => targets.push(&each.target),
+                Stmt::WithBlock(block) => {
+                    targets.extend(block.assignments.iter().map(|(to, _)| to))
+                }
+                _ => {}
+            }
+        }
+        paths_in(targets)
+    }
+
+    /// The variables, with their fields, that the engine's own list lacks: it looks neither into a
+    /// sliced expression nor into the filters of a block.
+    pub(super) fn overlooked_paths(&self) -> BTreeSet<String> {
+        let mut places = Vec::new();
+        for expression in self.expressions() {
+            if let Expr::Slice(slice) = expression {
+                places.push(&slice.expr);
+            }
+        }
+        for statement in self.statements() {
+            if matches!(statement, Stmt::SetBlock(_) | Stmt::FilterBlock(_)) {
+                places.extend(expressions_of(statement));
+            }
+        }
+
+        let own = self.own_variables();
+        let is_own = |name: &str| name == "loop" || own.contains(name);
+        let paths = paths_in(places).into_iter();
+        paths
+            .filter(|path| !is_own(super::variable_of(path)))
+            .collect()
+    }
+
     /// The strings that stand in expressions.
     pub(super) fn constants(&self) -> Vec<String> {
         let strings = self.expressions().into_iter().filter_map(as_string);
         Vec::from_iter(strings.map(str::to_owned))
     }
+}
+
+/// The variables in these expressions, with their fields.
+pub(super) fn paths_in(mut expressions: Vec<&Expr<'_>>) -> HashSet<String> {
+    let mut paths = HashSet::new();
+    while let Some(expression) = expressions.pop() {
+        match as_path(expression) {
+            Some(path) => paths.extend([path]),
+            None => expressions.extend(operands(expression)),
+        }
+    }
+    paths
 }
 
 pub(super) fn inner_statements<'t, 'a>(statement: &'t Stmt<'a>) -> Vec<&'t Stmt<'a>> {

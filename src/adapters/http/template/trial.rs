@@ -6,14 +6,14 @@ use minijinja::{Error, ErrorKind};
 use super::Template;
 use super::refusal::BadInput;
 use super::signing::{self, decode_base64, is_digest};
-use super::syntax::{Tree, argument, as_filter, as_path, as_string, joined_parts};
+use super::syntax::{Tree, argument, as_filter, as_path, as_string, joined_parts, paths_in};
 use super::variables::Scope;
 
 impl Template {
     /// Renders a sample message. Only errors that are independent of the payload count: a real
     /// payload may take another branch, or have a number where the sample has a string.
     pub(super) fn try_out(&self, scope: Scope<'_>) -> Result<(), String> {
-        let sample = scope.sample(&self.paths, self.target)?;
+        let sample = scope.sample(&self.checked_paths, self.target)?;
 
         // The sample may stop early, and takes only one branch.
         let tree = self.tree();
@@ -49,11 +49,40 @@ impl Template {
                 | ErrorKind::UnknownTest
         );
 
+        let has_wrong_arguments = matches!(
+            error.kind(),
+            ErrorKind::MissingArgument | ErrorKind::TooManyArguments
+        );
+
         match BadInput::behind(error) {
-            Some(BadInput::Bytes) => true,
-            Some(BadInput::UnknownZone | BadInput::DateFormat) => !self.uses("payload"),
-            _ => is_unknown_name || !self.needs_message() && (self.signs || self.uses("request")),
+            Some(BadInput::Bytes | BadInput::NotBase64) => true,
+            Some(BadInput::UnknownZone | BadInput::DateFormat) => !self.dates_use_payload(),
+            _ if is_unknown_name => true,
+            // Other templates have always loaded with such an error.
+            _ if self.signs || self.uses("request") => has_wrong_arguments || !self.needs_message(),
+            _ => false,
         }
+    }
+
+    /// Whether the payload may choose the format or the zone of a `date`.
+    fn dates_use_payload(&self) -> bool {
+        let tree = self.tree();
+        let mut sources = Vec::new();
+        for date in tree.filters().filter(|filter| filter.name == "date") {
+            sources.extend(date.args.iter().map(argument));
+        }
+
+        let names = paths_in(sources.clone());
+        for statement in tree.statements() {
+            if let Stmt::Set(set) = statement
+                && as_path(&set.target).is_some_and(|name| names.contains(&name))
+            {
+                sources.push(&set.expr);
+            }
+        }
+        paths_in(sources)
+            .iter()
+            .any(|path| super::variable_of(path) == "payload")
     }
 }
 

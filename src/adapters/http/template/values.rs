@@ -99,7 +99,10 @@ pub(super) fn concat(state: &State, parts: &[Value], target: Target) -> Result<V
                 text = marked(state, &text.into(), target)?;
             }
         }
-        let next = if has_marks {
+        let next = if let Some(json) = as_json(part, target) {
+            // Beside other text, it could no longer be recognised.
+            Ok(mark(Kind::Encoded, &json))
+        } else if has_marks {
             marked(state, part, target)
         } else {
             printable(part, target).map(|part| part.to_string())
@@ -144,10 +147,7 @@ pub(super) fn plain(value: &Value, target: Target) -> Result<Value, Error> {
         return Ok(value.clone());
     };
 
-    if target == Target::Json
-        && is_match!(r#"^\s*(\{|\[\s*["\[{])"#, marked)
-        && let Ok(json) = json::finish(marked)
-    {
+    if let Some(json) = as_json(value, target) {
         return Ok(json.into());
     }
 
@@ -155,6 +155,15 @@ pub(super) fn plain(value: &Value, target: Target) -> Result<Value, Error> {
         return Err(BadInput::Null.into());
     }
     Ok(unmarked(marked).into())
+}
+
+/// The JSON of a block that is an object or a list with values, in a JSON body.
+fn as_json(value: &Value, target: Target) -> Option<String> {
+    let marked = value
+        .as_str()
+        .filter(|_| value.is_safe() && target == Target::Json)?;
+    let is_json = marked.contains(MARKS) && is_match!(r#"^\s*(\{|\[\s*["\[{])"#, marked);
+    is_json.then(|| json::finish(marked).ok())?
 }
 
 /// Whether a string with marks has none of its target's syntax, so that it can only mean a text.

@@ -9,6 +9,7 @@ use minijinja::value::{Serde, Value};
 use super::escaping::Target;
 use super::observer::Observer;
 use super::payload;
+use super::stand_ins::STAND_IN;
 use crate::model::content::{Sms, SmsType};
 use crate::model::message::Message;
 use crate::model::recipient::Region;
@@ -31,10 +32,6 @@ const ALWAYS: [&str; 10] = [
 const NEUTRAL: [&str; 3] = ["text", "subject", "type"];
 /// The variables that need no message.
 pub(super) const GENERAL: [&str; 2] = ["secrets", "request"];
-
-/// Stands for a secret that is not loaded, or a token. It is valid as a text, as a number and as
-/// base64.
-const STAND_IN: &str = "1000";
 
 /// What a template is rendered from.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -92,10 +89,9 @@ impl Scope<'_> {
 
     /// Fails unless a template may use this variable, or this field of `request`.
     pub(super) fn check_available(self, path: &str, target: Target) -> Result<(), String> {
-        let mut names = path.split('.');
-        let name = names.next().unwrap_or_default();
+        let name = super::variable_of(path);
         if name == "request" {
-            return self.check_request(names.next(), target);
+            return self.check_request(path.strip_prefix("request."), target);
         }
 
         let available = self.available();

@@ -1,7 +1,7 @@
 //! Digests, `date` and `request`.
 
 use super::{FORM, HEADER, JSON, PLAIN, SECRETS, URL, compile, fill, render};
-use crate::adapters::http::template::{Attempt, General, Observer, TOKEN};
+use crate::adapters::http::template::{Attempt, General, Observer, TOKEN, Target, Template};
 
 /// The inputs and results are those of RFC 1321, FIPS 180, RFC 2202 and RFC 4231.
 #[test]
@@ -63,6 +63,12 @@ fn a_digest_covers_the_text_without_marks() {
             r#"{% set b %}{"a": {{ payload.a }}}{% endset %}"#,
             "b",
             r#"{"a": "\"가\" &"}"#,
+        ),
+        (
+            JSON,
+            r#"{% set b %}{"a": {{ kind }}}{% endset %}"#,
+            "'k' ~ b",
+            r#"k{"a": "GRADE"}"#,
         ),
         (
             FORM,
@@ -132,6 +138,8 @@ fn mistakes_are_found_in_the_settings_even_in_a_branch() {
         ("request.body", "only `url` and `headers`"),
         ("request.time", "unknown field request.time"),
         ("request['nonce']", "without a field"),
+        ("request.body.title", "unknown field"),
+        ("request.time[:3]", "unknown field"),
     ] {
         let source = format!("{{% if not kind %}}{{{{ {expression} }}}}{{% endif %}}");
         let error = compile(&source, PLAIN).expect_err(expression);
@@ -143,7 +151,10 @@ fn mistakes_are_found_in_the_settings_even_in_a_branch() {
         "{{ [kind | md5] | join }}",
         "{{ {'a': kind | md5} | tojson }}",
         "{% set z = 'Mars' %}{{ 1 | date('%F', z) }}",
-        "{{ secrets.key | hmac_sha256 | hex }}",
+        "{{ kind | hmac_sha256 | hex }}",
+        "{% set z = 'Mars' %}[{{ payload.a }}, {{ 1 | date('%F', z) }}]",
+        "{{ kind | hmac_sha1(secrets.odd | trim | from_base64) | hex }}",
+        "{{ [1] | hex ~ request.nonce }}",
     ] {
         assert!(compile(source, JSON).is_err(), "{source}");
     }
@@ -166,12 +177,13 @@ fn a_templates_own_variable_named_request_keeps_its_meaning() {
 
 #[test]
 fn a_shown_request_has_no_digest_token_or_encoded_number() {
-    let observer = Observer::of_shown_text();
+    let observer = Observer::of_shown_text("01000000001", Default::default());
     let mut general = General::new(&SECRETS);
     general.observer = Some(&observer);
     general.attempt.token = TOKEN;
 
     for (expression, shown) in [
+        ("'digest' | base64", "ZGlnZXN0"),
         ("recipient | md5 | hex", "DIGEST"),
         (
             "recipient | hmac_sha1(request.token | from_base64) | base64",
@@ -181,8 +193,54 @@ fn a_shown_request_has_no_digest_token_or_encoded_number() {
         ("('id:' ~ request.token) | base64", "TOKEN"),
         ("recipient | base64", "MDEwKioqKjAx"),
         ("'TOKEN' | hex", "544f4b454e"),
+        ("(request.token | split('.'))[1]", "TOKEN"),
+        ("'YQ==' | from_base64 | hex", "61"),
     ] {
         let template = compile(&format!("{{{{ {expression} }}}}"), HEADER).unwrap();
         assert_eq!(fill(&template, "{}", general).unwrap(), shown);
     }
+}
+
+#[test]
+fn a_variable_counts_also_inside_a_slice_or_the_filter_of_a_block() {
+    for (source, path) in [
+        ("{{ (request.body | md5 | hex)[8:24] }}", "request.body"),
+        ("{{ request.nonce[:6] }}", "request.nonce"),
+        ("{{ request.nonce }}{{ recipient[1:] }}", "recipient"),
+        (
+            "{% filter hmac_sha1(request.token) | hex %}a{% endfilter %}",
+            "request.token",
+        ),
+    ] {
+        assert!(compile(source, HEADER).unwrap().uses(path), "{source}");
+    }
+
+    let own = "{% for a, request in [[1, 'ab']] %}{{ request[:1] }}{% endfor %}";
+    assert!(!compile(own, PLAIN).unwrap().uses("request"));
+    assert!(compile("{% if not kind %}{{ mistake[1:] }}{% endif %}", PLAIN).is_ok());
+}
+
+#[test]
+fn a_stand_in_passes_the_filters_that_the_real_value_needs() {
+    let source = "{{ (secrets.key | split(':'))[1] }} {{ (request.token | split('.'))[2] }} \
+                  {{ (secrets.key ~ '==') | from_base64 | hex }}";
+    let template = Template::parse(source, Target::Plain).unwrap();
+
+    let unloaded = [("key".to_owned(), Default::default())].into();
+    assert!(fill(&template, "{}", General::new(&unloaded)).is_ok());
+
+    let real = render(
+        "{{ payload.a | split(':') | length }}",
+        PLAIN,
+        r#"{"a": "1000"}"#,
+    );
+    assert_eq!(real.unwrap(), "1");
+    assert!(
+        render(
+            "{{ payload.a | from_base64 | hex }}",
+            PLAIN,
+            r#"{"a": "?"}"#
+        )
+        .is_err()
+    );
 }
