@@ -42,7 +42,8 @@ fn dropped_defaults(settings: &HttpSettings) -> Option<String> {
 
     let list = |statuses: &[u16]| Vec::from_iter(statuses.iter().map(u16::to_string)).join(", ");
     Some(format!(
-        "`not_sent` replaces the default rules, so the status {} now means an unknown outcome. Write both rules in full: {}",
+        "`not_sent` replaces the default rules, so the status {} now means an unknown outcome. Write both rules in full: {}. \
+         List 403 only if no firewall can replace the response to a message that was sent",
         list(&dropped),
         both_rules(settings)
     ))

@@ -4,7 +4,7 @@
 //! A token is renewed before it expires (`token_life.rs`), after a 401 or a denial, and as a
 //! precaution (`token_record.rs`).
 
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -163,12 +163,12 @@ pub(super) struct Session {
     grant: Grant,
     tokens: Tokens,
     record: Mutex<TokenRecord>,
-    /// Each request holds this shared. A precautionary login holds it alone, because it may revoke
-    /// their token.
+    /// Each request holds this shared. A login that replaces a token holds it alone, because it
+    /// may revoke that token.
     in_flight: RwLock<()>,
 }
 
-/// The token of one request. A precautionary login waits until this is dropped.
+/// The token of one request. A login that replaces it waits until this is dropped.
 pub(super) struct TokenInUse<'a> {
     session: &'a Session,
     pub token: Secret,
@@ -190,12 +190,27 @@ impl Session {
         self.tokens.is_fresh() && !self.needs_precaution()
     }
 
+    /// Logs in unless the token is fresh. With `force`, it does so anyway.
     pub(super) fn renew(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
+        let is_due = force || !self.tokens.is_fresh();
+        // Without a token, the requests in flight have nothing to lose.
+        let _alone = (is_due && self.tokens.at_hand().is_some()).then(|| self.wait_for_requests());
+        self.log_in(client, force)
+    }
+
+    fn log_in(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
         self.tokens.renew_or_force(force, || {
             let issued = self.grant.log_in(client)?;
             self.record().note_login(&issued.token);
             Ok(issued)
         })
+    }
+
+    /// No request starts until the result is dropped.
+    fn wait_for_requests(&self) -> RwLockWriteGuard<'_, ()> {
+        self.in_flight
+            .write()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Asks for a precautionary login.
@@ -210,16 +225,13 @@ impl Session {
             return None;
         }
 
-        let _alone = self
-            .in_flight
-            .write()
-            .unwrap_or_else(PoisonError::into_inner);
+        let _alone = self.wait_for_requests();
         // Another worker may have logged in meanwhile, or a response may have dropped the token.
         if !self.needs_precaution() {
             return None;
         }
 
-        let result = self.renew(client, true);
+        let result = self.log_in(client, true);
         self.record().note_precaution(clock::mono());
         Some(result)
     }

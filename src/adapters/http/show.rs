@@ -87,7 +87,7 @@ pub(super) fn notes(encoder: Encoder<'_>, message: &Message) -> Vec<String> {
         None => ("a field".to_owned(), "payload.NAME"),
     };
     vec![format!(
-        "{subject} is missing, and goes as null. To park such a message instead, write {example} | string, or {example} | int"
+        "{subject} is missing, and goes as null. To park such a message instead, write [{example}] | first"
     )]
 }
 

@@ -35,7 +35,16 @@ pub(super) fn read(objects: &[&Value], now_ms: i64) -> Duration {
     let mut life = DEFAULT_LIFE;
     for object in objects {
         let now_ms = stated_now_ms(object).unwrap_or(now_ms);
-        for (name, value) in object.as_object().into_iter().flatten() {
+        let fields = object.as_object().into_iter().flatten();
+        // As in {"expiry": 2, "unit": "hours"}, whose number would be taken for seconds.
+        if fields
+            .clone()
+            .any(|(name, _)| is_match!(r"(?i)unit$", name))
+        {
+            continue;
+        }
+
+        for (name, value) in fields {
             if let Some(guess) = guess(name, value, now_ms) {
                 life = life.min(guess);
             }
@@ -170,6 +179,7 @@ mod tests {
             (r#""expiration": "2026-07-20T12:30:00.000Z""#, 1_800),
             (r#""expired": "2026-07-20T21:20:00+09:00""#, 1_200),
             // It has passed, or is no lifetime.
+            (r#""expiry": 2, "unit": "hours""#, 3_600),
             (r#""expires_at": 1784548799"#, 3_600),
             (r#""expiration": "2026-07-20T11:00:00Z""#, 3_600),
             (r#""expired": "20260720110000""#, 3_600),

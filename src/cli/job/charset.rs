@@ -6,6 +6,8 @@
 //!
 //! # Invariants
 //!
+//! - **A query that writes runs once,** with the default collation. A second run could lack the rows
+//!   that the first has marked as done.
 //! - **Only the query itself switches to latin1.** That mends latin1 columns that hold UTF-8, but
 //!   turns the Korean of any other column into question marks. We cannot tell which ones it reads.
 
@@ -19,8 +21,7 @@ use crate::ingest::damage;
 use crate::jobs::JobRun;
 use crate::operations::Refusal;
 
-const LATIN1_ADVICE: &str =
-    "If the tables hold UTF-8 in latin1 columns, begin the query with the line `SET NAMES latin1;`";
+const LATIN1_ADVICE: &str = "If the tables hold UTF-8 in latin1 columns, put the line `SET NAMES latin1;` right after the job's opening comment";
 
 pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     let timeout = file.overdue.min(TIMEOUT_MAX);
@@ -29,11 +30,16 @@ pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     };
 
     let run = begin_run(name, file.overdue);
-    let mut ended = attempt(Collation::OfConnection)?;
-    if ended.output.is_err() && has_mixed_collations(&ended.errors) {
-        let again = attempt(Collation::Default)?;
-        if again.output.is_ok() {
-            ended = again;
+    let mut ended;
+    if may_write(&file.sql) {
+        ended = attempt(Collation::Default)?;
+    } else {
+        ended = attempt(Collation::OfConnection)?;
+        if ended.output.is_err() && has_mixed_collations(&ended.errors) {
+            let again = attempt(Collation::Default)?;
+            if again.output.is_ok() {
+                ended = again;
+            }
         }
     }
 
@@ -48,6 +54,14 @@ pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     Ok(run)
 }
 
+/// Whether a statement begins like one that changes rows.
+fn may_write(sql: &str) -> bool {
+    is_match!(
+        r"(?is)(?:^|;)(?:\s|(?:--|#)[^\n]*\n|/\*.*?\*/)*(?:insert|update|delete|replace|truncate|call)\s",
+        sql
+    )
+}
+
 /// The three errors are "Illegal mix of collations", for two, three and more operands.
 fn has_mixed_collations(errors: &str) -> bool {
     is_match!(r"(?m)^ERROR (1267|1270|1271) ", errors)
@@ -58,5 +72,21 @@ fn suggests_utf8_in_latin1(ended: &Ended) -> bool {
         Ok(bytes) => damage::has_part_read_as_western(&String::from_utf8_lossy(bytes)),
         // A Korean literal has met such a column.
         Err(_) => is_match!(r"(?m)^ERROR \d+ .*\blatin1", &ended.errors),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_statement_that_changes_rows_counts_as_writing() {
+        assert!(may_write(
+            "SELECT 1;\n-- mark them\nupdate orders SET done = 1;"
+        ));
+        assert!(may_write("\n\nCALL next_orders();"));
+        assert!(!may_write(
+            "SET @a = 1;\nSELECT\n  REPLACE (name, 'a', 'b'), updated FROM orders; -- update it"
+        ));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use onceward_wire::{Answer, Connection, Head};
 
@@ -241,6 +241,34 @@ fn the_login_waits_for_a_request_in_flight() {
     wait_for_status(&world, &slow, "SENT");
     wait_for_status(&world, &next, "SENT");
     assert_eq!(gateway.logins(), 2);
+}
+
+#[test]
+fn the_renewal_of_an_expiring_token_waits_for_a_request_in_flight() {
+    let (gateway, world) = Gateway::start(400, &format!("{LOGIN}\ntimeout = '2m'"));
+    gateway.state().lifetime = r#""expiresIn": 1,"#;
+    let _agent = world.start();
+    let slow = super::insert_json(&world, "slow", &serde_json::json!({"slow": true}));
+    wait("it is in flight", || gateway.state().holds_request);
+
+    // The token is due after a second, and the next message then needs a login.
+    let begun = Instant::now();
+    let mut keys = 0..;
+    wait("a message has met the due token", || {
+        let id = world.insert(&keys.next().unwrap().to_string());
+        wait("it is queued", || {
+            world
+                .ask::<i64>(
+                    "inbox",
+                    &format!("SELECT 1 FROM inbox WHERE message_id = '{id}'"),
+                )
+                .is_some()
+        });
+        begun.elapsed() > Duration::from_secs(2)
+    });
+
+    gateway.release_request();
+    wait_for_status(&world, &slow, "SENT");
 }
 
 #[test]

@@ -122,7 +122,8 @@ fn filters_of_text() -> Vec<(&'static str, Value)> {
 /// value, so that syntax would be escaped.
 fn checked(value: &Value, target: Target) -> Result<Value, Error> {
     match value.kind() {
-        ValueKind::Undefined | ValueKind::None => Err(ErrorKind::UndefinedError.into()),
+        ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
+        ValueKind::None => Err(BadInput::Absent.into()),
         ValueKind::Seq | ValueKind::Iterable => {
             let mut items = Vec::new();
             let mut has_marks = false;
@@ -221,7 +222,7 @@ fn join(
     let mut parts = Vec::new();
     for item in items.try_iter()? {
         if item.is_undefined() || item.is_none() {
-            return Err(ErrorKind::UndefinedError.into());
+            return Err(BadInput::Absent.into());
         }
         if !parts.is_empty() && separator.as_str() != Some("") {
             parts.push(separator.clone());

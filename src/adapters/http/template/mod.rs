@@ -354,6 +354,9 @@ fn environment(target: Target, signs: bool) -> Environment<'static> {
     environment.add_function(rewrite::PLAIN, move |value: Value| {
         values::plain(&value, target)
     });
+    environment.add_function(rewrite::ALL_PLAIN, move |value: Value| {
+        values::all_plain(&value, target)
+    });
     environment
 }
 

@@ -76,8 +76,9 @@ impl Parts {
 
         let line = part.rsplit('\n').next().unwrap_or_default();
         let is_in_quotes = line.matches('"').count() % 2 == 1;
-        if value.contains(['\r', '\n']) || is_in_quotes && value.contains(['"', '\\']) {
-            return Err("has a line break, a quotation mark or a backslash in a part's header");
+        let ends_quotes = value.contains('"') || value.ends_with('\\');
+        if value.contains(['\r', '\n']) || is_in_quotes && ends_quotes {
+            return Err("has a value that would end a part's header, or the quotes in it");
         }
         Ok(())
     }

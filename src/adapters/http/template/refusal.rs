@@ -10,8 +10,12 @@ use crate::model::reason::ReasonCode;
 pub(super) enum BadInput {
     #[error("the value is already escaped by tojson or a set block; apply the filter earlier")]
     Escaped,
-    #[error("a value is null, and cannot be a part of a text")]
+    #[error(
+        "a value is null, which is not allowed in a text; add `| default(\"\", true)` if it is optional"
+    )]
     Null,
+    #[error("a field is missing or null")]
+    Absent,
     #[error("the value is not an integer")]
     NotInteger,
     #[error(

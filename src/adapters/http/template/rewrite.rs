@@ -16,6 +16,7 @@ use super::xml::{self, CDATA_END, CDATA_START};
 
 pub(super) const CONCAT: &str = "_onceward_concat";
 pub(super) const PLAIN: &str = "_onceward_plain";
+pub(super) const ALL_PLAIN: &str = "_onceward_all_plain";
 
 #[derive(Clone)]
 struct Edit {
@@ -39,9 +40,9 @@ impl Edits {
 
         for statement in tree.statements() {
             for expression in expressions_of(statement) {
-                let is_iterated =
-                    matches!((statement, expression), (Stmt::ForLoop(_), Expr::Var(_)));
-                rewriter.visit(expression, is_iterated);
+                let is_list = matches!(expression, Expr::List(_) | Expr::Tuple(_));
+                let is_iterated = matches!(statement, Stmt::ForLoop(_)) && !is_list;
+                rewriter.visit(expression, is_iterated.then_some(PLAIN));
             }
             // Without automatic escaping, the engine would take a block's marks for data.
             if let Stmt::AutoEscape(block) = statement {
@@ -111,27 +112,32 @@ impl Rewriter<'_> {
         });
     }
 
-    /// `is_examined` says that an operator looks at the characters of the expression's value.
-    fn visit(&mut self, expression: &Expr<'_>, is_examined: bool) {
+    /// `unmark` names the function for the expression's variables, if an operator looks at their
+    /// characters.
+    fn visit(&mut self, expression: &Expr<'_>, unmark: Option<&'static str>) {
         let span = expression.span();
 
         if let Some(parts) = joined_parts(expression) {
             self.insert(span.start_offset, &format!(" {CONCAT}("));
             for (index, part) in parts.iter().enumerate() {
-                self.visit(part, is_examined);
+                self.visit(part, unmark);
                 if index + 1 < parts.len() {
                     self.replace_next_tilde(part.span().end_offset as usize);
                 }
             }
             self.insert(span.end_offset, ")");
         } else if let Expr::Var(variable) = expression {
-            if is_examined && self.blocks.contains(variable.id) {
-                self.insert(span.start_offset, &format!("{PLAIN}("));
+            if let Some(function) = unmark.filter(|_| self.blocks.contains(variable.id)) {
+                self.insert(span.start_offset, &format!("{function}("));
                 self.insert(span.end_offset, ")");
             }
         } else {
+            let unmark = match unmark {
+                Some(ALL_PLAIN) => unmark,
+                _ => unmark_for_operands(expression).or(unmark),
+            };
             for operand in operands(expression) {
-                self.visit(operand, is_examined || examines_operands(expression));
+                self.visit(operand, unmark);
             }
         }
     }
@@ -167,14 +173,16 @@ impl Rewriter<'_> {
     }
 }
 
-fn examines_operands(expression: &Expr<'_>) -> bool {
+/// A comparison looks into lists and maps. An item that is only taken from one keeps its marks.
+fn unmark_for_operands(expression: &Expr<'_>) -> Option<&'static str> {
     match expression {
-        Expr::Slice(_) | Expr::GetItem(_) | Expr::Compare(_) => true,
-        Expr::Test(test) => matches!(test.name, "startingwith" | "endingwith"),
-        Expr::BinOp(operation) => !matches!(
-            operation.op,
-            BinOpKind::Add | BinOpKind::ScAnd | BinOpKind::ScOr
-        ),
-        _ => false,
+        Expr::Slice(_) | Expr::GetItem(_) => Some(PLAIN),
+        Expr::Compare(_) => Some(ALL_PLAIN),
+        Expr::Test(test) if matches!(test.name, "startingwith" | "endingwith") => Some(ALL_PLAIN),
+        Expr::BinOp(operation) => match operation.op {
+            BinOpKind::Add | BinOpKind::ScAnd | BinOpKind::ScOr => None,
+            _ => Some(ALL_PLAIN),
+        },
+        _ => None,
     }
 }

@@ -45,6 +45,7 @@ pub(super) fn marked(state: &State, value: &Value, target: Target) -> Result<Str
         _ if is_json => (Kind::Encoded, to_json(state, value, target)?),
         ValueKind::Number => (Kind::Text, value.to_string()),
         ValueKind::Bool => (Kind::Text, value.is_true().to_string()),
+        ValueKind::None => return Err(BadInput::Null.into()),
         _ => return Err(not_allowed()),
     };
 
@@ -155,6 +156,12 @@ pub(super) fn plain(value: &Value, target: Target) -> Result<Value, Error> {
         return Err(BadInput::Null.into());
     }
     Ok(unmarked(marked).into())
+}
+
+/// Like [`plain`], also for the strings in a list or a map.
+pub(super) fn all_plain(value: &Value, target: Target) -> Result<Value, Error> {
+    let mut replace = |leaf: &Value| leaf.is_safe().then(|| plain(leaf, target)).transpose();
+    Ok(replace_leaves(value, &mut replace)?.unwrap_or_else(|| value.clone()))
 }
 
 /// The JSON of a block that is an object or a list with values, in a JSON body.

@@ -19,9 +19,17 @@ pub(super) fn mark_of_tags() -> String {
     marks::mark(Kind::Encoded, "")
 }
 
-/// Whether a text has an element. `<광고>` alone is ordinary text.
+/// Whether a text has a tag. `<광고>` and `<Web발신>` alone are ordinary text.
 pub(super) fn has_tags(text: &str) -> bool {
-    is_match!(r"</[^<>\s]+\s*>|<[A-Za-z_?!][^<>]*>|<[^<>\s][^<>]*/>", text)
+    has_element(text) || is_match!(r"<[A-Za-z][\w:.-]*>", text)
+}
+
+/// Whether a text has a tag that cannot be a label such as `<AD>`.
+pub(super) fn has_element(text: &str) -> bool {
+    is_match!(
+        r"(?i)</[^<>\s]+\s*>|<[^<>\s][^<>]*/>|<[?!][^<>]*>|<[a-z][\w:.-]*\s[^<>]*=[^<>]*>|<(br|hr|li|p)\s*>",
+        text
+    )
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

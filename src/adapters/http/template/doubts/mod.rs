@@ -25,6 +25,11 @@ pub(in crate::adapters::http) fn about(template: &Template) -> Vec<String> {
     let texts = [&outline.printed].into_iter().chain(&outline.blocks);
     doubts.extend(texts.filter_map(|text| placeholders::stray(text)).take(1));
 
+    doubts.extend(placeholders::inside_string(&template.tree().constants()));
+
+    if target == Target::Xml {
+        doubts.extend(nested::label_in_cdata(&outline.printed));
+    }
     if target == Target::Form {
         doubts.extend(form::misread(&outline.printed));
     }

@@ -5,6 +5,7 @@ use percent_encoding::percent_decode_str;
 
 use super::outline::{ANY_TEXT, Outline};
 use crate::adapters::http::template::Target;
+use crate::adapters::http::template::xml::{CDATA_END, CDATA_START, has_element, has_tags};
 use crate::base::text::pattern::{captures, is_match};
 
 pub(super) fn json(outline: &Outline, target: Target) -> Option<String> {
@@ -44,6 +45,19 @@ pub(super) fn xml(outline: &Outline, target: Target) -> Option<String> {
     );
     has_text_in_xml.then(|| {
         format!("has XML that is written out inside another format, so & or < in a value breaks it. {advice}")
+    })
+}
+
+/// A label such as `<AD>` looks like a tag, so the section's values are escaped.
+pub(super) fn label_in_cdata(text: &str) -> Option<String> {
+    let sections = text.split(CDATA_START).skip(1);
+    let mut sections = sections.filter_map(|rest| rest.split(CDATA_END).next());
+
+    let is_doubtful = |one: &str| one.contains(ANY_TEXT) && has_tags(one) && !has_element(one);
+    sections.any(is_doubtful).then(|| {
+        "has a tag in CDATA that is never closed, so the values beside it are escaped for a second parser. \
+         If the tag is ordinary text, write it as a value, as in {{ \"<AD>\" }}"
+            .into()
     })
 }
 

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 
-use crate::base::text::pattern::is_match;
+use crate::base::text::pattern::{captures, is_match};
 
 /// The first two spellings are placeholders with any name. The others are also ordinary text, so
 /// they count only with a name that `is_likely` knows.
@@ -43,6 +43,17 @@ pub(super) fn stray(text: &str) -> Option<String> {
         }
     }
     None
+}
+
+/// `strings` stand in a template's expressions, where braces are ordinary text.
+pub(super) fn inside_string(strings: &[String]) -> Option<String> {
+    let names = strings
+        .iter()
+        .filter_map(|text| captures!(r"\{\{\s*([\w.]+)", text)?.get(1));
+    let name = names.map(|name| name.as_str()).find(|name| is_ours(name))?;
+    Some(format!(
+        "has {{{{ {name} }}}} in a string inside another {{{{ }}}}, which is sent literally. Write {name} without braces or quotes"
+    ))
 }
 
 fn is_ours(name: &str) -> bool {

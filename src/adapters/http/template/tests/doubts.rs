@@ -81,6 +81,26 @@ fn a_placeholder_in_another_syntax_names_ours() {
 }
 
 #[test]
+fn braces_inside_an_expression_and_a_label_in_cdata_get_a_warning() {
+    warns(
+        "without braces",
+        &[(FORM, r#"a={{ {"a": "{{ payload.text }}"} | tojson }}"#)],
+    );
+    warns(
+        "never closed",
+        &[(XML, "<a><![CDATA[<AD> {{ payload.text }}]]></a>")],
+    );
+    warns(
+        "",
+        &[
+            (XML, "<a><![CDATA[{{ '<AD>' }} {{ payload.text }}]]></a>"),
+            (XML, "<a><![CDATA[{{ kind }}<br>{{ payload.text }}]]></a>"),
+            (JSON, r#"{"a": {{ "{{theirs}}" }}}"#),
+        ],
+    );
+}
+
+#[test]
 fn form_text_that_is_decoded_otherwise_names_its_encoding() {
     warns(
         "line break",

@@ -51,6 +51,7 @@ fn a_value_stands_in_cdata_as_it_is() {
                 "<![CDATA[{{ payload.lines }}]]>",
                 "<![CDATA[a]]>&#13;<![CDATA[\nb\tc]]>",
             ),
+            ("<![CDATA[<Web발신> {{ '/' }}]]>", "<![CDATA[<Web발신> /]]>"),
             ("<![CDATA[]]>{{ '<' }}", "<![CDATA[]]>&lt;"),
             ("<!-- <![CDATA[ -->{{ '<' }}", "<!-- <![CDATA[ -->&lt;"),
         ],
@@ -168,6 +169,49 @@ fn a_block_is_compared_and_sliced_as_its_text() {
 }
 
 #[test]
+fn a_block_in_a_list_is_compared_as_its_text_and_printed_as_a_block() {
+    let start = "{% set b %}a={{ '/' }}{% endset %}{% set l = [b] %}{% set m = {'k': b} %}";
+    for (rest, expected) in [
+        (
+            "{{ 'a=/' in l and l[0] == 'a=/' and m.k == 'a=/' }}",
+            "true",
+        ),
+        (
+            "{{ l[0] }}&{% for x in [b] %}{{ x }}{% endfor %}",
+            "a=%2F&a=%2F",
+        ),
+        (
+            "{% for x in b | default('') %}{{ x }}{% endfor %}",
+            "a%3D%2F",
+        ),
+    ] {
+        renders(FORM, &[(&format!("{start}{rest}"), expected)]);
+    }
+}
+
+#[test]
+fn the_manuals_spellings_require_a_field_or_make_it_optional() {
+    renders(
+        JSON,
+        &[
+            (
+                "{{ {'a': [payload.list] | first} | tojson }}",
+                r#"{"a":[true,1]}"#,
+            ),
+            (
+                "{{ payload.none | default('', true) ~ payload.absent | default('a', true) }}",
+                r#""a""#,
+            ),
+        ],
+    );
+    refuses(
+        JSON,
+        "missing",
+        &["{{ {'a': [payload.absent] | first} | tojson }}"],
+    );
+}
+
+#[test]
 fn booleans_are_lower_case_everywhere() {
     for content_type in [FORM, XML, PLAIN, MULTIPART, HEADER] {
         renders(
@@ -221,7 +265,7 @@ fn null_never_becomes_a_word() {
     );
     refuses(
         JSON,
-        "null, and cannot be a part of a text: kind ~ payload.none (line 2)",
+        "if it is optional: kind ~ payload.none (line 2)",
         &["[{{ 1 ~ 2 }},\n{{ kind ~ payload.none }}]"],
     );
     refuses(JSON, "missing", &["{{ kind ~ payload.absent }}"]);
@@ -293,6 +337,8 @@ fn a_value_never_adds_or_renames_a_part() {
         (form, "to", "\r\n--X", "yZ\r\n", false),
         (form, "to\"; name=\"x", "", "", false),
         (form, "to\r\nA: b", "", "", false),
+        (form, "to\\", "", "", false),
+        (form, "a\\b.txt", "", "", true),
         (by_variable, "", "a", "", true),
         (by_variable, "", "\r\n--XyZ", "", false),
     ] {
