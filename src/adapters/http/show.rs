@@ -10,6 +10,7 @@ use super::headers::Source;
 use super::masking;
 use super::template::doubts::missing_fields;
 use super::template::{Attempt, General, Observer, SECRET, TOKEN, url};
+use crate::base::text::pattern::is_match;
 use crate::model::message::Message;
 use crate::net::client::Answer;
 use crate::settings::secret::Secret;
@@ -82,9 +83,15 @@ pub(super) fn notes(encoder: Encoder<'_>, message: &Message) -> Vec<String> {
     let templates = encoder.settings.templates();
     let fields = templates.flat_map(|template| missing_fields(template, &message.payload));
     let fields = Vec::from_iter(BTreeSet::from_iter(fields));
-    let (subject, example) = match fields.first() {
-        Some(first) => (fields.join(", "), first.as_str()),
-        None => ("a field".to_owned(), "payload.NAME"),
+    let is_plain = |path: &&String| is_match!(r"^[\w.]+$", path);
+    let example = fields
+        .iter()
+        .find(is_plain)
+        .map_or("payload.NAME", String::as_str);
+    let subject = if fields.is_empty() {
+        "a field".to_owned()
+    } else {
+        fields.join(", ")
     };
     vec![format!(
         "{subject} is missing, and goes as null. To park such a message instead, write [{example}] | first"

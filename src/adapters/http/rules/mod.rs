@@ -127,15 +127,21 @@ fn overrules_defaults(all_rules: [RuleSet<'_>; 4], status: u16, body: &Body) -> 
 /// Whether the body is a web page, or a fragment of one. An API's error in XML or text is neither,
 /// whatever its content type.
 fn is_error_page(answer: &Answer) -> bool {
-    let is_xml = answer
-        .header("content-type")
-        .is_some_and(|kind| is_match!(r"(?i)^(?:text|application)/(?:soap\+)?xml", kind));
-    let has_markup = is_match!(
-        r"(?i)<(?:!doctype html|html|head|body|title|meta|script|h[1-6]|div|center|p|br|hr)[\s/>]",
-        &String::from_utf8_lossy(&answer.utf8())
-    );
+    let kind = answer.header("content-type").unwrap_or_default();
+    let text = answer.utf8();
+    let text = String::from_utf8_lossy(&text);
 
-    answer.is_html() || has_markup && !is_xml && answer.json().is_none()
+    let is_xml = is_match!(r"(?i)^(?:text|application)/(?:soap\+)?xml", kind)
+        || is_match!(r"^[^>]*(?:\?>\s*)?<(?:\w+:)?Envelope\b", &text);
+    let has_markup = is_match!(
+        r"(?i)<(?:!doctype html|html|head|body|title|meta|link|script|style|iframe|form|table|h[1-6]|div|center|p|pre|br|hr|a|b|i|img|font|span|strong|ul)[\s/>]",
+        &text
+    );
+    // The client decompresses nothing.
+    let encoding = answer.header("content-encoding").unwrap_or("identity");
+    let is_compressed_page = is_match!(r"(?i)^text/html", kind) && encoding != "identity";
+
+    answer.is_html() || is_compressed_page || has_markup && !is_xml && answer.json().is_none()
 }
 
 /// Whether a rejection that [`read`] has just returned probably concerns the destination, and not

@@ -472,6 +472,19 @@ fn only_a_written_rule_takes_a_403_with_a_web_page_for_a_refusal() {
     for (rules, status, body, wanted) in [
         ("", 403, page, "unknown"),
         ("", 403, "<h1>Forbidden</h1>", "unknown"),
+        (
+            "",
+            403,
+            "<table><tr><td>Blocked</td></tr></table>",
+            "unknown",
+        ),
+        ("", 403, "<b>Access denied</b>", "unknown"),
+        (
+            "",
+            403,
+            "<Envelope><Body><Fault/></Body></Envelope>",
+            denied,
+        ),
         ("", 403, "Request blocked.<BR>Support ID: 7", "unknown"),
         ("accepted = { status = [200] }", 403, page, "unknown"),
         ("denied = { status = [401] }", 403, page, "unknown"),

@@ -8,7 +8,7 @@ use percent_encoding::utf8_percent_encode;
 use super::escaping::{ENCODED, Target};
 use super::marks::{Kind, mark};
 use super::refusal::BadInput;
-use super::values::{check_usable, concat, is_prose, json_filter, plain, printable};
+use super::values::{check_usable, concat, json_filter, printable, prose};
 use super::{signing, stand_ins};
 use crate::model::content::Number;
 use crate::model::recipient::{self, Region};
@@ -118,8 +118,7 @@ fn filters_of_text() -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// Refuses null, and a `set` block with a part of the request's syntax: the filter's result is a
-/// value, so that syntax would be escaped.
+/// Refuses null, and gives a `set` block as its text.
 fn checked(value: &Value, target: Target) -> Result<Value, Error> {
     match value.kind() {
         ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
@@ -137,10 +136,7 @@ fn checked(value: &Value, target: Target) -> Result<Value, Error> {
                 value.clone()
             })
         }
-        _ if value.is_safe() && !is_prose(&value.to_string(), target) => {
-            Err(BadInput::Escaped.into())
-        }
-        _ => check_usable(value).and_then(|()| plain(value, target)),
+        _ => check_usable(value).and_then(|()| prose(value, target)),
     }
 }
 

@@ -319,7 +319,14 @@ impl Template {
         };
 
         match self.target {
-            Target::Json if !self.source.is_empty() => json::finish(marked),
+            Target::Json if !self.source.is_empty() => json::finish(marked).map_err(|what| {
+                if self.source.contains("endset") {
+                    return format!(
+                        "{what}. A set block with text needs quotes around it, or `| tojson`"
+                    );
+                }
+                what
+            }),
             Target::Json | Target::Plain => Ok(marks::unmarked(marked)),
             Target::Form => Ok(each_value(|value| {
                 utf8_percent_encode(value, ENCODED).to_string()
@@ -352,7 +359,7 @@ fn environment(target: Target, signs: bool) -> Environment<'static> {
         values::concat(state, &parts, target)
     });
     environment.add_function(rewrite::PLAIN, move |value: Value| {
-        values::plain(&value, target)
+        values::sliceable(&value, target)
     });
     environment.add_function(rewrite::ALL_PLAIN, move |value: Value| {
         values::all_plain(&value, target)

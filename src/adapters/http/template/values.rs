@@ -158,6 +158,25 @@ pub(super) fn plain(value: &Value, target: Target) -> Result<Value, Error> {
     Ok(unmarked(marked).into())
 }
 
+/// Like [`plain`], for a filter. Its result is a value, so it refuses a block with a
+/// part of the request's syntax, which would then be escaped.
+pub(super) fn prose(value: &Value, target: Target) -> Result<Value, Error> {
+    match value.as_str().filter(|_| value.is_safe()) {
+        Some(marked) if !is_prose(marked, target) => Err(BadInput::Escaped.into()),
+        _ => plain(value, target),
+    }
+}
+
+/// Like [`plain`], for a slice or a loop. A slice of JSON with values would become one string.
+pub(super) fn sliceable(value: &Value, target: Target) -> Result<Value, Error> {
+    let has_values =
+        |text: &str| pieces(text).any(|one| matches!(one.kind, Kind::Text | Kind::Scalar));
+    if target == Target::Json && value.is_safe() && value.as_str().is_some_and(has_values) {
+        return prose(value, target);
+    }
+    plain(value, target)
+}
+
 /// Like [`plain`], also for the strings in a list or a map.
 pub(super) fn all_plain(value: &Value, target: Target) -> Result<Value, Error> {
     let mut replace = |leaf: &Value| leaf.is_safe().then(|| plain(leaf, target)).transpose();
@@ -174,7 +193,7 @@ fn as_json(value: &Value, target: Target) -> Option<String> {
 }
 
 /// Whether a string with marks has none of its target's syntax, so that it can only mean a text.
-pub(super) fn is_prose(marked: &str, target: Target) -> bool {
+fn is_prose(marked: &str, target: Target) -> bool {
     let syntax = match target {
         Target::Json => "\"{}\\",
         Target::Form => "&=%+",
@@ -182,6 +201,11 @@ pub(super) fn is_prose(marked: &str, target: Target) -> bool {
         Target::Url => "/?&=%",
         Target::Multipart | Target::Plain | Target::Header => "",
     };
+
+    // That is how a loop leaves the items of a list.
+    if target == Target::Json && marked.trim_end().ends_with(',') {
+        return false;
+    }
 
     pieces(marked).all(|piece| match piece.kind {
         Kind::Literal => !piece.text.contains(|one| syntax.contains(one)),

@@ -19,15 +19,11 @@ pub(super) fn mark_of_tags() -> String {
     marks::mark(Kind::Encoded, "")
 }
 
-/// Whether a text has a tag. `<광고>` and `<Web발신>` alone are ordinary text.
+/// Whether a text has a tag. A label that is never closed, such as `<광고>` or `<GS25>`, is ordinary
+/// text, unless it has an attribute or HTML knows it.
 pub(super) fn has_tags(text: &str) -> bool {
-    has_element(text) || is_match!(r"<[A-Za-z][\w:.-]*>", text)
-}
-
-/// Whether a text has a tag that cannot be a label such as `<AD>`.
-pub(super) fn has_element(text: &str) -> bool {
     is_match!(
-        r"(?i)</[^<>\s]+\s*>|<[^<>\s][^<>]*/>|<[?!][^<>]*>|<[a-z][\w:.-]*\s[^<>]*=[^<>]*>|<(br|hr|li|p)\s*>",
+        r"(?i)</[^<>\s]+\s*>|<[^<>\s][^<>]*/>|<[?!][^<>]*>|<[a-z][\w:.-]*\s[^<>]*=[^<>]*>|<(b|br|div|hr|i|li|p|u)\s*>",
         text
     )
 }

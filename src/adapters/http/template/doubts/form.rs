@@ -35,17 +35,27 @@ pub(super) fn misread(form: &str) -> Vec<String> {
     Vec::from_iter(found.map(|(_, what)| format!("is a form with {what}")))
 }
 
+/// `url` is an outline.
+pub(super) fn plus_in_query(url: &str) -> Option<String> {
+    let (_, query) = url.split_once('?')?;
+    let advice =
+        "has a + in its query, which the vendor reads as a space. Write %2B, or %20 for a space";
+    query.split('&').any(has_stray_plus).then(|| advice.into())
+}
+
 fn has_layout(field: &str) -> bool {
     is_match!(
-        r"^\s+(?:[^\s=]+=|$)|^[^\s=]+\s+=|[\r\n\t]\s*$|[\x01\x02] +$",
+        r"^\s+(?:[^\s=]+=|$)|^[^\s=]+\s+=|[\r\n\t]\s*$|(?:[\x01-\x03]|=\S+) +$|[\r\n]\s*[a-z_]+=",
         field
     )
 }
 
 /// Between two words, a + is the usual way to write a space.
 fn has_stray_plus(field: &str) -> bool {
-    let value = field.split_once('=').map_or("", |(_, value)| value);
-    let is_no_sentence = value.contains([' ', '@', '='])
+    let (name, value) = field.split_once('=').unwrap_or_default();
+    let is_credential = is_match!(r"(?i)pw|pass|key|secret|token", name);
+    let is_no_sentence = is_credential
+        || value.contains([' ', '@', '='])
         || is_match!(r"^[\w+/]{20,}$", value) && value.contains(char::is_numeric);
 
     value.contains('+') && (is_no_sentence || is_match!(r"^\+|\+$|\d\+\d|\+\+", value))

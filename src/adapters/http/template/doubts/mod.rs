@@ -15,23 +15,29 @@ use crate::base::text::pattern::is_match;
 
 /// The warnings about a template, each to follow the name of its setting.
 pub(in crate::adapters::http) fn about(template: &Template) -> Vec<String> {
-    let outline = Outline::of(&template.tree());
+    let tree = template.tree();
+    let outline = Outline::of(&tree);
     let target = template.target;
 
     let mut doubts = Vec::new();
     doubts.extend(nested::json(&outline, target));
     doubts.extend(nested::xml(&outline, target));
+    doubts.extend(nested::form(&outline, target));
 
-    let texts = [&outline.printed].into_iter().chain(&outline.blocks);
-    doubts.extend(texts.filter_map(|text| placeholders::stray(text)).take(1));
+    // Together, so that a placeholder meets the value that the vendor gets for it.
+    let texts = [&outline.printed]
+        .into_iter()
+        .chain(&outline.blocks)
+        .chain(&outline.strings);
+    let texts = Vec::from_iter(texts.map(String::as_str)).join("\n");
+    doubts.extend(
+        placeholders::inside_string(&outline.strings).or_else(|| placeholders::stray(&texts)),
+    );
 
-    doubts.extend(placeholders::inside_string(&template.tree().constants()));
-
-    if target == Target::Xml {
-        doubts.extend(nested::label_in_cdata(&outline.printed));
-    }
-    if target == Target::Form {
-        doubts.extend(form::misread(&outline.printed));
+    match target {
+        Target::Form => doubts.extend(form::misread(&outline.printed)),
+        Target::Url => doubts.extend(form::plus_in_query(&outline.printed)),
+        _ => {}
     }
     doubts
 }

@@ -3,9 +3,8 @@
 
 use percent_encoding::percent_decode_str;
 
-use super::outline::{ANY_TEXT, Outline};
+use super::outline::{ANY_TEXT, JSON, Outline};
 use crate::adapters::http::template::Target;
-use crate::adapters::http::template::xml::{CDATA_END, CDATA_START, has_element, has_tags};
 use crate::base::text::pattern::{captures, is_match};
 
 pub(super) fn json(outline: &Outline, target: Target) -> Option<String> {
@@ -30,6 +29,16 @@ pub(super) fn json(outline: &Outline, target: Target) -> Option<String> {
     ))
 }
 
+/// A form whose `content_type` is that of another format.
+pub(super) fn form(outline: &Outline, target: Target) -> Option<String> {
+    let is_form = is_match!(r"^\w+=[^\s&]*(&\w+=[^\s&]*)+$", &outline.printed);
+    let is_unescaped = target == Target::Plain && outline.printed.contains(ANY_TEXT);
+
+    (is_form && is_unescaped).then(|| {
+        "looks like a form, but its values are not encoded. Set `content_type` to application/x-www-form-urlencoded".into()
+    })
+}
+
 pub(super) fn xml(outline: &Outline, target: Target) -> Option<String> {
     let advice = match target {
         Target::Form => "Add | replace(\"&\", \"&amp;\") | replace(\"<\", \"&lt;\") to each value",
@@ -37,27 +46,17 @@ pub(super) fn xml(outline: &Outline, target: Target) -> Option<String> {
         _ => return None,
     };
 
-    // A text with a few tags in it, as for Telegram, is no document.
+    // A text with a few tags of HTML in it, as for Telegram, is no document.
     let text = decoded(&outline.printed, target);
-    let has_text_in_xml = is_match!(
-        r"(?s)(?:^|=)\s*(?:<\?xml|<[^<>]+>\s*<\w).*>[^<>]*\x01[^<>]*</",
-        &text
-    );
+    let document = captures!(r"(?s)(?:^|=)\s*<([?\w:]+)[^&]*\x01.*(?:</|/>)", &text);
+    let has_text_in_xml = document.is_some_and(|found| {
+        !is_match!(
+            r"(?i)^(a|b|i|s|u|p|code|pre|div|span|strong|em|h[1-6]|html|table)$",
+            &found[1]
+        )
+    });
     has_text_in_xml.then(|| {
         format!("has XML that is written out inside another format, so & or < in a value breaks it. {advice}")
-    })
-}
-
-/// A label such as `<AD>` looks like a tag, so the section's values are escaped.
-pub(super) fn label_in_cdata(text: &str) -> Option<String> {
-    let sections = text.split(CDATA_START).skip(1);
-    let mut sections = sections.filter_map(|rest| rest.split(CDATA_END).next());
-
-    let is_doubtful = |one: &str| one.contains(ANY_TEXT) && has_tags(one) && !has_element(one);
-    sections.any(is_doubtful).then(|| {
-        "has a tag in CDATA that is never closed, so the values beside it are escaped for a second parser. \
-         If the tag is ordinary text, write it as a value, as in {{ \"<AD>\" }}"
-            .into()
     })
 }
 
@@ -91,7 +90,8 @@ fn has_text_in_json(mut text: &str) -> bool {
         });
 
         let (json, rest) = text.split_at(end.unwrap_or(text.len()));
-        if json.contains(ANY_TEXT) {
+        // The result of `tojson` has quotes of its own.
+        if json.contains(ANY_TEXT) || json.contains(&format!("\"{JSON}\"")) {
             return true;
         }
         text = rest;

@@ -5,15 +5,17 @@ use std::collections::{BTreeMap, HashSet};
 use minijinja::machinery::ast::{BinOpKind, CallArg, Expr, Stmt};
 
 use crate::adapters::http::template::syntax::{
-    Tree, argument, as_filter, as_path, as_string, inner_statements, joined_parts,
+    Tree, argument, as_filter, as_path, as_string, inner_statements,
 };
 use crate::adapters::http::template::variable_of;
 
 /// A value that can be any text.
 pub(super) const ANY_TEXT: char = '\u{1}';
-/// A value that is JSON already, or has no character that JSON or XML would need escaped.
-pub(super) const TAME: char = '\u{2}';
-pub(super) const VALUES: [char; 2] = [ANY_TEXT, TAME];
+/// A value without a character that JSON or XML would need escaped.
+const TAME: char = '\u{2}';
+/// The result of `tojson`.
+pub(super) const JSON: char = '\u{3}';
+pub(super) const VALUES: [char; 3] = [ANY_TEXT, TAME, JSON];
 
 const TAME_VARIABLES: [&str; 8] = [
     "message_id",
@@ -50,8 +52,10 @@ pub(super) struct Outline {
     pub printed: String,
     /// The `set` blocks that are not printed as they are.
     pub blocks: Vec<String>,
-    /// The texts that it builds with `~` or `format`.
+    /// The texts that it builds with `~`, `+` or `format`.
     pub joined: Vec<String>,
+    /// The strings in its expressions. One that a value replaces or follows has `=` and that value.
+    pub strings: Vec<String>,
 }
 
 impl Outline {
@@ -68,7 +72,39 @@ impl Outline {
             printed,
             blocks: blocks.into_values().collect(),
             joined,
+            strings: strings(tree),
         }
+    }
+}
+
+fn strings(tree: &Tree<'_>) -> Vec<String> {
+    let mut strings = tree.constants();
+
+    for expression in tree.expressions() {
+        let names = match expression {
+            Expr::Map(map) => Vec::from_iter(&map.keys),
+            Expr::Filter(filter) if filter.name == "replace" => {
+                Vec::from_iter(filter.args.first().map(argument))
+            }
+            _ => Vec::new(),
+        };
+        let names = names.into_iter().filter_map(as_string);
+        strings.extend(
+            names
+                .filter(|name| name.contains('{'))
+                .map(|name| format!("{name}={TAME}")),
+        );
+    }
+    strings
+}
+
+/// The parts of a text that is joined with `~` or `+`.
+fn parts_of<'t, 'a>(expression: &'t Expr<'a>) -> Vec<&'t Expr<'a>> {
+    match expression {
+        Expr::BinOp(sum) if matches!(sum.op, BinOpKind::Add | BinOpKind::Concat) => {
+            [parts_of(&sum.left), parts_of(&sum.right)].concat()
+        }
+        _ => vec![expression],
     }
 }
 
@@ -113,7 +149,8 @@ impl Reader {
     }
 
     fn built_text(&self, expression: &Expr<'_>) -> Option<String> {
-        if let Some(parts) = joined_parts(expression) {
+        let parts = parts_of(expression);
+        if parts.len() > 1 {
             let text_of =
                 |part| as_string(part).map_or_else(|| self.value(part).into(), String::from);
             return Some(parts.into_iter().map(text_of).collect());
@@ -129,10 +166,10 @@ impl Reader {
     }
 
     fn value(&self, expression: &Expr<'_>) -> char {
-        if self.is_tame(expression) {
-            TAME
-        } else {
-            ANY_TEXT
+        match as_filter(expression) {
+            Some(filter) if filter.name == "tojson" => JSON,
+            _ if self.is_tame(expression) => TAME,
+            _ => ANY_TEXT,
         }
     }
 

@@ -9,8 +9,8 @@ use crate::base::text::pattern::{captures, is_match};
 /// The first two spellings are placeholders with any name. The others are also ordinary text, so
 /// they count only with a name that `is_likely` knows.
 const SPELLINGS: [&str; 8] = [
-    r#"#\{\s*([^\s{}"\x01\x02]+)\s*\}"#,
-    r#"\$\{\s*([^\s{}"\x01\x02]+)\s*\}"#,
+    r#"#\{\s*([^\s{}"\x01-\x03][^{}"\x01-\x03]*?)\s*\}"#,
+    r#"\$\{\s*([^\s{}"\x01-\x03]+)\s*\}"#,
     r"\{\s*([\w.]+)\s*\}",
     r"%\(([\w.]+)\)s",
     r"%([\w.]+)%",
@@ -25,11 +25,14 @@ static PATTERNS: LazyLock<[Regex; SPELLINGS.len()]> =
 
 /// `text` is an outline, or a text without values.
 pub(super) fn stray(text: &str) -> Option<String> {
+    // GraphQL has braces and variables of its own.
+    let is_graphql = is_match!(r#""\s*(mutation|query)\b[\w\s]*[({]"#, text);
+
     for (index, pattern) in PATTERNS.iter().enumerate() {
         for found in pattern.captures_iter(text) {
             let (whole, name) = (found.get(0)?, &found[1]);
 
-            let counts = index < CERTAIN_SPELLINGS || is_likely(name);
+            let counts = index < CERTAIN_SPELLINGS || is_likely(name) && !is_graphql;
             // Doubled braces were left literal on purpose, or have a warning of their own.
             let is_doubled =
                 whole.as_str().starts_with('{') && text[..whole.start()].ends_with('{');
@@ -58,13 +61,17 @@ pub(super) fn inside_string(strings: &[String]) -> Option<String> {
 
 fn is_ours(name: &str) -> bool {
     is_match!(
-        r"^(message_id|dedup_key|recipient|kind|payload|secrets|request)(\.\w+)*$",
+        r"^(message_id|dedup_key|recipient|kind|(payload|secrets|request)(\.\w+)*)$",
         name
     )
 }
 
 fn is_likely(name: &str) -> bool {
-    is_ours(name) || is_match!(r"(?i)^(text|message|msg|phone|mobile|number|to)$", name)
+    is_ours(name)
+        || is_match!(
+            r"(?i)^(text|message|msg|phone|mobile|number|to|name)$",
+            name
+        )
 }
 
 fn our_spelling(name: &str) -> String {
@@ -84,10 +91,10 @@ fn is_filled_by_vendor(text: &str, placeholder: &str, name: &str) -> bool {
     let [placeholder, key] = [placeholder, name].map(regex_lite::escape);
     let shapes = [
         // "#{name}": VALUE, or variables[#{name}]=VALUE
-        format!(r#"{placeholder}["\]]?\s*[:=]\s*["\x01\x02]"#),
+        format!(r#"{placeholder}["\]]?\s*[:=]\s*["\d\x01-\x03]"#),
         format!(r#"{placeholder}\]?="#),
         // "name": VALUE
-        format!(r#"\b{key}["\]]?\s*[:=]\s*"?[\x01\x02]"#),
+        format!(r#"\b{key}["\]]?\s*[:=]\s*(?:"?[\x01-\x03]|\{{)"#),
         // "key": "#{name}", "value": VALUE, or <var name="#{name}">VALUE
         format!(r#"(?i)(?:{placeholder}|"{key})"\s*(?:,\s*"\w*(?:val|value|content)"|>)"#),
     ];
@@ -96,8 +103,8 @@ fn is_filled_by_vendor(text: &str, placeholder: &str, name: &str) -> bool {
         .any(|shape| Regex::new(shape).is_ok_and(|shape| shape.is_match(text)));
 
     let has_all_values = is_match!(
-        r#"(?i)(param|parameter|variable|var|substitution)s?"?\s*[:=]\s*[\x01\x02]"#,
+        r#"(?i)(param|parameter|variable|var|substitution)s?"?\s*[:=]\s*[\x01-\x03]"#,
         text
     );
-    has_value && !is_ours(name) || has_all_values && !is_likely(name)
+    has_value && !is_ours(name) || has_all_values && !is_ours(name) && name != "text"
 }

@@ -81,21 +81,94 @@ fn a_placeholder_in_another_syntax_names_ours() {
 }
 
 #[test]
-fn braces_inside_an_expression_and_a_label_in_cdata_get_a_warning() {
+fn a_placeholder_inside_an_expression_gets_a_warning_unless_it_is_filled() {
     warns(
         "without braces",
         &[(FORM, r#"a={{ {"a": "{{ payload.text }}"} | tojson }}"#)],
     );
     warns(
-        "never closed",
-        &[(XML, "<a><![CDATA[<AD> {{ payload.text }}]]></a>")],
+        "has #{",
+        &[
+            (
+                JSON,
+                r##"{{ {"to": recipient, "t": "#{text}"} | tojson }}"##,
+            ),
+            (
+                JSON,
+                r##"{{ ("#{고객 이름}님 " ~ payload.text) | truncate(45) }}"##,
+            ),
+        ],
     );
     warns(
         "",
         &[
-            (XML, "<a><![CDATA[{{ '<AD>' }} {{ payload.text }}]]></a>"),
-            (XML, "<a><![CDATA[{{ kind }}<br>{{ payload.text }}]]></a>"),
+            (
+                JSON,
+                r##"{{ {"t": "Hi #{name}", "values": {"#{name}": payload.name} } | tojson }}"##,
+            ),
+            (
+                JSON,
+                r##"{{ payload.text | replace("#{name}", payload.name) }}"##,
+            ),
             (JSON, r#"{"a": {{ "{{theirs}}" }}}"#),
+        ],
+    );
+}
+
+#[test]
+fn the_templates_of_other_vendors_get_no_warning() {
+    warns(
+        "",
+        &[
+            (
+                JSON,
+                r#"{"text": "Hi %recipient.name%", "to": {{ recipient }}}"#,
+            ),
+            (
+                JSON,
+                r#"{"query": "mutation($phone: String!) { send(to: $phone) {message} }", "a": {{ kind }}}"#,
+            ),
+            (
+                JSON,
+                r##"{"variables": {"#{n}": 3}, "to": {{ recipient }}}"##,
+            ),
+            (
+                JSON,
+                r#"{"body": "Hi ${name}", "parameters": {"name": {"default": {{ kind }}}}}"#,
+            ),
+        ],
+    );
+}
+
+#[test]
+fn near_misses_of_the_right_spelling_get_a_warning() {
+    warns(
+        "has JSON",
+        &[
+            (FORM, r#"d={"t":"{{ payload.text | tojson }}"}"#),
+            (FORM, r#"d={{ '{"t":"' + payload.text + '"}' }}"#),
+        ],
+    );
+    warns(
+        "has XML",
+        &[
+            (FORM, "xml=<msg>{{ kind }}</msg>"),
+            (FORM, "xml=<sms text='{{ kind }}'/>"),
+        ],
+    );
+    warns("looks like a form", &[(PLAIN, "to=1&t={{ payload.text }}")]);
+    warns(
+        "line break",
+        &[
+            (FORM, "to={{ recipient }}\nt={{ kind }}"),
+            (FORM, "from=021234 &t={{ kind }}"),
+        ],
+    );
+    warns(
+        "%2B",
+        &[
+            (FORM, "pw=ab+cd&t={{ kind }}"),
+            (URL, "/?from=+8210&t={{ kind }}"),
         ],
     );
 }

@@ -52,6 +52,7 @@ fn a_value_stands_in_cdata_as_it_is() {
                 "<![CDATA[a]]>&#13;<![CDATA[\nb\tc]]>",
             ),
             ("<![CDATA[<Web발신> {{ '/' }}]]>", "<![CDATA[<Web발신> /]]>"),
+            ("<![CDATA[<GS25> {{ '/' }}]]>", "<![CDATA[<GS25> /]]>"),
             ("<![CDATA[]]>{{ '<' }}", "<![CDATA[]]>&lt;"),
             ("<!-- <![CDATA[ -->{{ '<' }}", "<!-- <![CDATA[ -->&lt;"),
         ],
@@ -187,6 +188,23 @@ fn a_block_in_a_list_is_compared_as_its_text_and_printed_as_a_block() {
     ] {
         renders(FORM, &[(&format!("{start}{rest}"), expected)]);
     }
+}
+
+#[test]
+fn the_items_of_a_list_never_become_one_string() {
+    refuses(
+        JSON,
+        "already escaped",
+        &[
+            r#"{% set b %}{% for x in 'ab' %}"{{ x }}",{% endfor %}{% endset %}[{{ b[:-1] }}]"#,
+            "{% set b %}{% for x in 'ab' %}{{ x }}, {% endfor %}{% endset %}[{{ b | trim(', ') }}]",
+        ],
+    );
+    refuses(
+        JSON,
+        "needs quotes",
+        &["{% set b %}Hi {{ kind }}{% endset %}[{{ b }}]"],
+    );
 }
 
 #[test]
