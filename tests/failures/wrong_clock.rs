@@ -178,7 +178,7 @@ fn a_response_from_a_cache_shows_no_difference() {
 }
 
 #[test]
-fn a_cache_that_agrees_now_is_a_witness_for_our_clock() {
+fn a_cache_that_agrees_cannot_overrule_a_gateway() {
     let world = branch();
     let agent = after_a_power_cut(&world);
     agent.kill();
@@ -189,7 +189,19 @@ fn a_cache_that_agrees_now_is_a_witness_for_our_clock() {
     send_orders(&world, "after", 1);
     assert!(is_trusted(&world));
     let sql = "SELECT value ->> '$.witnesses.is_vouched_for' FROM meta WHERE key = 'clock epoch'";
-    assert_eq!(world.ask("inbox", sql), Some(true));
+    assert_eq!(world.ask("inbox", sql), Some(false));
+}
+
+#[test]
+fn another_reboot_does_not_end_the_distrust() {
+    let world = branch();
+    let agent = after_a_power_cut(&world);
+    send_orders(&world, "after", 3);
+    agent.stop();
+
+    let _agent = start_before_the_reboot(&world);
+    world.skip(20 * MINUTE);
+    assert!(!is_trusted(&world) && status(&world).contains("9 h ahead"));
 }
 
 #[test]

@@ -152,12 +152,17 @@ pub fn now() -> Now {
 /// Records a comparison with another machine's clock. Agreement counts as ten minutes without a
 /// jump; a mismatch restarts that wait.
 pub fn compared(is_same: bool) {
+    note_comparison(is_same);
+    if is_same && let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
+        watch.witnesses.vouch();
+    }
+}
+
+/// Like [`compared`], but it cannot overrule a destination that contradicts the clock.
+pub(crate) fn note_comparison(is_same: bool) {
     set_steady_for(if is_same { STEADY } else { Duration::ZERO });
     if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
         watch.agrees_with_another = is_same;
-        if is_same {
-            watch.witnesses.vouch();
-        }
     }
 }
 
@@ -169,10 +174,7 @@ pub(crate) fn agrees_with(other_ms: i64) -> bool {
 /// Records the time that another machine has just given.
 pub(crate) fn hear(server: &str, role: Role, other_ms: i64) {
     if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
-        // A jump must be noted first, because it voids the earlier evidence.
-        let wall_ms = wall_ms();
-        watch.follow(mono(), wall_ms);
-        watch.witnesses.hear(server, role, wall_ms - other_ms);
+        watch.hear(mono(), wall_ms(), server, role, other_ms);
     }
 }
 
@@ -262,9 +264,19 @@ impl Watch {
             self.steady_since = mono;
             self.sync_status = None;
             self.agrees_with_another = false;
-            self.witnesses.note_jump(step_ms);
+            self.witnesses.note_jump();
         }
         self.last = (mono, wall_ms);
+    }
+
+    fn hear(&mut self, mono: Instant, wall_ms: i64, server: &str, role: Role, other_ms: i64) {
+        // A jump must be noted first, because it voids the earlier evidence.
+        self.follow(mono, wall_ms);
+
+        // Two clocks that both show a time before the build are both wrong.
+        if wall_ms.max(other_ms) >= built_ms() {
+            self.witnesses.hear(server, role, wall_ms - other_ms);
+        }
     }
 
     /// Records a reading of both clocks, and returns whether the wall clock is trusted.
@@ -361,6 +373,21 @@ mod tests {
         ] {
             let answer = watch.trusts(begin + passed, wall + ms(passed) + off_ms, || synchronised);
             assert_eq!(answer, trusted, "after {passed:?}, {off_ms} ms off");
+        }
+    }
+
+    #[test]
+    fn an_agreement_on_a_time_before_the_build_is_not_remembered() {
+        let mono = Instant::now();
+        let right_ms = built_ms() + DAY_MS;
+
+        for (agreed_ms, is_contradicted) in [(built_ms() - DAY_MS, false), (built_ms(), true)] {
+            let mut watch = Watch::new(mono, agreed_ms);
+            watch.hear(mono, agreed_ms, "a", Role::Destination, agreed_ms);
+            for _ in 0..3 {
+                watch.hear(mono, right_ms, "a", Role::Destination, agreed_ms);
+            }
+            assert_eq!(watch.witnesses.contradiction().is_some(), is_contradicted);
         }
     }
 

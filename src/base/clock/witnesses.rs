@@ -25,7 +25,8 @@ const RESPONSES_MIN: u8 = 3;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Witnesses {
-    /// The servers of destinations that have ever agreed. Only this survives a jump or a reboot.
+    /// The servers of destinations that have ever agreed. One that an operator has overruled is
+    /// forgotten.
     agreed: BTreeSet<String>,
     /// Whether the kernel, another machine or an operator has vouched for the clock.
     is_vouched_for: bool,
@@ -37,6 +38,8 @@ struct Disagreement {
     ahead_ms: i64,
     /// Counted up to [`RESPONSES_MIN`].
     responses: u8,
+    /// The responses in a row since then that have shown only a drift.
+    drifted: u8,
 }
 
 /// Whose server has responded.
@@ -63,10 +66,22 @@ impl Witnesses {
             return disagreement.add(ahead_ms);
         }
 
+        // One stray response must not restore the trust, unless it really agrees.
+        let agrees = ahead_ms.unsigned_abs() <= TOLERANCE_MS;
+        if let Some(disagreement) = self.disagreements.get_mut(server)
+            && disagreement.is_established()
+            && !agrees
+        {
+            disagreement.drifted += 1;
+            if disagreement.drifted < RESPONSES_MIN {
+                return;
+            }
+        }
+
         self.vouch();
         self.disagreements.remove(server);
 
-        if ahead_ms.unsigned_abs() <= TOLERANCE_MS && role == Role::Destination {
+        if agrees && role == Role::Destination {
             self.agreed.insert(server.to_owned());
         }
     }
@@ -81,17 +96,25 @@ impl Witnesses {
         self.disagreements.clear();
     }
 
-    /// Records that the clock was set. If a contradicted clock is set to nearly the time that it
-    /// had, an operator has found it right, and the same server must not contradict it again.
-    pub(crate) fn note_jump(&mut self, step_ms: i64) {
-        self.is_vouched_for =
-            self.contradiction().is_some() && step_ms.unsigned_abs() <= DRIFT_MAX_MS;
+    /// Records that the clock was set. If it was contradicted, an operator has now given it the right
+    /// time, so those servers must agree again before they count.
+    pub(crate) fn note_jump(&mut self) {
+        if !self.is_vouched_for {
+            for difference in Vec::from_iter(self.differences()) {
+                self.agreed.remove(&difference.server);
+            }
+        }
+        self.is_vouched_for = false;
         self.disagreements.clear();
     }
 
-    pub(crate) fn note_reboot(&mut self) {
+    /// Records a reboot, `elapsed_ms` after the epoch began. A contradiction stays, because a reboot
+    /// alone corrects no clock.
+    pub(crate) fn note_reboot(&mut self, elapsed_ms: i64) {
+        let is_contradicted = self.contradiction().is_some();
         self.is_vouched_for = false;
-        self.disagreements.clear();
+        self.disagreements
+            .retain(|_, one| is_contradicted && !one.may_be_corrected_by(elapsed_ms));
     }
 
     pub(crate) fn differences(&self) -> impl Iterator<Item = Difference> {
@@ -119,7 +142,17 @@ impl Disagreement {
         self.responses >= RESPONSES_MIN
     }
 
+    /// Whether a clock that has moved by this much over a reboot may have been corrected.
+    fn may_be_corrected_by(self, elapsed_ms: i64) -> bool {
+        if self.ahead_ms > 0 {
+            elapsed_ms < 0
+        } else {
+            elapsed_ms >= -self.ahead_ms
+        }
+    }
+
     fn add(&mut self, ahead_ms: i64) {
+        self.drifted = 0;
         if ahead_ms.abs_diff(self.ahead_ms) <= TOLERANCE_MS {
             self.responses = RESPONSES_MIN.min(self.responses.saturating_add(1));
             return;
@@ -182,8 +215,8 @@ mod tests {
 
             for _ in 0..times.parse().unwrap() {
                 match name {
-                    "reboot" => witnesses.note_reboot(),
-                    "jump" => witnesses.note_jump(ms),
+                    "reboot" => witnesses.note_reboot(ms),
+                    "jump" => witnesses.note_jump(),
                     "ntp" => witnesses.note_synchronised(),
                     "hook" => witnesses.hear(name, Role::Hook, ms),
                     _ => witnesses.hear(name, Role::Destination, ms),
@@ -231,9 +264,19 @@ mod tests {
             // The end of the distrust.
             ("a+0 reboot a+540*3 a+0", Quiet),
             ("a+0 reboot a+540*3 ntp", Quiet),
-            ("a+0 reboot a+540*3 reboot", Quiet),
+            ("a+0 reboot a+540*3 a+9*2 a+540 a+9*2", Distrusts),
+            ("a+0 reboot a+540*3 a+9*3", Quiet),
+            // A reboot ends it only if the clock may have been corrected meanwhile.
+            ("a+0 reboot a+540*3 reboot+5", Distrusts),
+            ("a+0 reboot a+540*3 reboot-500", Quiet),
+            ("a+0 reboot a-540*3 reboot+5", Distrusts),
+            ("a+0 reboot a-540*3 reboot+545", Quiet),
+            ("a+0 a+540*3 reboot+5", Quiet),
+            // Whoever sets the clock has the last word, until that server agrees again.
             ("a+0 reboot a+540*3 jump-540", Quiet),
-            ("a+0 reboot a+540*3 jump-60 a+480*3", Distrusts),
+            ("a+0 reboot a+540*3 jump-60 a+480*3", Warns),
+            ("a+0 reboot a+540*3 jump+1 jump-1 reboot a+540*3", Warns),
+            ("a+0 reboot a+540*3 jump-540 a+0 reboot a+540*3", Distrusts),
             ("a+0 reboot a+540*3 jump+1 a+541*3", Warns),
         ] {
             assert_eq!(replay(story), expected, "{story}");

@@ -43,13 +43,13 @@ impl Epoch {
         let epoch: Self = serde_json::from_str(stored?).ok()?;
         let mut witnesses = epoch.witnesses.clone();
         if epoch.boot_id != clock::boot_id() {
-            witnesses.note_reboot();
+            witnesses.note_reboot(now.ms - epoch.since_ms);
             clock::set_witnesses(witnesses);
             return None;
         }
 
         if epoch.has_jumped(now, mono) {
-            witnesses.note_jump(epoch.step_ms(now, mono));
+            witnesses.note_jump();
         } else {
             let age = Duration::from_millis(u64::try_from(now.ms - epoch.since_ms).unwrap_or(0));
             clock::set_steady_for(if epoch.is_trusted { clock::STEADY } else { age });
@@ -97,12 +97,8 @@ impl Epoch {
     }
 
     fn has_jumped(&self, now: Now, mono: Instant) -> bool {
-        self.step_ms(now, mono).abs() > JUMP_MS
-    }
-
-    /// By how much the clock has been set since the epoch began.
-    fn step_ms(&self, now: Now, mono: Instant) -> i64 {
-        now.ms - clock::uptime_ms(mono) - self.offset_ms
+        let step_ms = now.ms - clock::uptime_ms(mono) - self.offset_ms;
+        step_ms.abs() > JUMP_MS
     }
 
     /// Whether the message was ingested in this epoch.

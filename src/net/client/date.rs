@@ -31,7 +31,7 @@ impl Client {
             return;
         };
         if clock::agrees_with(testimony.date_ms) {
-            clock::compared(true);
+            clock::note_comparison(true);
         }
 
         let role = if self.is_for_destination {

@@ -52,7 +52,7 @@ impl Survey<'_> {
                 .add(ClockDiffers, Warning, server, headline)
                 .because(format!("this server's clock is {difference}. {effect}"))
                 .advise(format!(
-                    "{}. If it is right, have the other one corrected",
+                    "{}. If it is right, have the other one corrected, or overrule that by stepping this one by three seconds",
                     Fault::REMEDY
                 ));
             problem.difference_minutes = Some(difference.minutes());
