@@ -102,6 +102,7 @@ impl Receiver {
     /// How much time is left to begin a retry. Both clocks must agree that there is some: the wall
     /// clock can be set back, and the uptime can stand still while a virtual machine is paused.
     pub(crate) fn time_left(&self, doubt: Doubt, now: Moment) -> Result<Duration, NoRetry> {
+        // A second guard: `stop_retries_outside` has already ended such retries.
         if doubt.scope != self.scope {
             return Err(NoRetry::OtherScope);
         }

@@ -178,7 +178,7 @@ fn a_response_from_a_cache_shows_no_difference() {
 }
 
 #[test]
-fn a_cache_that_agrees_cannot_overrule_a_gateway() {
+fn a_cache_that_agrees_shortens_the_wait_but_does_not_vouch_against_a_gateway() {
     let world = branch();
     let agent = after_a_power_cut(&world);
     agent.kill();

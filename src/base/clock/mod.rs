@@ -180,8 +180,7 @@ pub(crate) fn hear(server: &str, role: Role, other_ms: i64) {
 
 /// The evidence of other machines, as of the last call of [`now`].
 pub(crate) fn witnesses() -> Witnesses {
-    #[cfg(debug_assertions)]
-    if simulated::now().is_some() {
+    if is_simulated() {
         return Witnesses::default();
     }
 
@@ -193,6 +192,10 @@ pub(crate) fn witnesses() -> Witnesses {
 
 /// Continues with the evidence that an earlier process has stored.
 pub(crate) fn set_witnesses(stored: Witnesses) {
+    if is_simulated() {
+        return;
+    }
+
     if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
         watch.witnesses = stored;
     }
@@ -217,10 +220,23 @@ pub(crate) fn is_confirmed() -> bool {
 
 /// Records that the clock has not jumped for this long, perhaps since before this process started.
 pub(crate) fn set_steady_for(span: Duration) {
+    if is_simulated() {
+        return;
+    }
+
     let mut watch = WATCH.lock().unwrap_or_else(PoisonError::into_inner);
     if let (Some(watch), Some(since)) = (&mut *watch, mono().checked_sub(span)) {
         watch.steady_since = since;
     }
+}
+
+/// Whether a test gives this thread a clock of its own. It then shares no state with other threads.
+fn is_simulated() -> bool {
+    #[cfg(debug_assertions)]
+    if simulated::now().is_some() {
+        return true;
+    }
+    false
 }
 
 /// Whether a test has offset this process's wall clock.

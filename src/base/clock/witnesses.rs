@@ -25,8 +25,8 @@ const RESPONSES_MIN: u8 = 3;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Witnesses {
-    /// The servers of destinations that have ever agreed. One that an operator has overruled is
-    /// forgotten.
+    /// The servers of destinations that have ever agreed. One that has since been shown wrong, or that
+    /// an operator has overruled, is forgotten.
     agreed: BTreeSet<String>,
     /// Whether the kernel, another machine or an operator has vouched for the clock.
     is_vouched_for: bool,
@@ -62,6 +62,11 @@ impl Witnesses {
     /// Records a response whose `Date` our clock is `ahead_ms` ahead of.
     pub(super) fn hear(&mut self, server: &str, role: Role, ahead_ms: i64) {
         if ahead_ms.unsigned_abs() > DRIFT_MAX_MS {
+            // Our clock is right, so a later reboot must not turn this server's error into ours.
+            if self.is_vouched_for {
+                self.agreed.remove(server);
+            }
+
             let disagreement = self.disagreements.entry(server.to_owned()).or_default();
             return disagreement.add(ahead_ms);
         }
@@ -99,16 +104,14 @@ impl Witnesses {
     /// Records that the clock was set. If it was contradicted, an operator has now given it the right
     /// time, so those servers must agree again before they count.
     pub(crate) fn note_jump(&mut self) {
-        if !self.is_vouched_for {
-            for difference in Vec::from_iter(self.differences()) {
-                self.agreed.remove(&difference.server);
-            }
+        for difference in Vec::from_iter(self.differences()) {
+            self.agreed.remove(&difference.server);
         }
         self.is_vouched_for = false;
         self.disagreements.clear();
     }
 
-    /// Records a reboot, `elapsed_ms` after the epoch began. A contradiction stays, because a reboot
+    /// Records a reboot, `elapsed_ms` after the clock was last read. A contradiction stays, because a reboot
     /// alone corrects no clock.
     pub(crate) fn note_reboot(&mut self, elapsed_ms: i64) {
         let is_contradicted = self.contradiction().is_some();
@@ -256,6 +259,10 @@ mod tests {
             ("a+0 a+540*3", Warns),
             ("a+0 reboot a+0 a+540*3", Warns),
             ("a+0 jump+1 a+540*3", Distrusts),
+            // A server that went wrong by itself stops nothing later.
+            ("a+0 a+540*3 reboot a+540*3", Warns),
+            ("a+0 a+540*3 jump+1 a+541*3", Warns),
+            ("a+0 a+540*3 a+0 reboot a+540*3", Distrusts),
             // No other witness may agree now.
             ("a+0 reboot b+0 a+540*3", Warns),
             ("a+0 reboot a+540*3 hook+2", Warns),

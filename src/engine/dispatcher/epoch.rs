@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock::{self, JUMP_MS, Now, Witnesses};
 use crate::model::message::Class;
-use crate::store::inbox::{Turn, Waiting};
+use crate::store::inbox::{Inbox, Turn, Waiting};
 
 /// A message whose lifetime is at most this long would expire before the clock becomes trusted, or
 /// soon afterwards.
@@ -39,11 +39,12 @@ pub(super) struct Epoch {
 impl Epoch {
     /// At startup: loads the stored epoch, and tells the clock how long it has been steady, and what
     /// other machines have said.
-    pub(super) fn resume(stored: Option<&str>, now: Now, mono: Instant) -> Option<Self> {
-        let epoch: Self = serde_json::from_str(stored?).ok()?;
+    pub(super) fn resume(inbox: &Inbox, now: Now, mono: Instant) -> Option<Self> {
+        let epoch: Self = serde_json::from_str(&inbox.clock_epoch()?).ok()?;
         let mut witnesses = epoch.witnesses.clone();
         if epoch.boot_id != clock::boot_id() {
-            witnesses.note_reboot(now.ms - epoch.since_ms);
+            let last_seen_ms = inbox.last_heartbeat_ms().unwrap_or(epoch.since_ms);
+            witnesses.note_reboot(now.ms - last_seen_ms);
             clock::set_witnesses(witnesses);
             return None;
         }

@@ -205,7 +205,8 @@ fn lease_is_valid(
     })
 }
 
-/// Applies a cancellation that arrived while an earlier attempt was in flight.
+/// Applies a cancellation that arrived while an earlier attempt was in flight. This is a second
+/// guard: `Planner::finish` applies it first, when it records that attempt.
 fn not_cancelled_in_flight(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,

@@ -151,7 +151,7 @@ impl Dispatcher {
         let now = clock::now();
         let mono = clock::mono();
         inbox.region = settings.agent.region;
-        let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
+        let epoch = Epoch::resume(&inbox, now, mono);
 
         let Recovered { closed, shared } =
             clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)

@@ -1,6 +1,7 @@
 //! A response's `Date` header as evidence about our clock. `src/base/clock/witnesses.rs` weighs it.
 
 use std::net::{IpAddr, UdpSocket};
+use std::sync::PoisonError;
 use std::time::Instant;
 
 use http::Uri;
@@ -27,10 +28,18 @@ impl Client {
     }
 
     pub(super) fn compare_clocks(&self, url: &str, answer: &Answer) {
+        let Some(date_ms) = date_of_success(answer) else {
+            return;
+        };
+        let agrees = clock::agrees_with(date_ms);
+        if !self.has_news(url, answer, agrees) {
+            return;
+        }
+
         let Some(testimony) = self.testimony(url, answer) else {
             return;
         };
-        if clock::agrees_with(testimony.date_ms) {
+        if agrees {
             clock::note_comparison(true);
         }
 
@@ -44,12 +53,27 @@ impl Client {
         }
     }
 
-    fn testimony(&self, url: &str, answer: &Answer) -> Option<Testimony> {
-        // An error page may come from a proxy on this machine.
-        if !(200..300).contains(&answer.status) {
-            return None;
+    /// False if a server agrees once more with a clock that is confirmed. That is the usual case,
+    /// and telling whether it is another machine takes system calls.
+    fn has_news(&self, url: &str, answer: &Answer, agrees: bool) -> bool {
+        let server = url.split(['/', '?']).nth(2).unwrap_or_default();
+        let mut agreeing = self.agreeing.lock().unwrap_or_else(PoisonError::into_inner);
+
+        if !agrees {
+            agreeing.remove(server);
+            return true;
         }
-        let date_ms = http_date_ms(answer.header("date")?)?;
+        if agreeing.contains(server) {
+            return !clock::is_confirmed();
+        }
+        if answer.header("age").is_none() {
+            agreeing.insert(server.to_owned());
+        }
+        true
+    }
+
+    fn testimony(&self, url: &str, answer: &Answer) -> Option<Testimony> {
+        let date_ms = date_of_success(answer)?;
 
         let uri: Uri = url.parse().ok()?;
         let host = uri.host()?;
@@ -78,6 +102,12 @@ impl Client {
         let addresses = self.resolver.addresses(server, Instant::now())?.ok()?;
         Some(!addresses.iter().any(|address| is_own_address(address.ip())))
     }
+}
+
+/// An error page may come from a proxy on this machine, so its `Date` does not count.
+fn date_of_success(answer: &Answer) -> Option<i64> {
+    let is_success = (200..300).contains(&answer.status);
+    http_date_ms(answer.header("date").filter(|_| is_success)?)
 }
 
 /// Whether the address belongs to this machine: only such an address can be bound. Nothing is sent.

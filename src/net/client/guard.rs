@@ -299,6 +299,7 @@ impl Transport for Guarded {
         }
 
         let allowed = wire(|w| {
+            // `Guard::connect` refuses a new connection first, but never sees one from the pool.
             let is_own_connection = w.owner == 0 || w.owner == self.id;
             if w.attempted == 0 && w.begin_before.is_some_and(|moment| clock::mono() >= moment) {
                 w.too_late = true;

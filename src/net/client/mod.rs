@@ -38,6 +38,7 @@ mod resolver;
 pub mod tls;
 mod verifier;
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -137,6 +138,8 @@ pub struct Client {
     answer_bytes_max: u64,
     /// False for alerts and events, whose servers can never make the agent distrust its clock.
     is_for_destination: bool,
+    /// The servers whose last `Date` has agreed with our clock.
+    agreeing: Mutex<BTreeSet<String>>,
 }
 
 /// The server of a URL, as texts for the operator describe it.
@@ -183,6 +186,7 @@ impl Client {
             agent: Mutex::default(),
             answer_bytes_max: ANSWER_BYTES_MAX,
             is_for_destination: true,
+            agreeing: Mutex::default(),
         })
     }
 

@@ -44,6 +44,10 @@ impl Survey<'_> {
         } else {
             "Messages that depend on the time wait"
         };
+        let way_out = match clock::witnesses().contradiction() {
+            Some(_) => ", or overrule that by stepping this one by three seconds",
+            None => "",
+        };
 
         for difference in clock::witnesses().differences() {
             let server = &difference.server;
@@ -52,7 +56,7 @@ impl Survey<'_> {
                 .add(ClockDiffers, Warning, server, headline)
                 .because(format!("this server's clock is {difference}. {effect}"))
                 .advise(format!(
-                    "{}. If it is right, have the other one corrected, or overrule that by stepping this one by three seconds",
+                    "{}. If it is right, have the other one corrected{way_out}",
                     Fault::REMEDY
                 ));
             problem.difference_minutes = Some(difference.minutes());

@@ -1,6 +1,7 @@
 //! Storage for `src/engine/dispatcher/epoch.rs`, which tracks jumps of the clock.
 
 use crate::store::db::Lossy;
+use crate::store::inbox::inspection::last_seen_ms;
 use crate::store::inbox::{Inbox, Meta, Turn, meta, set_meta};
 
 /// The highest row id in the inbox, or 0.
@@ -15,6 +16,11 @@ impl Inbox {
     /// it is missing or cannot be read.
     pub(crate) fn clock_epoch(&self) -> Option<String> {
         meta(&self.connection, Meta::ClockEpoch).ok().flatten()
+    }
+
+    /// The wall clock at the last heartbeat. `None` if it is missing or cannot be read.
+    pub(crate) fn last_heartbeat_ms(&self) -> Option<i64> {
+        last_seen_ms(&self.connection).ok().flatten()
     }
 }
 

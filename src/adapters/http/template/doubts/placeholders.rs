@@ -30,7 +30,8 @@ pub(super) fn stray(text: &str) -> Option<String> {
 
     for (index, pattern) in PATTERNS.iter().enumerate() {
         for found in pattern.captures_iter(text) {
-            let (whole, name) = (found.get(0)?, &found[1]);
+            let whole = found.get(0)?;
+            let name = &found[1];
 
             let counts = index < CERTAIN_SPELLINGS || is_likely(name) && !is_graphql;
             // Doubled braces were left literal on purpose, or have a warning of their own.
