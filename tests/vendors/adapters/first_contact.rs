@@ -372,7 +372,8 @@ fn an_interrupted_check_cancels_its_waiting_message() {
         world.faults(&["status=429,retry_after=100"]);
         let _agent = world.start();
 
-        let is_throttled = || world.rows("inbox", "SELECT outcome FROM attempt") == "NOT_SENT";
+        let both = "SELECT status, state FROM inbox, destination WHERE name = 'gateway'";
+        let is_throttled = || world.rows("inbox", both) == "PENDING|WAITING";
         let said = interrupt(&world, signal, is_throttled);
 
         let id = world.rows("inbox", "SELECT message_id FROM inbox");
