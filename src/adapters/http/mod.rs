@@ -339,3 +339,6 @@ impl Vendor for Http {
         !self.settings.idempotency_header.is_empty()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -307,3 +307,6 @@ pub(super) fn token_lost() -> Outcome {
         ReasonCode::AccessDenied.with("the access token is no longer valid and will be renewed");
     not_sent(NotSentKind::Throttled(Some(RENEWAL_WAIT)), None, reason)
 }
+
+#[cfg(test)]
+mod tests;

@@ -259,4 +259,63 @@ mod tests {
         record.note_login(&secret("t2"));
         assert!(!record.needs_precaution(now + PRECAUTION_GAP));
     }
+
+    #[test]
+    fn a_token_is_proven_only_by_its_own_responses() {
+        let mut record = TokenRecord::default();
+        record.note_login(&secret("t1"));
+        respond(&mut record, "t1", "a", 200);
+        record.note_login(&secret("t2"));
+        respond(&mut record, "t1", "b", 200);
+        assert_eq!(respond(&mut record, "t2", "c", 403), Standing::Refused);
+
+        // The server reissues a token that has never worked.
+        record.note_login(&secret("t3"));
+        record.note_login(&secret("t3"));
+        assert_eq!(respond(&mut record, "t3", "d", 403), Standing::Refused);
+    }
+
+    #[test]
+    fn a_rejection_by_a_proxy_proves_no_token_and_any_401_drops_it() {
+        let settings = crate::adapters::http::tests::settings("https://d.example", "");
+        let answer = crate::net::client::Answer {
+            status: 400,
+            body: "<html><title>400 The SSL certificate error</title>".into(),
+            framed: true,
+            headers: Vec::new(),
+        };
+        let by_proxy = crate::adapters::http::rules::read(&settings, &answer);
+        assert!(matches!(&by_proxy, Outcome::Rejected { reason, .. } if is_from_proxy(reason)));
+
+        let (token, message) = (secret("t1"), MessageId::new("a"));
+        let mut record = TokenRecord::default();
+        record.note_login(&token);
+        record.note_response(&token, &message, 400, &by_proxy);
+        assert_eq!(respond(&mut record, "t1", "b", 403), Standing::Refused);
+
+        let busy = not_sent(NotSentKind::Refused, None, String::new());
+        let standing = record.note_response(&token, &message, 401, &busy);
+        assert_eq!(standing, Standing::Refused);
+    }
+
+    #[test]
+    fn the_denial_of_a_message_is_forgotten_when_it_ends() {
+        for status in [200, 400] {
+            let mut record = TokenRecord::default();
+            respond(&mut record, "t1", "a", 403);
+            respond(&mut record, "t1", "a", status);
+            assert!(record.denied.is_empty());
+        }
+    }
+
+    #[test]
+    fn lookups_with_a_former_token_call_for_no_login() {
+        let mut record = TokenRecord::default();
+        record.note_login(&secret("t2"));
+
+        for (token, expected) in [("t1", false), ("t2", true)] {
+            (0..FAILURES_MAX).for_each(|_| record.note_failed_lookup(&secret(token)));
+            assert_eq!(record.needs_precaution(clock::mono()), expected);
+        }
+    }
 }

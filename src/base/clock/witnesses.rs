@@ -303,4 +303,9 @@ mod tests {
             assert_eq!(Difference { server, ahead_ms }.to_string(), expected);
         }
     }
+
+    #[test]
+    fn a_drift_vouches_at_once_unless_a_difference_is_established() {
+        assert_eq!(replay("a+0 reboot a+540 a+9 a+540*3"), Effect::Warns);
+    }
 }

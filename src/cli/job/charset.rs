@@ -89,4 +89,14 @@ mod tests {
             "SET @a = 1;\nSELECT\n  REPLACE (name, 'a', 'b'), updated FROM orders; -- update it"
         ));
     }
+
+    #[test]
+    fn each_kind_of_change_counts_also_after_a_comment() {
+        for verb in ["INSERT", "UPDATE", "DELETE", "REPLACE", "TRUNCATE", "CALL"] {
+            for comment in ["", "-- a\n", "# a\n", "/* a\nb */"] {
+                let sql = format!("SELECT 1; {comment}{verb} a");
+                assert!(may_write(&sql), "{sql}");
+            }
+        }
+    }
 }

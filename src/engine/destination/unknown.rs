@@ -206,3 +206,34 @@ impl Kind {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Settings;
+    use crate::engine::dispatcher::tests::HTTP;
+
+    #[test]
+    fn a_message_can_be_the_trial_of_each_breaker() {
+        let settings: Settings = HTTP.parse().unwrap();
+        let now = Instant::now();
+
+        for (tripped, expected) in [
+            ("outcomes", true),
+            ("account", true),
+            ("K", true),
+            ("OTHER", false),
+        ] {
+            let mut destination = Destination::new(&settings.destinations[0], false, now);
+            destination.kinds = vec![Kind::new("K"), Kind::new("OTHER")];
+
+            let breaker = match tripped {
+                "outcomes" => &mut destination.outcomes,
+                "account" => &mut destination.account.breaker,
+                kind => &mut destination.kind(kind).unwrap().breaker,
+            };
+            *breaker = CircuitBreaker::tripped("", now);
+            assert_eq!(destination.is_trial("K", now), expected, "{tripped}");
+        }
+    }
+}

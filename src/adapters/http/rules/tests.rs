@@ -510,3 +510,23 @@ fn only_a_written_rule_takes_a_403_with_a_web_page_for_a_refusal() {
         check_with(&with_rules(rules), status, body, wanted);
     }
 }
+
+#[test]
+fn the_headers_of_a_403_help_to_tell_a_page_from_an_error() {
+    for (kind, encoding, body, is_page) in [
+        ("text/xml", "identity", "<?xml?><html></html>", true),
+        ("text/xml", "identity", "<a><body>No</body></a>", false),
+        ("text/html", "gzip", "unreadable", true),
+        ("text/html", "identity", "Denied", false),
+        ("application/json", "gzip", "unreadable", false),
+    ] {
+        let mut answer = answer(403, body, true);
+        answer.headers = vec![
+            ("content-type".into(), kind.into()),
+            ("content-encoding".into(), encoding.into()),
+        ];
+
+        let is_unknown = matches!(read(&with_rules(""), &answer), Outcome::Unknown { .. });
+        assert_eq!(is_unknown, is_page, "{kind} {encoding} {body}");
+    }
+}

@@ -1,5 +1,6 @@
 mod doubts;
 mod exactness;
+mod positions;
 mod properties;
 mod signing;
 
