@@ -119,3 +119,38 @@ fn only_the_routine_notice_of_mariadbs_client_is_no_warning() {
         assert_eq!(status.contains("ERROR_OUTPUT"), warns, "{status}");
     }
 }
+
+/// A script stands in for the client. It ends with `first` or `second`, depending on the collation.
+#[test]
+fn only_a_reading_query_that_fails_for_its_collations_runs_again() {
+    const MIXED: &str = "echo 'ERROR 1267 (HY000) at line 1: mixed' >&2; exit 1";
+    const OTHER: &str = "echo 'ERROR 1146 (42S02) at line 1: no table' >&2; exit 1";
+    let shop = Shop::new("/bin/true".as_ref());
+    let runs = shop.world.path("runs");
+
+    for (more_sql, first, second, code, expected) in [
+        ("", MIXED, "exit 0", 0, "own default "),
+        ("", MIXED, OTHER, 1, "own default "),
+        ("", OTHER, "exit 0", 1, "own "),
+        ("", "exit 0", OTHER, 0, "own "),
+        (";UPDATE orders SET a = 1;", "exit 0", MIXED, 1, "default "),
+    ] {
+        let script = format!(
+            "#!/bin/sh
+             case \"$*\" in
+               *'SET NAMES'*) printf 'default ' >> {runs:?}; {second};;
+               *) printf 'own ' >> {runs:?}; {first};;
+             esac"
+        );
+        shop.world.write("runs", "");
+        shop.world.write("bin/mariadb", &script);
+        let client = shop.world.path("bin/mariadb");
+        std::fs::set_permissions(client, Permissions::from_mode(0o755)).unwrap();
+        let file = format!("{}{more_sql}", job_file("2."));
+        shop.world.write("jobs/shipped.sql", &file);
+
+        let said = shop.job(code, &["shipped"]);
+        assert_eq!(std::fs::read_to_string(&runs).unwrap(), expected, "{said}");
+        assert_eq!(said.contains("no table"), first == OTHER, "{said}");
+    }
+}

@@ -10,6 +10,7 @@ mod manual;
 mod notified;
 mod page;
 mod payments;
+mod questions;
 mod versions;
 
 use std::io::Write;

@@ -207,3 +207,21 @@ fn the_page_and_the_api_name_the_kinds_and_skip_a_charge() {
     branch.post_to_api(&format!("/v1/messages/{charge}/resend"), "{}");
     assert_eq!(copies(&branch.world), "charge\ntext");
 }
+
+#[test]
+fn a_filter_skips_a_message_whose_copy_could_fail_over_to_the_charges() {
+    const NEUTRAL: &str = "payload = 'neutral'\nbody = '{\"text\": {{ text }}}'";
+    let destinations = destination("first", "first", NEUTRAL)
+        + &destination("charges", "pay", &format!("{NEUTRAL}\n{NO_BULK}"));
+
+    let world = World::new();
+    let route = "destination = 'first'\nfallback = 'charges'";
+    configure(&world, &destinations, route);
+    world.faults(&["status=400"]);
+    let _agent = world.start();
+    let columns = [("kind", "'PAYMENT'"), ("payload", r#"'{"text": "Pay"}'"#)];
+    world.ends(&world.insert_with("charge", &columns), "FAILED", 0);
+
+    run(&world, 0, "onceward resend --state FAILED");
+    assert_eq!(copies(&world), "");
+}
