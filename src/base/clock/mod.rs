@@ -434,4 +434,51 @@ mod tests {
             assert_eq!(watch.witnesses.differences().count() == 0, trusted);
         }
     }
+
+    /// Runs the calling test again in a process of its own, whose clock it may disturb, and which
+    /// ignores the kernel's synchronisation. Returns true in there.
+    #[cfg(debug_assertions)]
+    fn is_alone() -> bool {
+        if TestFile::Steady.value() > 0 {
+            return true;
+        }
+
+        let steady = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&steady, ms(STEADY).to_string()).unwrap();
+        let output = std::process::Command::new(std::env::current_exe().unwrap())
+            .args(["--exact", std::thread::current().name().unwrap()])
+            .env("ONCEWARD_CLOCK_STEADY_FILE", steady.path())
+            .output()
+            .unwrap();
+
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert!(said.contains("test result: ok. 1 passed"), "{said}");
+        false
+    }
+
+    #[test]
+    #[cfg(debug_assertions)]
+    fn only_an_agreement_since_the_last_jump_outweighs_a_contradiction() {
+        if !is_alone() {
+            return;
+        }
+        let contradict = || (0..3).for_each(|_| hear("a", Role::Destination, wall_ms() - DAY_MS));
+
+        // The clock has jumped, and a response is the first to notice.
+        *WATCH.lock().unwrap() = Some(Watch::new(mono(), wall_ms() - HOUR_MS));
+        hear("a", Role::Destination, wall_ms());
+        now();
+        contradict();
+        assert_eq!(witnesses().contradiction(), None);
+
+        hear("a", Role::Destination, wall_ms());
+        let mut stored = witnesses();
+        stored.note_reboot(0);
+        set_witnesses(stored);
+        contradict();
+        for is_same in [false, true] {
+            compared(is_same);
+            assert_eq!(witnesses().contradiction().is_none(), is_same);
+        }
+    }
 }

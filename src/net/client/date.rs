@@ -157,4 +157,29 @@ mod tests {
             assert_eq!(client.testimony(url, &answer), expected, "{url} {status}");
         }
     }
+
+    #[test]
+    fn a_server_counts_as_agreeing_until_it_differs_and_never_through_a_cache() {
+        let client = Client::new(&ClientSettings {
+            timeout: Duration::ZERO,
+            connect_timeout: Duration::ZERO,
+            keep_alive: Duration::ZERO,
+            idle_max: 0,
+            ca_file: None,
+            // No name is resolved behind a proxy, and this test makes no request.
+            proxy: Some("http://127.0.0.1:1".into()),
+        })
+        .unwrap();
+
+        for (agrees, header, remembered) in [(true, "age", 0), (true, "a", 1), (false, "a", 0)] {
+            let answer = Answer {
+                status: 200,
+                body: Vec::new(),
+                framed: true,
+                headers: vec![(header.into(), "0".into())],
+            };
+            assert!(client.has_news("https://a.example/", &answer, agrees));
+            assert_eq!(client.agreeing.lock().unwrap().len(), remembered);
+        }
+    }
 }
