@@ -217,6 +217,7 @@ mod tests {
                 "t1, t1 a 200, t1 b 403, t2, t2 b 200, t1 c 403",
                 Standing::Expired,
             ),
+            ("t1, t2, t1 a 403", Standing::Expired),
             // The server reissues its token.
             ("t1, t1 a 200, t1, t1 b 403", Standing::Expired),
             ("t1, t1 a 200, t1 b 403, t1, t1 c 403", Standing::Refused),

@@ -5,7 +5,8 @@ use super::{FORM, HEADER, JSON, MULTIPART, PLAIN, URL, XML, render};
 const PAYLOAD: &str = r#"{
     "path": "x/y", "line": "\n", "quote": "\"", "mark": "\u0001", "no_character": "\uffff",
     "empty": "", "none": null, "fraction": 1.5, "long": 123456789012345678901234,
-    "list": [1], "nulls": [null], "inner": "--In", "start": "--X", "end": "yZ"
+    "list": [1], "nulls": [null], "inner": "--In", "start": "--X", "end": "yZ",
+    "precise": 1.1234567890123456789
 }"#;
 
 #[track_caller]
@@ -116,4 +117,22 @@ fn a_value_neither_completes_a_boundary_nor_ends_a_header() {
         "--XyZ\r\nA: \"",
     );
     renders(MULTIPART, "--XyZ\n\n{{ payload.line }}", "--XyZ\n\n\n");
+}
+
+#[test]
+fn a_quote_in_a_comment_opens_no_attribute() {
+    let source = "<!-- ' --><![CDATA[{{ payload.path }}]]>";
+    renders(XML, source, "<!-- ' --><![CDATA[x/y]]>");
+}
+
+#[test]
+fn a_long_fraction_does_not_become_a_whole_number() {
+    renders(PLAIN, "{{ payload.precise > 1 }}", "true");
+}
+
+#[test]
+fn a_block_is_indexed_and_ordered_as_its_text() {
+    let block = "{% set b %}{{ kind }}{% endset %}";
+    let rest = "{{ b[0] }} {{ 'A' < b < 'Z' }} {{ [b, 'A'] | sort | first }}";
+    renders(PLAIN, &format!("{block}{rest}"), "G true A");
 }
