@@ -119,8 +119,8 @@ impl Scheme {
         let basic = table("basic").map(|basic| Self::Basic(Basic::read(&basic, secrets)));
         let oauth2 =
             table("oauth2").map(|oauth2| session(Grant::OAuth2(OAuth2::read(&oauth2, secrets))));
-        let login =
-            table("login").map(|login| session(Grant::Login(Login::read(&login, secrets, scope))));
+        let login = table("login")
+            .map(|login| session(Grant::Login(Box::new(Login::read(&login, secrets, scope)))));
         let naver = table("naver").map(|naver| Self::Naver {
             access_key: naver.required(
                 "access_key",

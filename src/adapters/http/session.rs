@@ -33,7 +33,7 @@ const QUIET_DENIAL: &str = "the request was denied, so the access token will be 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Grant {
     OAuth2(OAuth2),
-    Login(Login),
+    Login(Box<Login>),
 }
 
 /// The POST that asks for a token.

@@ -57,7 +57,7 @@ pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
 /// Whether a statement begins like one that changes rows.
 fn may_write(sql: &str) -> bool {
     is_match!(
-        r"(?is)(?:^|;)(?:\s|(?:--|#)[^\n]*\n|/\*.*?\*/)*(?:insert|update|delete|replace|truncate|call)\s",
+        r"(?is)(?:^|;)(?:\s|(?:--|#)[^\n]*\n|/\*.*?\*/)*(?:insert|update|delete|replace|truncate|call|load|with\s[^;]*\)\s*(?:update|delete))\s",
         sql
     )
 }
@@ -85,6 +85,9 @@ mod tests {
             "SELECT 1;\n-- mark them\nupdate orders SET done = 1;"
         ));
         assert!(may_write("\n\nCALL next_orders();"));
+        assert!(may_write(
+            "WITH n AS (SELECT 1) UPDATE orders, n SET done = 1;"
+        ));
         assert!(!may_write(
             "SET @a = 1;\nSELECT\n  REPLACE (name, 'a', 'b'), updated FROM orders; -- update it"
         ));

@@ -5,11 +5,13 @@ use percent_encoding::percent_decode_str;
 use super::outline::VALUES;
 use crate::base::text::pattern::is_match;
 
+type Test = fn(&str) -> bool;
+
 /// `form` is an outline.
 pub(super) fn misread(form: &str) -> Vec<String> {
     let fields = Vec::from_iter(form.split('&').filter(|field| !field.is_empty()));
 
-    let faults: [(fn(&str) -> bool, &str); 4] = [
+    let faults: [(Test, &str); 4] = [
         (
             has_layout,
             "a line break or a space between its fields, which the vendor reads as a part of them. \
