@@ -121,7 +121,6 @@ impl<'a> Encoder<'a> {
 
         let encoder = self.with_body(&body);
         let url = match self.settings.url_template(self.url) {
-            Some(template) if !template.needs_message() => encoder.general_text(template)?.into(),
             Some(template) => {
                 let url = encoder.render(message, template, Template::fill);
                 url.map_err(|unfit| refusal(template, unfit))?.into()

@@ -205,31 +205,40 @@ fn a_lookup_that_lacks_the_signature_or_the_token_never_causes_a_resend() {
 }
 
 #[test]
-fn a_401_for_a_lookup_without_the_token_keeps_that_token() {
+fn a_401_for_a_lookup_drops_the_token_only_if_the_lookup_had_it() {
+    assert_eq!(logins_for_two_lookups("body = '[{{ request.token }}]'"), 1);
+    assert_eq!(
+        logins_for_two_lookups("headers.X-T = '{{ request.token }}'"),
+        2
+    );
+}
+
+/// The logins before the second lookup, if each lookup gets a 401.
+fn logins_for_two_lookups(keys: &str) -> usize {
     let receiver =
         with_login(|head| Answer::json(if head.method == "GET" { 401 } else { 500 }, "{}"));
     let origin = receiver.origin();
     let keys = format!(
-        "body = '[{{{{ request.token }}}}]'
+        "{keys}
          auth.login.url = '{origin}/token'
          lookup = {{ url = '{origin}/{{message_id}}', accepted = {{ status = [200] }} }}"
     );
     let world = world_for(&receiver.url, &keys);
     let id = world.insert("1");
-    let count = |path: &str| {
-        let requests = receiver.requests();
-        requests
-            .iter()
-            .filter(|(head, _)| head.path().ends_with(path))
-            .count()
+    let second_lookup = || {
+        let requests = receiver.requests().into_iter().enumerate();
+        let mut lookups = requests.filter(|(_, (head, _))| head.path().ends_with(&id));
+        lookups.nth(1).map(|(index, _)| index)
     };
 
     let _agent = world.start();
     wait("it was looked up twice", || {
         world.skip(Duration::from_secs(30));
-        count(&id) >= 2
+        second_lookup().is_some()
     });
-    assert_eq!(count("/token"), 1);
+
+    let before = &receiver.requests()[..second_lookup().unwrap()];
+    before.iter().filter(|(head, _)| is_login(head)).count()
 }
 
 #[test]
