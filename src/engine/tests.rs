@@ -154,7 +154,8 @@ impl Server {
             opt_outs: Arc::new(OptOutList::new(&self.own_source().path)),
             retry: self.settings.retry.clone(),
         };
-        let (policy, opt_outs) = (rules.policy.clone(), rules.opt_outs.clone());
+        let policy = rules.policy.clone();
+        let opt_outs = rules.opt_outs.clone();
         let (sender, queue) = unbounded();
         let workers = vec![Workers {
             vendor: Arc::new(TestVendor),

@@ -288,7 +288,8 @@ mod tests {
         let by_proxy = crate::adapters::http::rules::read(&settings, &answer);
         assert!(matches!(&by_proxy, Outcome::Rejected { reason, .. } if is_from_proxy(reason)));
 
-        let (token, message) = (secret("t1"), MessageId::new("a"));
+        let token = secret("t1");
+        let message = MessageId::new("a");
         let mut record = TokenRecord::default();
         record.note_login(&token);
         record.note_response(&token, &message, 400, &by_proxy);
