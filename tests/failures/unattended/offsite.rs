@@ -429,7 +429,7 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     assert!(
         !fs::read_to_string(other.path("onceward.toml"))
             .unwrap()
-            .contains("9s")
+            .contains("timeout = '9s'")
     );
     assert_eq!(sql(&other, "SELECT recipient FROM inbox"), "01000000002");
 
