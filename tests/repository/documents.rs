@@ -105,7 +105,8 @@ fn script(page: &str, root: &str) -> String {
                 serde_json::from_str::<serde_json::Value>(text).expect("the example is valid JSON");
                 continue;
             }
-            // Needs another setup: see offline.rs, tests/integrations/jobs and packaging/test-job.
+            // Needs another setup: see tutorial.rs, offline.rs, tests/integrations/jobs and
+            // packaging/test-job.
             "bash" => continue,
             "text" | "ini" | "nginx" | "yaml" => continue,
             other => panic!("what is a block of {other:?}?"),

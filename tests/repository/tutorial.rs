@@ -1,5 +1,5 @@
-//! Runs the tutorial as a new user would: without root, in an empty folder, and with nothing
-//! prepared but the program on `PATH`.
+//! Runs the tutorial and the README's example as a new user would: without root, in an empty
+//! folder, and with nothing prepared but the program on `PATH`.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -25,9 +25,7 @@ const WAIT_UNTIL_READY: &str = r#"
         sleep 0.1
     done
 "#;
-const WAIT_FOR_THE_RESULTS: &str = r#"
-    unfinished="SELECT count(*) FROM outbox WHERE status IN ('PENDING', 'PUBLISHING', 'PUBLISHED')"
-    until [ "$(sqlite3 -cmd '.timeout 30000' trial/state/outbox/outbox.db "$unfinished")" = 0 ]; do sleep 0.1; done
+const COUNT_THE_REQUESTS: &str = r#"
     curl -sS --fail "http://$SANDBOX/sandbox/arrivals" > "$OUT/arrivals"
 "#;
 /// The link sets a cookie and forwards to the home page.
@@ -41,7 +39,7 @@ const OPEN_THE_LINK: &str = r#"
 const AFTER_BLOCKS: [(&str, &str); 4] = [
     ("onceward init", USE_THE_RESERVED_PORT),
     ("onceward run", WAIT_UNTIL_READY),
-    ("INSERT INTO", WAIT_FOR_THE_RESULTS),
+    ("010-0000-0502", COUNT_THE_REQUESTS),
     ("onceward page", OPEN_THE_LINK),
 ];
 
@@ -143,12 +141,16 @@ fn an_unprivileged_user_sends_a_message_and_opens_the_page() {
     println!("{terminal}");
     assert!(succeeded, "a command failed: see the last lines");
 
-    let rows = "HELLO:1|SENT\nORDER_READY:1|SENT\nORDER_READY:2|ERROR\n";
-    assert!(blocks(ENGLISH).contains(&format!("text\n{rows}")) && terminal.contains(rows));
+    for rows in blocks(ENGLISH)
+        .iter()
+        .filter_map(|block| block.strip_prefix("text\n"))
+    {
+        assert!(terminal.contains(rows), "no command printed {rows}");
+    }
     let arrivals: serde_json::Value = serde_json::from_str(&read("arrivals")).expect("JSON");
     assert_eq!(
-        arrivals["totals"]["arrived"], 3,
-        "the repeated command sent nothing"
+        arrivals["totals"]["arrived"], 2,
+        "the repeated row sent nothing"
     );
 
     let page = read("page");
@@ -157,8 +159,9 @@ fn an_unprivileged_user_sends_a_message_and_opens_the_page() {
         "the home page lacks the message in ERROR\n{page}"
     );
 
+    assert!(terminal.contains("is unreachable"));
     let is_sent_after_the_outage =
-        |line: &str| line.contains(" HELLO:2 ") && line.contains(" SENT ");
+        |line: &str| line.contains(" ORDER_READY:3 ") && line.contains(" SENT ");
     assert!(terminal.lines().any(is_sent_after_the_outage));
     assert_eq!(
         out.path()
@@ -169,4 +172,24 @@ fn an_unprivileged_user_sends_a_message_and_opens_the_page() {
         0,
         "files are left over"
     );
+}
+
+#[test]
+#[ignore = "needs sqlite3 and curl"]
+fn an_unprivileged_user_runs_the_example_of_the_readme() {
+    for page in ["README.md", "README.ko.md"] {
+        // One block both writes the settings and starts the agent.
+        let script = script(page, "bash", &[("onceward run", WAIT_UNTIL_READY)]).replace(
+            "onceward run",
+            &format!("{USE_THE_RESERVED_PORT}onceward run"),
+        );
+        let out = tempfile::tempdir().expect("a folder");
+        let succeeded = run(&script, out.path());
+        let terminal = fs::read_to_string(out.path().join("terminal")).expect("text");
+        assert!(succeeded, "{page}: a command failed\n{terminal}");
+
+        let row = "ORDER_READY:1842|SENT\n";
+        assert!(blocks(page).contains(&format!("text\n{row}")), "{page}");
+        assert!(terminal.contains(row), "{page}\n{terminal}");
+    }
 }
