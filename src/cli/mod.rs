@@ -374,7 +374,7 @@ fn table() -> clap::Command {
         )
     };
 
-    let mut short = String::new();
+    let mut short = format!("{FIRST_STEP}\n\n");
     for (group, names) in GROUPS {
         let lines: String = names
             .iter()
@@ -406,6 +406,9 @@ fn table() -> clap::Command {
         .after_help(short)
         .after_long_help(long)
 }
+
+const FIRST_STEP: &str =
+    "Try `onceward demo` first. It needs no setup, and sends no real messages.";
 
 const EXIT_CODES: &str = "\
 Exit codes: 0 success, 1 check failed or action refused, 64 usage error, 65 invalid data, 66 file or message not found, \

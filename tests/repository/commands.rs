@@ -108,3 +108,10 @@ fn the_reference_of_commands_is_current() {
         "run: UPDATE_DOCS=1 cargo test --test repository commands"
     );
 }
+
+#[test]
+fn the_help_names_the_demo_before_it_lists_the_commands() {
+    let overview = help(&[]);
+    let (introduction, _) = overview.split_once(":\n").expect("a group");
+    assert!(introduction.contains("`onceward demo`"), "{overview}");
+}
