@@ -611,12 +611,12 @@ pub(super) fn destination(
         Some(name) => Err(remark!(
             "NO_DESTINATION",
             "{name:?} is not a destination that sends text messages. Choose another destination",
-            "{name:?} 채널로는 문자를 보낼 수 없습니다. 다른 발송 채널을 선택해 주세요"
+            "{name:?} 발송 업체로는 문자를 보낼 수 없습니다. 다른 발송 업체를 선택해 주세요"
         )),
         None => Err(remark!(
             "NO_ROUTE",
             "no [[route]] matches the kind {kind}. Choose a destination",
-            "발송 채널을 선택해 주세요"
+            "발송 업체를 선택해 주세요"
         )),
     }
 }

@@ -72,8 +72,8 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "업체에 발송 여부를 확인한 뒤 ‘답변 기록’을 눌러 주세요.",
         ),
         (Held, Some(OtherContent)) => (
-            "Choose “Compare” to see which is right. If the new one is, and the original has not reached the customer, choose “Send this one instead”. If both are needed, choose “Send this one too”. If it is not needed, choose “Do not send”.",
-            "‘원본과 비교’를 눌러 어느 쪽이 맞는지 확인해 주세요. 새 메시지가 맞고 원본이 전달되지 않았다면 ‘이 메시지로 대신 보내기’를, 둘 다 필요하다면 ‘이 메시지도 보내기’를, 새 메시지가 필요 없다면 ‘보내지 않기’를 눌러 주세요.",
+            "Choose “Compare” to see which is right.",
+            "‘원본과 비교’를 눌러 어느 쪽이 맞는지 확인해 주세요.",
         ),
         (Held, Some(Adopted | Reassigned | MayBeSent)) => (
             "Ask your administrator before you send it.",
@@ -126,4 +126,26 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
         ),
     };
     language.say(english, korean)
+}
+
+/// What to do about messages that were undelivered because of the account.
+pub(crate) fn send_all_again(language: Language, cause: ReasonCode) -> &'static str {
+    if cause == ReasonCode::NoBalance {
+        return language.say(
+            "A top-up does not send them again. Once the account is topped up, choose “Send all again” on the home page.",
+            "충전해도 자동으로 다시 발송되지 않습니다. 충전한 뒤 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요.",
+        );
+    }
+    language.say(
+        "They are not sent again automatically. Contact your administrator. Once the cause is fixed, choose “Send all again” on the home page.",
+        "자동으로 다시 발송되지 않습니다. 서버 담당자에게 알리고, 원인이 해결되면 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요.",
+    )
+}
+
+/// Follows [`send_all_again`] if further messages have other causes. It has a leading space.
+pub(crate) fn open_the_others(language: Language) -> &'static str {
+    language.say(
+        " Open the others to see why they failed.",
+        " 나머지는 메시지를 열어 사유를 확인해 주세요.",
+    )
 }

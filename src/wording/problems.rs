@@ -88,12 +88,12 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             say!(
                 language,
                 "{name} was stopped",
-                "{name} 채널을 중지한 상태입니다"
+                "{name} 발송을 중지한 상태입니다"
             ),
             say!(
                 language,
                 "Its messages wait until you start it again.",
-                "이 채널을 시작할 때까지 메시지가 대기합니다."
+                "이 업체의 발송을 시작할 때까지 메시지가 대기합니다."
             ),
         ),
         AccountTrouble if problem.reason_code == Some(ReasonCode::NoBalance) => (
@@ -104,8 +104,8 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             ),
             say!(
                 language,
-                "Top up the account. Waiting messages are then sent automatically.",
-                "잔액을 충전해 주세요. 충전하면 대기 중인 메시지가 자동으로 발송됩니다."
+                "Top up the account. Only waiting messages then go automatically. If some were not delivered, choose “Send all again” on the home page. This warning ends once a message gets through.",
+                "잔액을 충전해 주세요. 충전해도 대기 중인 메시지만 자동으로 발송되니, 미도착 메시지가 있으면 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요. 이 경고는 메시지가 정상적으로 나가면 사라집니다."
             ),
         ),
         AccountTrouble => ask_admin(say!(
@@ -118,7 +118,7 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             say!(
                 language,
                 "{name} is limiting the sending rate",
-                "{name} 채널의 발송 속도를 조절하고 있습니다"
+                "{name} 발송 업체가 발송 속도를 제한하고 있습니다"
             ),
             say!(
                 language,
@@ -129,25 +129,25 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
         KindsWait => ask_admin(say!(
             language,
             "Some kinds of messages for {name} are delayed",
-            "{name} 채널에서 일부 종류의 메시지가 지연되고 있습니다"
+            "{name} 발송 업체에서 일부 종류의 메시지가 지연되고 있습니다"
         )),
         FailingOver => (
             say!(
                 language,
                 "Messages for {name} are being sent through {fallback} where possible",
-                "{name} 채널의 메시지 중 전환할 수 있는 것은 {fallback} 채널로 보내고 있습니다"
+                "{name} 발송 업체의 메시지 중 전환할 수 있는 것은 {fallback} 발송 업체로 보내고 있습니다"
             ),
             say!(
                 language,
                 "{name} takes over again when it recovers.",
-                "{name} 채널이 복구되면 자동으로 돌아갑니다."
+                "{name} 발송 업체가 복구되면 자동으로 돌아갑니다."
             ),
         ),
         Late => (
             say!(
                 language,
                 "Messages for {name} are late",
-                "{name} 채널의 발송이 늦어지고 있습니다"
+                "{name} 발송이 늦어지고 있습니다"
             ),
             say!(
                 language,
@@ -211,7 +211,7 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             say!(
                 language,
                 "{count} request{plural} could not be queued or applied",
-                "접수하거나 반영하지 못한 요청이 {count}건 있습니다"
+                "처리하지 못한 요청이 {count}건 있습니다"
             ),
             say!(
                 language,
@@ -296,13 +296,13 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
         CertificateExpiring if problem.severity == Severity::Critical => ask_admin(say!(
             language,
             "The certificate for {name} has expired",
-            "{name} 채널의 인증서가 만료되었습니다"
+            "{name} 발송 업체용 인증서가 만료되었습니다"
         )),
         CertificateExpiring => (
             say!(
                 language,
                 "The certificate for {name} expires soon",
-                "{name} 채널의 인증서가 곧 만료됩니다"
+                "{name} 발송 업체용 인증서가 곧 만료됩니다"
             ),
             say!(
                 language,
@@ -330,13 +330,13 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
         ReportsFailing => ask_admin(say!(
             language,
             "Delivery reports from {name} are missing",
-            "{name} 채널의 도착 결과를 받지 못하고 있습니다"
+            "{name} 발송 업체의 도착 결과를 받지 못하고 있습니다"
         )),
         NoResult => (
             say!(
                 language,
                 "{count} without a delivery result from {name} for over a day",
-                "{name} 채널에서 하루 넘게 도착 결과가 오지 않은 메시지가 {count}건 있습니다"
+                "{name} 발송 업체에서 하루 넘게 도착 결과가 오지 않은 메시지가 {count}건 있습니다"
             ),
             say!(
                 language,
@@ -347,7 +347,7 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
         VendorOptOutsFailing => ask_admin(say!(
             language,
             "Opt-outs cannot be fetched from {name}",
-            "{name} 채널의 수신 거부 목록을 가져올 수 없습니다"
+            "{name} 발송 업체의 수신 거부 목록을 가져올 수 없습니다"
         )),
         AlertHookFailing => ask_admin(say!(
             language,
@@ -398,18 +398,18 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             say!(
                 language,
                 "{name} is in test mode",
-                "{name} 채널은 테스트 모드입니다"
+                "{name} 발송 업체는 테스트 모드입니다"
             ),
             say!(
                 language,
                 "Its messages do not reach customers.",
-                "이 채널의 메시지는 고객에게 전달되지 않습니다."
+                "이 발송 업체의 메시지는 고객에게 전달되지 않습니다."
             ),
         ),
         HtmlResponses => ask_admin(say!(
             language,
             "Messages for {name} may not be reaching the vendor: a web page answered instead",
-            "발송 업체 대신 웹 페이지가 응답해, {name} 채널의 메시지가 전달되지 않았을 수 있습니다"
+            "발송 업체 대신 웹 페이지가 응답해, {name}의 메시지가 전달되지 않았을 수 있습니다"
         )),
         SettingsInvalid => ask_admin(say!(
             language,
@@ -446,7 +446,7 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
         FallbackIncomplete => ask_admin(say!(
             language,
             "Advertising cannot switch to the second vendor",
-            "광고 메시지는 예비 채널로 전환할 수 없습니다"
+            "광고 메시지는 예비 발송 업체로 전환할 수 없습니다"
         )),
         ErasureIncomplete => ask_admin(say!(
             language,
@@ -486,7 +486,7 @@ fn outage(language: Language, problem: &Problem) -> (String, String) {
     let unreachable = say!(
         language,
         "{name} cannot be reached",
-        "{name} 채널에 연결할 수 없습니다"
+        "{name} 발송 업체에 연결할 수 없습니다"
     );
 
     match problem.reason_code {
@@ -511,7 +511,7 @@ fn outage(language: Language, problem: &Problem) -> (String, String) {
             say!(
                 language,
                 "Sending through {name} is interrupted",
-                "{name} 채널의 발송이 중단되었습니다"
+                "{name} 발송이 중단되었습니다"
             ),
             say!(
                 language,
@@ -557,6 +557,7 @@ mod tests {
                 let Explanation { title, advice } = explain(Language::Ko, &problem(*kind, code));
                 texts.push(format!("{title}. {advice}"));
             }
+            texts.extend(code.map(|code| messages::send_all_again(Language::Ko, code).to_owned()));
             for trouble in [Unknown, Held, Parked, Rejected, Undelivered, Expired] {
                 texts.push(messages::advice(Language::Ko, trouble, code).to_owned());
             }

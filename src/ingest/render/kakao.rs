@@ -29,7 +29,7 @@ pub(crate) fn notes(settings: &Settings, input: &Message) -> Vec<Remark> {
         return vec![remark!(
             "ONLY_FALLBACK",
             "{name} cannot send the Kakao part, so every recipient gets only the fallback text",
-            "{name} 채널은 이 카카오 메시지를 보낼 수 없어, 모든 고객에게 대체 문자만 발송합니다"
+            "{name} 발송 업체는 이 카카오 메시지를 보낼 수 없어, 모든 고객에게 대체 문자만 발송합니다"
         )];
     }
 
@@ -46,7 +46,7 @@ pub(crate) fn notes(settings: &Settings, input: &Message) -> Vec<Remark> {
         notes.push(remark!(
             "ONLY_FALLBACK",
             "after a failover, {second} gets only the fallback, because it cannot send the Kakao part",
-            "{second} 채널로 전환되면 카카오 메시지 없이 대체 문자만 발송합니다"
+            "{second} 발송 업체로 전환되면 카카오 메시지 없이 대체 문자만 발송합니다"
         ));
     }
     notes

@@ -92,7 +92,7 @@ pub(super) fn check_sendable(
             return Err(remark!(
                 "NO_ROUTE",
                 "no route in the settings matches its kind {kind}",
-                "이 메시지를 보낼 채널이 설정에 없습니다. 서버 담당자에게 알려 주세요"
+                "이 메시지를 보낼 발송 업체가 설정에 없습니다. 서버 담당자에게 알려 주세요"
             ));
         }
         rerouted_to = Some(message.destination.to_string());

@@ -55,6 +55,10 @@ pub(super) fn outage_before_upgrade(english: &str) -> String {
 }
 
 pub(super) fn problem_resolved(problem: &Problem) -> String {
+    if problem.kind == ProblemKind::DestinationDown {
+        let name = &problem.subject;
+        return format!("[해결] {name} 발송 업체와의 연결이 복구되었습니다.");
+    }
     resolved(&problems::explain(Ko, problem).title)
 }
 
@@ -91,18 +95,13 @@ pub(super) fn old_group(count: u32) -> String {
     )
 }
 
-/// `destination` is `None` if the settings lack it. `reported` is the cause that a delivery report
-/// gives for all of these messages.
-pub(super) fn group(
-    group: &Explained,
-    destination: Option<&str>,
-    reported: Option<ReasonCode>,
-) -> String {
+/// `destination` is `None` if the settings lack it.
+pub(super) fn group(group: &Explained, destination: Option<&str>) -> String {
     let trouble = Trouble::of(group.trouble.status);
     let heading = messages::heading(Ko, trouble.kind());
     let mut text = format!("{heading} {}건", group.trouble.count);
 
-    let mut facts = Vec::from_iter(destination.map(|name| format!("{name} 채널")));
+    let mut facts = Vec::from_iter(destination.map(|name| format!("발송 업체 {name}")));
     let (kinds, has_others) = group.examples.kinds();
     if !kinds.is_empty() {
         let others = if has_others { " 등" } else { "" };
@@ -113,7 +112,17 @@ pub(super) fn group(
     }
     text += ": ";
 
-    let code = reported.or(group.code);
+    if let Some((cause, count)) = group.reported.of_account() {
+        let why = reasons::explain_code(Ko, cause);
+        let advice = messages::send_all_again(Ko, cause);
+        if count == group.trouble.count {
+            return format!("{text}{why}. {advice}");
+        }
+        let others = messages::open_the_others(Ko);
+        return format!("{text}이 중 {count}건은 업체 계정 문제입니다. {why}. {advice}{others}");
+    }
+
+    let code = group.reported.common(group.trouble.count).or(group.code);
     let cause = code.and_then(|code| cause(group, code));
     if let Some(cause) = &cause {
         text += &format!("{cause}. ");
@@ -154,7 +163,7 @@ pub(super) fn outage(problem: &Problem, summary: &Summary, zone: &TimeZone) -> S
     let whose = if summary.outage.was_agent_down || names.is_empty() {
         String::new()
     } else {
-        format!("{} 채널의 ", names.join(", "))
+        format!("{} ", names.join(", "))
     };
     let title = problems::explain(Ko, problem).title;
 
@@ -166,6 +175,7 @@ pub(super) fn outage(problem: &Problem, summary: &Summary, zone: &TimeZone) -> S
         (heading(ProblemKind::Expired), counts.expired),
         (heading(ProblemKind::Held), counts.held),
         (heading(ProblemKind::UnknownOutcome), counts.unknown),
+        (heading(ProblemKind::Undelivered), counts.undelivered),
         ("대기", counts.waiting),
     ] {
         if count > 0 {
@@ -178,7 +188,7 @@ pub(super) fn outage(problem: &Problem, summary: &Summary, zone: &TimeZone) -> S
         text += &format!(" 영향을 받은 메시지: {}.", figures.join(", "));
     }
 
-    let has_trouble = counts.expired + counts.held + counts.unknown > 0;
+    let has_trouble = counts.need_attention() > 0;
     if has_trouble {
         text += " ‘확인 필요’에 있는 메시지를 처리해 주세요.";
     }

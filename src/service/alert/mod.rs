@@ -40,9 +40,7 @@ use crate::base::{channel, clock};
 use crate::config::{AlertSettings, Settings};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
-use crate::model::message::MessageId;
 use crate::model::problem::{Problem, ProblemKind};
-use crate::model::reason::ReasonCode;
 use crate::service::last_start::Failure;
 use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
@@ -327,8 +325,7 @@ impl Notifier {
                 self.memory.withdraw(&due.name);
             }
             for group in matches {
-                let alert =
-                    Alert::of_messages(&self.settings, group, reported_cause(&inbox, group));
+                let alert = Alert::of_messages(&self.settings, group);
                 news.push(News::event(due.name.clone(), alert));
             }
         }
@@ -459,19 +456,6 @@ impl Notifier {
             *stored = memory;
         }
     }
-}
-
-/// Why a group's only message was not delivered, according to its last report of that.
-fn reported_cause(inbox: &Connection, group: &Explained) -> Option<ReasonCode> {
-    let has_failed = matches!(group.trouble.status, Status::Sent | Status::Failed);
-    if !has_failed || group.trouble.count != 1 {
-        return None;
-    }
-
-    let id = MessageId::new(group.examples.first_id()?);
-    let reports = inbox::reports(inbox, &id).ok()?;
-    let report = reports.iter().rfind(|report| report.is_undelivered())?;
-    report.reason_code
 }
 
 /// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A

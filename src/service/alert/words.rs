@@ -78,18 +78,15 @@ impl Alert {
     }
 
     /// The alert about a group of messages. A reason's own detail can quote the application, so
-    /// only its code is explained. `reported` is the cause that a delivery report gives.
-    pub(super) fn of_messages(
-        settings: &Settings,
-        group: &Explained,
-        reported: Option<ReasonCode>,
-    ) -> Self {
+    /// only its code is explained.
+    pub(super) fn of_messages(settings: &Settings, group: &Explained) -> Self {
         let trouble = &group.trouble;
         let mut text = what_happened(settings, trouble);
 
         if trouble.status != Status::Sent || group.code.is_some() {
             text += &cause(group, &group_name(settings, trouble));
         }
+        text += &reported_causes(group);
         if group.code == Some(ReasonCode::OtherContent) {
             text += " Compare both versions. If the held one is right and the original has not gone, `release --replace` sends it instead.";
         }
@@ -109,7 +106,7 @@ impl Alert {
         };
         Self {
             text,
-            korean: korean::group(group, known_destination(settings, trouble), reported),
+            korean: korean::group(group, known_destination(settings, trouble)),
             command,
             next: Next::Page,
         }
@@ -246,6 +243,30 @@ fn cause(group: &Explained, name: &str) -> String {
     };
 
     format!(" {meaning} ({name}).")
+}
+
+/// Sentences on what the delivery reports say, with a leading space.
+fn reported_causes(group: &Explained) -> String {
+    let mut text = String::new();
+    for (code, count) in &group.reported.all {
+        let meaning = code.meaning().trim_end_matches('.');
+        if *count != group.trouble.count {
+            text += &format!(" {count} of them:");
+        }
+        text += &format!(" {meaning} ({}).", code.as_str());
+    }
+
+    if let Some((cause, _)) = group.reported.of_account() {
+        let fix = if cause == ReasonCode::NoBalance {
+            "Top up"
+        } else {
+            "Fix"
+        };
+        text += &format!(
+            " Undelivered messages are not sent again automatically. {fix} the account, then use `resend`, or “Send all again” on the home page."
+        );
+    }
+    text
 }
 
 /// The command that lists the messages with this status that need attention.

@@ -140,9 +140,14 @@ impl Survey<'_> {
         let problem = match row.condition() {
             Some(DestinationCondition::Closed) if code.is_some_and(ReasonCode::is_about_the_account) => {
                 let fix = if code == Some(ReasonCode::NoBalance) { "Top up" } else { "Fix" };
+                let resend = if matches!(code, Some(ReasonCode::NoBalance | ReasonCode::AccountLimit)) {
+                    ". Any that were reported as undelivered then need `resend`, or “Send all again” on the home page"
+                } else {
+                    ""
+                };
                 self.add(AccountTrouble, Critical, name, why_closed(name, code))
                     .since(row.since_ms)
-                    .advise(format!("{queued}. {fix} the account. To retry at once, run `onceward check {name}`"))
+                    .advise(format!("{queued}. {fix} the account{resend}. To retry at once, run `onceward check {name}`"))
             }
             Some(DestinationCondition::Closed) => self
                 .add(DestinationDown, Critical, name, why_closed(name, code))

@@ -215,6 +215,8 @@ impl Survey<'_> {
             held,
             unknown,
             waiting,
+            undelivered,
+            undelivered_open,
         } = summary.counts;
 
         let closed = destinations
@@ -230,20 +232,24 @@ impl Survey<'_> {
                 .to_string()
         };
         let detail = format!(
-            "{}, between {} and {}. Messages: {sent_late} sent late, {expired} expired, {held} held, {unknown} unknown, {waiting} still waiting",
+            "{}, between {} and {}. Messages: {sent_late} sent late, {expired} expired, {held} held, {unknown} unknown, {waiting} still waiting, {undelivered} undelivered",
             causes.join(" and "),
             at(*began_ms),
             at(ended_ms)
         );
 
-        let action = match (waiting, expired + held + unknown) {
+        let need_attention = summary.counts.need_attention();
+        let action = match (waiting, need_attention) {
             (1.., _) => {
                 "`onceward queue --state PENDING` says what they wait for, and `onceward cancel --all --older-than 1d` drops the oldest"
+            }
+            (0, 1..) if undelivered_open > 0 => {
+                "Undelivered messages go again only with `resend`. See `onceward queue --trouble`"
             }
             (0, 1..) => "See `onceward queue --state EXPIRED,HELD,ERROR`",
             (0, 0) => "No action is needed",
         };
-        let command = match (waiting, expired + held + unknown) {
+        let command = match (waiting, need_attention) {
             (1.., _) => "onceward queue --state PENDING",
             (0, 1..) => "onceward queue --trouble",
             (0, 0) => "",

@@ -81,8 +81,14 @@ impl Visit<'_> {
         } else {
             None
         };
+        let still_waiting = if path == "/cancel" {
+            self.version_still_waiting(one)?
+        } else {
+            None
+        };
 
         let values = context! {
+            still_waiting,
             may_repeat => one.in_doubt && sends,
             is_corrected => path == "/resend" && self.is_corrected(&one.message_id)?,
             others => self.other_reminders(one)?,

@@ -3,7 +3,6 @@
 
 use minijinja::{Value, context};
 
-use super::story::text_in;
 use super::words::say;
 use super::{Privacy, Visit};
 use crate::model::fingerprint::original_key;
@@ -28,7 +27,7 @@ pub(super) fn is_conflict(message: &Summary) -> bool {
 }
 
 impl Visit<'_> {
-    /// The original and a warning, if this is a conflict that can still be sent.
+    /// Both versions and a warning, if this is a conflict that can still be sent.
     pub(super) fn conflict(
         &self,
         story: &Story,
@@ -50,8 +49,8 @@ impl Visit<'_> {
             Some(original) => self.number_warning(message, &original.message)?,
             None => None,
         };
-        let original = original
-            .map(|story| self.describe_original(&story))
+        let versions = original
+            .map(|original| self.compare(&original, story))
             .transpose()?;
         let cautions = self.cautions(message)?;
         let parts = story.details.differs.iter().flatten().map(|part| {
@@ -61,7 +60,7 @@ impl Visit<'_> {
         let differs = Vec::from_iter(parts).join(", ");
         let other_version = self.other_version(message)?;
         Ok(Some(
-            context! { warning, can_replace, other_number, differs, cautions, original, other_version },
+            context! { warning, can_replace, other_number, differs, cautions, versions, other_version },
         ))
     }
 
@@ -91,6 +90,52 @@ impl Visit<'_> {
             );
             context! { icon, text, url => self.message_url(&other.message_id) }
         }))
+    }
+
+    /// A sentence on the version that cancelling this correction leaves waiting, and its link.
+    pub(super) fn version_still_waiting(
+        &self,
+        message: &Summary,
+    ) -> Result<Option<Value>, Refusal> {
+        if !is_conflict(message) {
+            return Ok(None);
+        }
+
+        let original = self.original(message, Privacy::Masked)?;
+        let original = original.map(|story| (story.message.status, story.message.message_id));
+        let (id, english, korean) = match (original, self.queued_version(message)?) {
+            (Some((Status::Pending, id)), _) => (
+                id,
+                "The original will still go, without the correction.",
+                "원본은 고치기 전 내용 그대로 발송됩니다.",
+            ),
+            (_, Some(id)) => (
+                id,
+                "Another version of this message will still go.",
+                "이 메시지의 다른 버전은 그대로 발송됩니다.",
+            ),
+            (Some((Status::Held | Status::Parked, id)), None) => (
+                id,
+                "The original is not cancelled, and still needs a decision.",
+                "원본은 취소되지 않으므로, 보낼지 따로 결정해 주세요.",
+            ),
+            _ => return Ok(None),
+        };
+
+        let text = self.words.say(english, korean);
+        Ok(Some(context! { text, url => self.message_url(&id) }))
+    }
+
+    /// The id of another message with this key that is waiting to be sent.
+    fn queued_version(&self, message: &Summary) -> Result<Option<String>, Refusal> {
+        let reader = self.operator.read()?;
+        let Found::Taken(record) = self.operator.find(&reader, &message.message_id, None)? else {
+            return Ok(None);
+        };
+
+        let mut others = OtherVersions::of(&reader, &record)?.all.into_iter();
+        let queued = others.find(|(other, _)| other.status == Status::Pending);
+        Ok(queued.map(|(other, _)| other.message.message_id.to_string()))
     }
 
     /// What staff should know before they send this correction.
@@ -162,28 +207,6 @@ impl Visit<'_> {
             Err(refusal) if refusal.kind == Kind::NotFound => Ok(None),
             story => story.map(Some),
         }
-    }
-
-    fn describe_original(&self, story: &Story) -> Result<Value, Refusal> {
-        let message = &story.message;
-        let details = &story.details;
-        let (icon, state) = self.words.state(message.status, message.delivery());
-        let payload = if details.wiped {
-            None
-        } else {
-            details.payload.as_deref()
-        };
-        let json = payload.and_then(|payload| serde_json::from_str(payload).ok());
-        let final_text = details.texts.first().map(|first| first.text.as_str());
-
-        Ok(context! {
-            icon, state,
-            url => self.message_url(&message.message_id),
-            to => message.recipient.as_str(),
-            kind => self.words.kind(message),
-            time => self.words.day_at(self.send_time(message)?),
-            text => final_text.or_else(|| json.as_ref().and_then(text_in)).or(payload),
-        })
     }
 
     fn conflict_warning(&self, original: Option<&Summary>) -> &'static str {

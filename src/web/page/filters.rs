@@ -42,12 +42,23 @@ impl Visit<'_> {
         let refinement = Refinement {
             delivered: self.shown() == "delivered",
             no_lists: self.field("no_lists").is_some(),
+            account_trouble: self.field("account").is_some(),
             ..days::between(self.field("from"), self.field("until"), &self.words.zone)?
         };
         Ok(Selection {
             refinement,
             ..self.filter().into()
         })
+    }
+
+    /// The messages of "Send all again". A problem's list has only those of the last week.
+    pub(super) fn selected_failures(&self) -> Result<Selection, Refusal> {
+        let mut selection = self.selection()?;
+        selection.filter.trouble = matches!(
+            self.listed_problem(),
+            Some(ProblemKind::Rejected | ProblemKind::Undelivered)
+        );
+        Ok(selection.for_failures())
     }
 
     /// The messages that the list shows. "Needs attention" has all that the home page counts.
@@ -119,6 +130,9 @@ impl Visit<'_> {
         }
         if self.field("no_lists").is_some() {
             parts.push(say!(words, "without lists", "명단 발송 제외"));
+        }
+        if self.field("account").is_some() {
+            parts.push(say!(words, "because of the account", "업체 계정 문제"));
         }
 
         let first = self.day("from")?.map(|day| words.weekday_and_date(day));
@@ -211,7 +225,7 @@ impl Visit<'_> {
         }
 
         let mut kept = Vec::new();
-        for name in ["q", "batch", "no_lists"] {
+        for name in ["q", "batch", "no_lists", "account"] {
             kept.extend(self.field(name).map(|value| (name, value)));
         }
 

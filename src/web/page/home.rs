@@ -88,6 +88,8 @@ impl Visit<'_> {
             if problem.kind == ProblemKind::InputUnused {
                 card.title = words.unused_heading(problem.count.unwrap_or(0), &all.unused_input);
             }
+            self.explain_account_failures(problem, &mut card)?;
+
             let card = Value::from(Serde(card));
             let rows = self.card_rows(problem)?;
             // As in `status`, the messages that need a decision precede the later kinds of

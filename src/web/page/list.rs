@@ -100,7 +100,7 @@ impl Visit<'_> {
         let selection = self.selection()?;
         let may_resend = has_bulk
             && (selection.undelivered || selection.states == [Status::Failed])
-            && self.can_resend_any(&selection)?;
+            && self.can_resend_any(&self.selected_failures()?)?;
         let many_go = has_bulk && matches!(show.to_ascii_uppercase().as_str(), "HELD" | "PARKED");
         let may_release = many_go && self.can_release_any(selection)?;
 

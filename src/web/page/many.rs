@@ -7,6 +7,7 @@ use minijinja::context;
 use onceward_wire::Answer;
 
 use super::Visit;
+use super::conflict::is_conflict;
 use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
@@ -58,6 +59,7 @@ impl Visit<'_> {
         });
         let values = context! {
             cancels, kinds, fields,
+            cancels_corrections => cancels && first.messages.iter().any(is_conflict),
             causes => Vec::from_iter(causes),
             count => plan.changed,
             left => plan.left - plan.passed_over,

@@ -11,8 +11,10 @@
 //!   `Visit::answer` checks that before any handler runs and, except for logging out, also the
 //!   login's right to act.
 
+mod account_failures;
 mod act;
 mod all_servers;
+mod comparison;
 mod conflict;
 mod download;
 mod filters;

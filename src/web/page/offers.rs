@@ -65,10 +65,7 @@ impl Visit<'_> {
             ..filter.clone()
         };
 
-        let has_failed = !filter.undelivered
-            && filter
-                .states()
-                .is_none_or(|states| states.contains(&Status::Failed));
+        let has_failed = !filter.undelivered && selection.can_match(Status::Failed);
         Ok(has_failed && self.any(&selection.with(failed), can)?
             || self.any(&selection.with(undelivered), can)?)
     }

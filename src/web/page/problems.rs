@@ -17,7 +17,9 @@ pub(super) struct Card {
     pub(super) advice: String,
     since: String,
     /// The list of the affected messages.
-    link: Option<&'static str>,
+    pub(super) link: Option<&'static str>,
+    /// The address of "Send all again".
+    pub(super) resend: Option<String>,
 }
 
 impl Words {
@@ -42,6 +44,7 @@ impl Words {
             title,
             advice,
             link: link(problem),
+            resend: None,
             since: say!(self, "Since {at}", "{at}부터"),
         }
     }

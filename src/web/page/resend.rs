@@ -42,7 +42,7 @@ impl Visit<'_> {
     }
 
     fn resend_all(&self, as_of: i64) -> Result<Resend, Refusal> {
-        let selection = self.selection()?;
+        let selection = self.selected_failures()?;
         let all = Some(Filter {
             as_of: Some(as_of),
             ..selection.filter
@@ -67,14 +67,16 @@ impl Visit<'_> {
         let changed = &resent.result;
         let kinds = resent.kinds.iter();
         let kinds = kinds.map(|(kind, count)| (self.words.kind_name(kind).to_owned(), *count));
+        let is_for_account = self.field("account").is_some();
         let back = match self.field("batch") {
             Some(batch) => format!("/batches?batch={}", url_encode(batch)),
+            None if is_for_account => "/".to_owned(),
             None => format!("/list?{}", self.query("", self.shown())),
         };
         let stopped = self.words.all_stopped(&self.overview).map(full_stop);
 
         context! {
-            stopped, back,
+            stopped, back, is_for_account,
             kinds => Vec::from_iter(kinds),
             destinations => Vec::from_iter(resent.destinations.keys().cloned()),
             count => changed.changed,

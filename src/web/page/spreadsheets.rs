@@ -14,6 +14,7 @@ use crate::operations::text::words::host;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::usage::{Usage, UsageRow};
 
+// Formulas and scripts find columns by these headings, so they do not follow the page's wording.
 const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Created", "등록 시각"),
     ("To", "받는 사람"),

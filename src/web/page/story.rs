@@ -58,13 +58,19 @@ impl Visit<'_> {
             self.number_correction(one)?
         };
 
+        let still_waiting = if one.status == Status::Cancelled && story.successor.is_none() {
+            self.version_still_waiting(one)?
+        } else {
+            None
+        };
+
         let values = context! {
             id => one.message_id.as_str(),
             meant => self.query(&one.message_id, self.shown()),
             batch => one.batch(),
             message => Serde(one),
             details => Serde(details),
-            why, invalid_number,
+            why, invalid_number, still_waiting,
             rejection => words.rejection(one.reason.as_deref()).map(|why| full_stop(&why)),
             is_bare_rejection => one.reason_code == Some(ReasonCode::VendorRejected),
             waits => full_stop(&words.waits(one, &self.overview)),

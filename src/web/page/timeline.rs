@@ -228,7 +228,7 @@ impl Visit<'_> {
         let start = Step {
             at_ms: attempt.started_at_ms,
             icon: "arrow",
-            text: say!(words, "Passed to {to}", "{to} 채널로 전달"),
+            text: say!(words, "Passed to {to}", "{to} 발송 업체로 전달"),
             details: Vec::new(),
         };
         let outcome = Step {
@@ -268,12 +268,12 @@ impl Visit<'_> {
             let text = say!(
                 words,
                 "Moved from {from} to {to}",
-                "{from} 채널에서 {to} 채널로 전환"
+                "{from} 발송 업체에서 {to} 발송 업체로 전환"
             );
             let why = say!(
                 words,
                 "{from} was unavailable.",
-                "{from} 채널을 사용할 수 없었습니다."
+                "{from} 발송 업체를 사용할 수 없었습니다."
             );
             return Step {
                 at_ms: action.at_ms,

@@ -19,7 +19,7 @@ impl Words {
             return say!(
                 self,
                 "{count} request{plural} from an application could not be applied",
-                "연동 프로그램의 요청 {count}건을 반영하지 못했습니다"
+                "연동 프로그램의 요청 {count}건을 처리하지 못했습니다"
             );
         }
         say!(
@@ -70,7 +70,7 @@ fn korean_cause(input: &UnusedInput) -> String {
         "dedup_key" | "key" => "키가 없거나 올바르지 않습니다",
         "kind" => "메시지 종류가 없거나 올바르지 않습니다",
         "payload" | "text" => "메시지 내용이 없거나 올바르지 않습니다",
-        "destination" => "발송 채널이 올바르지 않습니다",
+        "destination" => "발송 업체가 올바르지 않습니다",
         field if field.starts_with("not_before") => "발송 시각이 올바르지 않습니다",
         field if field.starts_with("expires") => "발송 기한이 올바르지 않습니다",
         _ => "요청에 올바르지 않은 항목이 있습니다",

@@ -203,6 +203,7 @@ impl<'a> Visit<'a> {
             ("from", given("from")),
             ("until", given("until")),
             ("no_lists", given("no_lists")),
+            ("account", given("account")),
             ("show", show),
         ];
 

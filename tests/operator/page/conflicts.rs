@@ -1,7 +1,10 @@
 //! A message that reuses a key is never offered without its original.
 
+use serde_json::json;
+
 use super::Page;
 use super::desk::{clinic, korean, text};
+use super::layout::faults;
 use crate::support::wait;
 
 impl Page {
@@ -50,7 +53,7 @@ fn a_conflict_shows_its_original_and_says_that_both_go_out() {
             .contains("both can go out")
     );
 
-    let both = browser.post("/message", &format!("id={conflict}")).body;
+    let both = text(&browser.post("/message", &format!("id={conflict}")).body);
     assert!(
         both.contains("First text") && both.contains("Second text"),
         "{both}"
@@ -172,5 +175,131 @@ fn an_invalid_number_is_corrected_and_the_page_says_that_the_number_differs() {
             "{read}"
         );
         assert!(korean(&browser, &path).contains("원본과 받는 번호가 다릅니다"));
+    }
+}
+
+#[test]
+fn do_not_send_says_which_version_will_still_go() {
+    const GOES: &str = "The original will still go";
+    let page = Page::with(|world| drop(world.exits(0, &["pause"])));
+    let world = &page.world;
+    let original = world.insert("VISIT:7");
+    let correction = page.conflict_with("VISIT:7");
+    let browser = page.log_in(&[]);
+    let question = |id: &str| browser.get(&format!("/cancel?id={id}"));
+    let result = || browser.get(&format!("/message?id={correction}"));
+
+    assert!(question(&correction).contains(GOES));
+    assert!(!question(&original).contains("still go"));
+    assert!(browser.get("/cancel?show=HELD").contains("will still go"));
+
+    world.exits(0, &["hold", &original]);
+    assert!(question(&correction).contains("still needs a decision"));
+    browser.post("/cancel", &format!("id={correction}"));
+    world.exits(0, &["release", &original]);
+    assert!(result().contains(GOES));
+
+    world.insert_with("VISIT:7", &[("payload", r#"'{"text":"Third text"}'"#)]);
+    wait("the third is held", || world.count("HELD") == 1);
+    let third = world.rows(
+        "inbox",
+        "SELECT message_id FROM inbox WHERE status = 'HELD'",
+    );
+    browser.post("/replace", &format!("id={third}"));
+    assert!(!question(&third).contains("still go"));
+
+    world.insert_with("VISIT:7", &[("payload", r#"'{"text":"Fourth text"}'"#)]);
+    wait("the fourth is held", || world.count("HELD") == 1);
+    let fourth = world.rows(
+        "inbox",
+        "SELECT message_id FROM inbox WHERE status = 'HELD'",
+    );
+    assert!(question(&fourth).contains("Another version of this message will still go"));
+
+    world.exits(0, &["resume"]);
+    wait("the third is sent", || world.status(&third) == "SENT");
+    assert!(!question(&fourth).contains("still go") && !result().contains("still go"));
+}
+
+#[test]
+fn a_difference_outside_the_text_is_marked_too() {
+    let page = Page::with(|world| drop(world.exits(0, &["pause"])));
+    let payload = r#"'{"link":"<old>","text":"Second text"}'"#;
+    page.world.insert_with(
+        "VISIT:7",
+        &[("payload", payload), ("recipient", "'01011112222'")],
+    );
+    let correction = page.conflict_with("VISIT:7");
+
+    let html = page
+        .log_in(&[])
+        .post("/message", &format!("id={correction}"))
+        .body;
+    let marks = html.split("<mark>").skip(1);
+    let marked = String::from_iter(marks.filter_map(|rest| rest.split("</mark>").next()));
+    assert!(
+        marked.contains("&lt;old&gt;") && marked.contains("2222"),
+        "{marked}"
+    );
+    assert!(!marked.contains("Second"), "{marked}");
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn a_phone_shows_both_versions_above_the_buttons() {
+    const ARE_ABOVE_THE_BUTTON: &str = "[...document.querySelectorAll('.version')].every(one => {
+        const version = one.getBoundingClientRect();
+        const button = document.querySelector('#ask .main').getBoundingClientRect();
+        return version.bottom <= button.top && button.bottom - version.top < 500;
+    })";
+
+    let page = Page::with(|world| drop(world.exits(0, &["pause"])));
+    let world = &page.world;
+    for time in ["14:00", "15:00"] {
+        let payload = format!(r#"'{{"text":"내일 {time} 예약입니다."}}'"#);
+        world.insert_with("VISIT:7", &[("payload", &payload)]);
+    }
+    wait("the correction is held", || world.count("HELD") == 1);
+
+    let browser = page.browser();
+    let phone = json!({ "width": 375, "height": 667, "deviceScaleFactor": 1, "mobile": true });
+    browser.set("setDeviceMetricsOverride", phone);
+    let press = |button: &str, expected: &str| {
+        browser.click(button);
+        wait(expected, || {
+            browser.is(&format!("document.querySelector('{expected}')"))
+        });
+        browser.wait_until_loaded();
+    };
+    let texts = |selector: &str| {
+        browser.ask(&format!(
+            "[...document.querySelectorAll('{selector}')].map(one => one.innerText)"
+        ))
+    };
+
+    for (language, labels, warning) in [
+        (
+            "en",
+            ["Original: Waiting", "This one (the correction)"],
+            "The original will still go",
+        ),
+        (
+            "ko",
+            ["원본: 대기", "이 메시지(고친 메시지)"],
+            "원본은 고치기 전 내용 그대로 발송됩니다",
+        ),
+    ] {
+        page.visit(&browser, &format!("/?lang={language}"));
+        press(".do [href^='/message']", ".version");
+        press(".original button", ".version .text");
+
+        assert_eq!(texts(".version > div > :first-child"), json!(labels));
+        assert_eq!(texts(".version mark"), json!(["14:00", "15:00"]));
+        assert!(browser.is(ARE_ABOVE_THE_BUTTON));
+        assert_eq!(faults(&browser, "compare"), [""; 0]);
+
+        press("#ask [href^='/cancel']", "form.ask");
+        assert!(texts("form.ask").to_string().contains(warning));
+        assert_eq!(faults(&browser, "cancel correction"), [""; 0]);
     }
 }

@@ -8,7 +8,7 @@ use crate::support::{World, wait};
 
 const BIZPPURIO: &str = "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'shop'
                          password = 'file:password'\nfrom = '0212345678'\nreports = { poll = '1s' }\nrate = ''";
-const TEXT: &str = r#"'{"text": "주문하신 상품이 준비되었습니다."}'"#;
+pub(super) const TEXT: &str = r#"'{"text": "주문하신 상품이 준비되었습니다."}'"#;
 const FAILING_JOB: &str = "enqueue --job shipped --overdue 1d -- false";
 const ADMINISTRATOR: &str = "서버 담당자에게 알려 주세요";
 const MINUTE: Duration = Duration::from_secs(60);
@@ -20,7 +20,7 @@ fn edit_settings(world: &World, old: &str, new: &str) {
 }
 
 /// A branch whose hook appends to the file `alerts`, but fails until the file `works` exists.
-fn branch() -> Page {
+pub(super) fn branch() -> Page {
     Page::with(|world| {
         let vendor = BIZPPURIO.replace("VENDOR", &world.vendor.address().to_string());
         let script = format!(
@@ -45,7 +45,7 @@ fn branch() -> Page {
     })
 }
 
-fn queue(world: &World, key: &str, digits: &str, payload: &str) -> String {
+pub(super) fn queue(world: &World, key: &str, digits: &str, payload: &str) -> String {
     let recipient = format!("'0102000{digits}'");
     world.insert_with(
         key,
@@ -67,7 +67,7 @@ fn alerts(world: &World) -> String {
 
 /// Waits for an alert that has this part, and returns it.
 #[track_caller]
-fn alert(world: &World, part: &str) -> String {
+pub(super) fn alert(world: &World, part: &str) -> String {
     world.hurry(part, || {
         let has_come = alerts(world).contains(part) && alerts(world).ends_with('\n');
         if !has_come {
@@ -114,13 +114,13 @@ fn the_bad_morning_needs_only_the_alerts_and_the_page() {
 
     let troubles: [(&str, &[&str]); 7] = [
         (
-            "biz 채널에 연결할 수 없습니다",
+            "biz 발송 업체에 연결할 수 없습니다",
             &["[긴급]", "자동으로 발송됩니다"],
         ),
         ("결과 미확인 1건", &["다시 보내지 않습니다", "‘답변 기록’"]),
         (
             "확인 대기 1건",
-            &["같은 키로", "‘원본과 비교’", "‘이 메시지로 대신 보내기’"],
+            &["고친 메시지가 들어왔습니다", "‘원본과 비교’"],
         ),
         ("발송 보류 1건", &["‘grade’ 템플릿", ADMINISTRATOR]),
         ("‘shipped’ 자동 작업이 실패했습니다", &[ADMINISTRATOR]),
@@ -199,7 +199,7 @@ fn the_bad_morning_needs_only_the_alerts_and_the_page() {
 
     world.skip(10 * MINUTE);
     world.vendor.refuse(false).unwrap();
-    alert(world, "[해결] “biz 채널에 연결할 수 없습니다”");
+    alert(world, "[해결] biz 발송 업체와의 연결이 복구되었습니다");
     let summary = alert(world, "재개되었습니다");
     assert!(summary.contains("지연 발송"), "{summary}");
 

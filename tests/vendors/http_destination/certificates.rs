@@ -205,7 +205,7 @@ fn an_expiring_certificate_is_a_problem_with_an_alert_until_it_is_renewed() {
     assert!(!is_a_problem());
     world.hurry("its end is reported", || {
         world.skip(Duration::from_secs(20));
-        alerts().contains("[해결] “gateway 채널의 인증서")
+        alerts().contains("[해결] “gateway 발송 업체용 인증서")
     });
 }
 

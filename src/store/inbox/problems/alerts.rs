@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::Connection;
 
+use super::causes::{ACCOUNT_IS_BLAMED, REPORTED_CAUSE, ReportedCauses};
 use crate::base::text::identifier;
 use crate::model::examples::Examples;
 use crate::model::lifecycle::Status;
@@ -39,6 +40,7 @@ pub struct NewTrouble {
 pub(crate) struct Explained {
     pub trouble: NewTrouble,
     pub code: Option<ReasonCode>,
+    pub reported: ReportedCauses,
     pub examples: Examples,
     /// The templates that these messages name but the settings lack, except names that could be
     /// personal.
@@ -79,7 +81,9 @@ pub(crate) fn trouble_between(
 ) -> rusqlite::Result<Vec<Explained>> {
     let mut statement = inbox
         .prepare_cached(&format!(
-            "SELECT status, destination, reason, kind, message_id, dedup_key
+            "SELECT status, destination, reason, kind, message_id, dedup_key,
+                    iif(status IN ('SENT', 'FAILED'), {REPORTED_CAUSE}, NULL) AS reported,
+                    iif(status = 'SENT', {ACCOUNT_IS_BLAMED}, FALSE) AS blames_account
                FROM inbox INDEXED BY inbox_alert
               WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
                 AND (reason GLOB 'LIMIT_*' -- a limit can hold a message in the turn that releases it
@@ -114,10 +118,16 @@ pub(crate) fn trouble_between(
         let group = group.or_insert(Explained {
             trouble,
             code,
+            reported: ReportedCauses::default(),
             examples: Examples::default(),
             missing_templates: BTreeSet::new(),
         });
         group.trouble.count += 1;
+
+        let reported: Option<String> = row.lossy("reported")?;
+        if let Some(reported) = reported {
+            group.reported.add(&reported, row.get("blames_account")?);
+        }
 
         let kind: String = row.lossy("kind")?;
         let id: String = row.lossy("message_id")?;

@@ -7,8 +7,11 @@ use rusqlite::{Connection, Result, params};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::causes::ACCOUNT_IS_BLAMED;
+use crate::base::clock;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::inspection::last_seen_ms;
+use crate::store::inbox::queries::views::troubled_messages;
 use crate::store::inbox::{Meta, Turn, meta, needs_adopt, remove_meta, set_meta};
 
 /// How long after an outage its summary is shown, and its waiting messages are tracked.
@@ -45,6 +48,18 @@ pub(crate) struct Counts {
     pub(crate) held: u32,
     pub(crate) unknown: u32,
     pub(crate) waiting: u32,
+    /// Undelivered because of the account, or after being sent late.
+    #[serde(default)]
+    pub(crate) undelivered: u32,
+    /// Those of `undelivered` that have been neither resent nor handled.
+    #[serde(default)]
+    pub(crate) undelivered_open: u32,
+}
+
+impl Counts {
+    pub(crate) fn need_attention(&self) -> u32 {
+        self.expired + self.held + self.unknown + self.undelivered_open
+    }
 }
 
 fn read<T: DeserializeOwned>(inbox: &Connection, key: Meta) -> Result<Option<T>> {
@@ -64,9 +79,18 @@ impl Outage {
                 "SELECT count(*) FROM {table} WHERE status = '{status}' AND max(created_at_ms, not_before_ms) <= ?2"
             )
         };
+        let was_late = "EXISTS (SELECT 1 FROM attempt WHERE message = id AND started_at_ms >= max(?1, created_at_ms + ?3, not_before_ms + ?3))";
+        // The report that closes a destination precedes the outage.
+        let undelivered = format!(
+            "{} AND delivery = 'UNDELIVERED' AND updated_at_ms >= ?1 - ?4 AND ({ACCOUNT_IS_BLAMED} OR {was_late})",
+            in_status("inbox INDEXED BY inbox_undelivered", "SENT")
+        );
+        let troubled = troubled_messages(inbox, clock::wall_ms())?;
+
         let sql = format!(
-            "SELECT ({} AND updated_at_ms >= ?1 AND EXISTS (
-                       SELECT 1 FROM attempt WHERE message = id AND started_at_ms >= max(?1, created_at_ms + ?3, not_before_ms + ?3))) AS sent_late,
+            "SELECT ({} AND updated_at_ms >= ?1 AND delivery IS NOT 'UNDELIVERED' AND {was_late}) AS sent_late,
+                    ({undelivered}) AS undelivered,
+                    ({undelivered} AND id IN (SELECT id FROM ({troubled}) WHERE problem = 'UNDELIVERED')) AS undelivered_open,
                     ({} AND updated_at_ms >= ?1) AS expired, ({} AND updated_at_ms >= ?1) AS held,
                     ({} AND updated_at_ms >= ?1 - ?4) AS unknown, ({}) AS waiting",
             in_status("ended_message", "SENT"),
@@ -80,7 +104,7 @@ impl Outage {
         inbox.query_row(
             &sql,
             values,
-            |row| from_row!(row => Counts { sent_late, expired, held, unknown, waiting }),
+            |row| from_row!(row => Counts { sent_late, expired, held, unknown, waiting, undelivered, undelivered_open }),
         )
     }
 

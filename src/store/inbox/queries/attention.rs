@@ -6,6 +6,7 @@ use super::views::troubled_messages;
 use crate::model::problem::ProblemKind;
 use crate::store::db::Lossy;
 use crate::store::inbox::formats;
+use crate::store::inbox::problems::causes::{ACCOUNT_IS_BLAMED, REPORTED_CAUSE, ReportedCauses};
 
 /// One problem of one message.
 #[derive(Clone, Copy)]
@@ -84,4 +85,28 @@ pub(crate) fn still_current(
     formats::prepare(inbox, &sql)?
         .query_map((now_ms, limit), |row| row.get(0))?
         .collect()
+}
+
+/// The causes of the undelivered messages whose reports blame the account, at one destination or
+/// at all.
+pub(crate) fn account_failures(
+    inbox: &Connection,
+    destination: Option<&str>,
+    now_ms: i64,
+) -> Result<ReportedCauses> {
+    let sql = format!(
+        "SELECT coalesce({REPORTED_CAUSE}, '') FROM (SELECT id FROM ({}) WHERE problem = 'UNDELIVERED' LIMIT {}) CROSS JOIN inbox USING (id)
+          WHERE destination = coalesce(?1, destination) AND {ACCOUNT_IS_BLAMED}",
+        troubled_messages(inbox, now_ms)?,
+        super::views::COUNT_MAX
+    );
+    let mut statement = formats::prepare(inbox, &sql)?;
+    let mut rows = statement.query([destination])?;
+
+    let mut causes = ReportedCauses::default();
+    while let Some(row) = rows.next()? {
+        let stored: String = row.lossy(0)?;
+        causes.add(&stored, true);
+    }
+    Ok(causes)
 }

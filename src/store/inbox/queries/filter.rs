@@ -28,6 +28,7 @@ use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
 use crate::store::inbox::formats;
 use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::problems::causes::ACCOUNT_IS_BLAMED;
 
 /// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot
 /// widen an action.
@@ -97,6 +98,9 @@ pub(crate) struct Refinement {
     pub(crate) delivered: bool,
     /// Only messages that are not from a list.
     pub(crate) no_lists: bool,
+    /// Only messages with a report that blames the account.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) account_trouble: bool,
 }
 
 impl Refinement {
@@ -111,6 +115,11 @@ impl Refinement {
 
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// Whether only messages with a delivery report can match.
+    fn needs_report(&self) -> bool {
+        self.delivered || self.account_trouble
     }
 
     /// `None` if it has neither a start nor an end.
@@ -265,7 +274,7 @@ impl Selection {
 
     /// Whether the selection can match a message that has not been ingested yet.
     pub(crate) fn can_match_waiting(&self) -> bool {
-        self.filter.can_match_waiting() && !self.refinement.delivered
+        self.filter.can_match_waiting() && !self.refinement.needs_report()
     }
 
     /// Whether a search includes other agents' messages. The report does not count those, so its
@@ -288,7 +297,7 @@ impl Selection {
                 period::MEANT_MS
             ));
         }
-        if self.refinement.delivered {
+        if self.refinement.needs_report() {
             sql.push_str(" AND FALSE");
         }
         sql
@@ -440,6 +449,9 @@ impl Selection {
         }
         if self.refinement.delivered {
             conditions.push_str(" AND delivery = 'DELIVERED' AND +status = 'SENT'");
+        }
+        if self.refinement.account_trouble {
+            conditions.push_str(&format!(" AND {ACCOUNT_IS_BLAMED}"));
         }
         if let Some(Range { start, end }) = self.refinement.period() {
             let counted_ms = period::counted_ms(inbox)?;

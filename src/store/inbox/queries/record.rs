@@ -205,10 +205,6 @@ impl KeptReport {
     pub(crate) fn is_delivered(&self) -> bool {
         self.delivery() == Some(Delivery::Delivered)
     }
-
-    pub(crate) fn is_undelivered(&self) -> bool {
-        self.delivery() == Some(Delivery::Undelivered)
-    }
 }
 
 /// An entry in the audit log.

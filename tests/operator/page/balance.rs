@@ -1,0 +1,146 @@
+//! After an empty balance, the alerts and the home page lead to sending the messages again.
+
+use std::time::Duration;
+
+use super::Page;
+use super::desk::{korean, text};
+use super::korean_alerts::{TEXT, alert, branch, queue};
+use crate::support::{World, wait};
+
+const RESEND: &str = "/resend?problem=UNDELIVERED&account=1";
+const NO_CREDIT: &str = "report=9070";
+const PHONE_IS_OFF: &str = "recipient=0400,report=4401";
+
+fn count(world: &World, delivery: &str) -> usize {
+    let sql = format!("SELECT count(*) FROM inbox WHERE delivery = '{delivery}'");
+    world.rows("inbox", &sql).parse().unwrap()
+}
+
+/// Sends a message to each number, none of which arrives. After the first report of an empty
+/// balance, the remaining ones go as trials.
+fn fail(world: &World, numbers: &[&str]) {
+    let expected = count(world, "UNDELIVERED") + numbers.len();
+    world.faults(&[PHONE_IS_OFF, NO_CREDIT]);
+
+    world.exits(0, &["pause"]);
+    for digits in numbers {
+        queue(world, &format!("{expected}:{digits}"), digits, TEXT);
+    }
+    wait("they are queued", || {
+        world.count("PENDING") as usize == numbers.len()
+    });
+    world.exits(0, &["resume"]);
+
+    pass_time_until(world, "UNDELIVERED", expected);
+}
+
+fn pass_time_until(world: &World, delivery: &str, expected: usize) {
+    world.hurry(delivery, || {
+        world.skip(Duration::from_secs(4));
+        count(world, delivery) == expected
+    });
+}
+
+/// The cards of the home page, by their problem.
+fn card(page: &Page, problem: &str) -> String {
+    let home = page.log_in(&[]).get("/?lang=en");
+    let mut cards = home.split("data-problem=\"");
+    let card = cards.find(|card| card.starts_with(problem));
+    card.expect(problem)
+        .replace("&amp;", "&")
+        .replace("&#x2f;", "/")
+}
+
+#[test]
+fn the_alerts_and_the_home_page_lead_to_sending_again() {
+    let page = branch();
+    let world = &page.world;
+    let browser = page.log_in(&[]);
+    fail(world, &["0001", "0002"]);
+    world.write("works", "");
+
+    for part in ["[긴급]", "미도착 2건"] {
+        let text = alert(world, part);
+        assert!(text.contains("잔액이 부족합니다"), "{text}");
+        assert!(text.contains("‘모두 다시 보내기’"), "{text}");
+    }
+    for cause in ["has run out of credit", "insufficient funds (NO_BALANCE)"] {
+        world.hurry(cause, || {
+            let log = page.agent.log();
+            log.lines()
+                .any(|line| line.contains(cause) && line.contains("Send all again"))
+        });
+    }
+
+    let account = card(&page, "ACCOUNT_TROUBLE");
+    assert!(
+        account.contains(RESEND) && !account.contains("Show messages"),
+        "{account}"
+    );
+    let undelivered = card(&page, "UNDELIVERED");
+    assert!(
+        undelivered.contains(RESEND) && undelivered.contains("balance is too low"),
+        "{undelivered}"
+    );
+    assert!(korean(&browser, RESEND).contains("메시지 2건을 다시 보낼까요?"));
+
+    world.skip(Duration::from_secs(600));
+    world.faults(&[]);
+    browser.post(RESEND, "as_of=1000000");
+    pass_time_until(world, "DELIVERED", 2);
+
+    let summary = alert(world, "재개되었습니다");
+    assert!(summary.contains("미도착 2건"), "{summary}");
+    assert!(summary.contains("따로 조치할 일은 없습니다"), "{summary}");
+    assert!(!browser.get("/").contains("resend"));
+}
+
+#[test]
+fn other_failures_are_not_sent_again_and_the_summary_recalls_what_is_left() {
+    let page = branch();
+    let world = &page.world;
+    let browser = page.log_in(&[]);
+    fail(world, &["0400"]);
+    assert!(!card(&page, "UNDELIVERED").contains("/resend"));
+
+    fail(world, &["0001"]);
+    world.write("works", "");
+    assert!(alert(world, "미도착 2건").contains("이 중 1건"));
+
+    world.skip(Duration::from_secs(600));
+    world.faults(&[]);
+    queue(world, "after the top-up", "0003", TEXT);
+    let summary = alert(world, "재개되었습니다");
+    assert!(
+        summary.contains("미도착 1건") && summary.contains("‘확인 필요’"),
+        "{summary}"
+    );
+    assert!(world.command(&["status"]).text().contains("1 undelivered"));
+
+    let undelivered = card(&page, "UNDELIVERED");
+    assert!(
+        undelivered.contains("1 of them") && undelivered.contains(RESEND),
+        "{undelivered}"
+    );
+    browser.post(RESEND, "as_of=1000000");
+    let copies = "SELECT parent FROM inbox WHERE role = 'COPY'";
+    assert_eq!(world.rows("inbox", copies), "2:0001");
+}
+
+#[test]
+fn send_all_again_covers_only_the_week_that_a_problem_lists() {
+    let page = branch();
+    let world = &page.world;
+    fail(world, &["0400"]);
+    world.skip(Duration::from_secs(9 * 86_400));
+    fail(world, &["0400"]);
+
+    let browser = page.log_in(&[]);
+    for (query, question) in [
+        ("problem=UNDELIVERED", "Send 1 message again?"),
+        ("show=undelivered", "Send 2 messages again?"),
+    ] {
+        let asked = text(&browser.get(&format!("/resend?{query}")));
+        assert!(asked.contains(question), "{asked}");
+    }
+}
