@@ -338,6 +338,10 @@ pub fn median(mut values: Vec<f64>) -> f64 {
     percentile(&mut values, 0.5)
 }
 
+pub fn p99(values: &[f64]) -> f64 {
+    percentile(&mut values.to_vec(), 0.99)
+}
+
 pub fn percentile(values: &mut [f64], share: f64) -> f64 {
     values.sort_by(f64::total_cmp);
     values[((values.len() - 1) as f64 * share) as usize]

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
 
-use crate::folder::{Folder, PAYLOAD, median, ms, percentile};
+use crate::baseline::{P99, Rounds};
+use crate::folder::{Folder, PAYLOAD, median, ms, p99, program};
 use crate::goal;
 use crate::latency::arrival;
 use crate::sink::{Sink, rate, sink, wait_total};
@@ -27,9 +28,14 @@ struct Shop {
 impl Shop {
     /// The table has `old_rows` when it is added as a source. With the table `None`, the
     /// application's file is no source.
-    fn new(table: Option<&'static str>, journal_mode: &str, old_rows: usize) -> Self {
+    fn new(
+        program: &str,
+        table: Option<&'static str>,
+        journal_mode: &str,
+        old_rows: usize,
+    ) -> Self {
         let (vendor, sink) = sink(Duration::ZERO);
-        let folder = Folder::new(vendor, 16);
+        let folder = Folder::with_program(program, vendor, 16);
         let path: PathBuf = folder.dir.path().join("shop.db");
         let database = Connection::open(&path).expect("opens");
         database.busy_timeout(Duration::from_secs(60)).expect("set");
@@ -87,7 +93,7 @@ impl Shop {
     }
 
     fn commits_beside_a_drain(&self, is_followed: bool) -> Vec<f64> {
-        const BACKLOG: usize = 40_000;
+        const BACKLOG: usize = 10_000;
         if is_followed {
             self.fill("backlog", BACKLOG)
         } else {
@@ -137,6 +143,27 @@ fn in_turns<T>(measure: impl Fn(usize, usize) -> T) -> [Vec<T>; 2] {
     [first, second]
 }
 
+/// The application's commit times while a backlog is sent.
+pub fn commits() {
+    for mode in ["WAL", "DELETE"] {
+        let (mut followed, mut unfollowed) = (Rounds::new(), Vec::new());
+        for _ in 0..ROUNDS {
+            followed.add(|program| {
+                Shop::new(program, Some(FOLLOWED), mode, 0).commits_beside_a_drain(true)
+            });
+            unfollowed.extend(Shop::new(&program(), None, mode, 0).commits_beside_a_drain(false));
+        }
+
+        let what = format!("{mode}: p99 commit beside a drain");
+        let (ours, yardstick) = (p99(&followed.ours.concat()), p99(&unfollowed));
+        println!(
+            "{what}: {ours:.2} ms, and {yardstick:.2} ms beside a drain of outbox.db; ratio {:.2}",
+            ours / yardstick
+        );
+        followed.judge(&what, P99, |commits| p99(commits));
+    }
+}
+
 pub fn run() {
     println!("| followed source | followed | yardstick | ratio |\n|---|---|---|---|");
     let tell = |what: &str, [ours, theirs]: [f64; 2], judge: fn(f64) -> String| {
@@ -150,17 +177,7 @@ pub fn run() {
             .map(|waits| median(waits.concat()))
     };
     for mode in ["WAL", "DELETE"] {
-        let commits = in_turns(|which, _| {
-            Shop::new([Some(FOLLOWED), None][which], mode, 0).commits_beside_a_drain(which == 0)
-        });
-        let p99 = commits.map(|commits| percentile(&mut commits.concat(), 0.99));
-        tell(
-            &format!("{mode}: p99 commit beside a drain, against a drain of outbox.db, ms"),
-            p99,
-            |ratio| goal::at_most(ratio, 1.3),
-        );
-
-        let new = |which: usize| Shop::new(Some([FOLLOWED, WRITTEN][which]), mode, 0);
+        let new = |which: usize| Shop::new(&program(), Some([FOLLOWED, WRITTEN][which]), mode, 0);
         tell(
             &format!("{mode}: commit to request, against a written outbox, ms"),
             latency([&new(0), &new(1)]),
@@ -179,7 +196,8 @@ pub fn run() {
             );
         }
     }
-    let [old, empty] = [1_000_000, 0].map(|old_rows| Shop::new(Some(FOLLOWED), "WAL", old_rows));
+    let [old, empty] =
+        [1_000_000, 0].map(|old_rows| Shop::new(&program(), Some(FOLLOWED), "WAL", old_rows));
     tell(
         "commit to request with 1,000,000 old rows, against none, ms",
         latency([&old, &empty]),

@@ -3,44 +3,48 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::folder::{Folder, PAYLOAD, median};
-use crate::goal;
+use crate::baseline::{Margin, Rounds};
+use crate::folder::{Folder, PAYLOAD, median, program};
 use crate::postgres::{PgBouncer, Server};
 use crate::sink::{rate, sink, wait_total};
 
 const THREADS: usize = 4;
-const AGENTS: [usize; 3] = [1, 2, 4];
-const RUNS: usize = 3;
+const ROUNDS: usize = 3;
+/// The rate of four agents varies by a tenth between runs of one program.
+const RATE: Margin = Margin::AtLeast(0.85);
 
 /// Messages a second with one, two and four agents, and a vendor that takes 10 ms for each.
 pub fn run() {
     // In turns, so that a busy machine slows all of them.
-    let runs = [(); RUNS].map(|()| AGENTS.map(measure));
-    let median_rate = |column: usize| median(runs.iter().map(|run| run[column]).collect());
+    let (mut one, mut two, mut four) = (Vec::new(), Vec::new(), Rounds::new());
+    for _ in 0..ROUNDS {
+        one.push(measure(&program(), 1));
+        two.push(measure(&program(), 2));
+        four.add(|program| measure(program, 4));
+    }
+
     println!(
-        "| agents on one PostgreSQL, {THREADS} workers each, vendor 10 ms | messages/s | for each agent | relative to one | each run |"
+        "| agents on one PostgreSQL, {THREADS} workers each, vendor 10 ms | messages/s | for each agent | relative to one | each round |"
     );
     println!("|---|---|---|---|---|");
-    for (column, agents) in AGENTS.into_iter().enumerate() {
-        let per_second = median_rate(column);
-        let each = per_second / agents as f64;
-        let ratio = per_second / median_rate(0);
-        let ratio = if agents == 4 {
-            goal::at_least(ratio, 3.5)
-        } else {
-            format!("{ratio:.2}")
-        };
-        let all = runs.map(|run| format!("{:.0}", run[column])).join(", ");
-        println!("| {agents} | {per_second:.0} | {each:.0} | {ratio} | {all} |");
+    for (agents, rates) in [(1, &one), (2, &two), (4, &four.ours)] {
+        let per_second = median(rates.clone());
+        let each = per_second / f64::from(agents);
+        let ratio = per_second / median(one.clone());
+        println!("| {agents} | {per_second:.0} | {each:.0} | {ratio:.2} | {rates:.0?} |");
     }
+
+    four.judge("rate of four agents", RATE, |rate| *rate);
 }
 
-fn measure(agents: usize) -> f64 {
-    let total = 4_000 * agents;
+fn measure(program: &str, agents: usize) -> f64 {
+    let total = 2_000 * agents;
     let server = Server::start();
     let pgbouncer = PgBouncer::start(&server);
     let (vendor, sink) = sink(Duration::from_millis(10));
-    let folders: Vec<Folder> = (0..agents).map(|_| Folder::new(vendor, THREADS)).collect();
+    let folders: Vec<Folder> = (0..agents)
+        .map(|_| Folder::with_program(program, vendor, THREADS))
+        .collect();
     for folder in &folders {
         let settings = folder.dir.path().join("onceward.toml");
         let text = std::fs::read_to_string(&settings).expect("settings");

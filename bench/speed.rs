@@ -1,8 +1,10 @@
 //! Speed and memory of the whole agent, as ratios against yardsticks of the same run. The vendor is
 //! a lean server in this process.
 
+mod baseline;
 mod cookbook;
 mod cpu;
+mod drain;
 mod failures;
 mod folder;
 mod follow;
@@ -18,6 +20,7 @@ mod period;
 mod ports;
 #[path = "../tests/support/postgres.rs"]
 mod postgres;
+mod producers;
 #[path = "../tests/support/programs.rs"]
 #[allow(dead_code, reason = "only PostgreSQL is needed here")]
 mod programs;
@@ -52,15 +55,8 @@ use std::time::{Duration, Instant};
 use onceward::vendor::client::{Client, ClientSettings};
 use rusqlite::Connection;
 
-use crate::folder::{Folder, INSERT, PAYLOAD, median, ms, percentile};
+use crate::folder::{Folder, PAYLOAD, median, ms, percentile};
 use crate::sink::{Sink, rate, sink, wait_total};
-
-/// The same threads and the same HTTP client, without a database.
-fn without_a_database(threads: usize, delay: Duration, total: usize) -> f64 {
-    let (vendor, sink) = sink(delay);
-    post_all(&format!("http://{vendor}/send"), None, threads, total);
-    rate(&sink)
-}
 
 fn post_all(url: &str, ca_file: Option<&Path>, threads: usize, total: usize) {
     let client = Client::new(&ClientSettings {
@@ -89,142 +85,9 @@ fn post_all(url: &str, ca_file: Option<&Path>, threads: usize, total: usize) {
     });
 }
 
-fn drain() {
-    println!("| drain | messages/s | without a database | ratio | CPU s per 10,000 | peak MB |");
-    println!("|---|---|---|---|---|---|");
-    for (threads, delay_ms, total, lowest_ratio) in [
-        (16, 0, 30_000, None),
-        (64, 0, 30_000, None),
-        (16, 10, 6_000, Some(0.90)),
-    ] {
-        let delay = Duration::from_millis(delay_ms);
-        let (mut ours, mut raw, mut cpu, mut peak) = (vec![], vec![], vec![], 0f64);
-        for _ in 0..3 {
-            raw.push(without_a_database(threads, delay, total));
-            let (vendor, sink) = sink(delay);
-            let folder = Folder::new(vendor, threads);
-            folder.fill("drain", total);
-            let agent = folder.agent();
-            wait_total(&sink, total);
-            sleep(Duration::from_millis(500)); // the last statuses are written back
-            let (seconds, megabytes) = agent.usage();
-            agent.stop();
-            ours.push(rate(&sink));
-            cpu.push(seconds * 10_000.0 / total as f64);
-            peak = peak.max(megabytes);
-            let twice = sink
-                .0
-                .lock()
-                .expect("sound")
-                .by_id
-                .values()
-                .filter(|(count, _)| *count > 1)
-                .count();
-            assert_eq!(twice, 0, "sent twice");
-        }
-        let (ours, raw, cpu) = (median(ours), median(raw), median(cpu));
-        let ratio = match lowest_ratio {
-            Some(limit) => goal::at_least(ours / raw, limit),
-            None => format!("{:.2}", ours / raw),
-        };
-        println!(
-            "| {threads} workers, vendor {delay_ms} ms | {ours:.0} | {raw:.0} | {ratio} | {cpu:.2} | {peak:.0} |"
-        );
-    }
-}
-
 /// As a program does it: the statement is prepared once.
 fn insert(database: &Connection, sql: &str, values: [&str; 2]) -> rusqlite::Result<usize> {
     database.prepare_cached(sql)?.execute(values)
-}
-
-fn producers() {
-    let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::new(vendor, 16);
-    // One commit each, into the outbox and into a bare table, in turns.
-    let bare = Connection::open(folder.dir.path().join("bare.db")).expect("opens");
-    bare.execute_batch("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; CREATE TABLE t (id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, text TEXT)")
-        .expect("made");
-    let outbox = folder.outbox();
-    let (mut ours, mut theirs) = (0.0, 0.0);
-    for i in 0..4_000 {
-        let key = format!("insert:{i}");
-        ours += ms(|| insert(&outbox, INSERT, [&key[..], PAYLOAD]).expect("inserted"));
-        theirs += ms(|| {
-            insert(
-                &bare,
-                "INSERT INTO t (key, text) VALUES (?1, ?2)",
-                [&key[..], PAYLOAD],
-            )
-            .expect("inserted")
-        });
-    }
-    println!(
-        "a program's inserts, relative to a bare table with one unique key: {}",
-        goal::at_least(theirs / ours, 0.95)
-    );
-
-    let agent = folder.agent();
-    wait_total(&sink, 4_000);
-    sleep(Duration::from_secs(1));
-    let (mut waits, mut commits, mut idle) = (vec![], vec![], vec![]);
-    for i in 0..500 {
-        sleep(Duration::from_millis(20));
-        commits.push(ms(|| {
-            drop(insert(
-                &bare,
-                "INSERT INTO t (key, text) VALUES (?1, ?2)",
-                [&format!("commit:{i}"), PAYLOAD],
-            ))
-        }));
-        sleep(Duration::from_millis(5));
-        let begun = Instant::now();
-        idle.push(ms(|| {
-            insert(&outbox, INSERT, [&format!("wait:{i}"), PAYLOAD]).expect("inserted")
-        }));
-        let id: String = outbox
-            .query_row(
-                "SELECT message_id FROM outbox WHERE dedup_key = ?1",
-                [format!("wait:{i}")],
-                |row| row.get(0),
-            )
-            .expect("there");
-        let seen = sink.0.lock().expect("sound");
-        let waited = sink
-            .1
-            .wait_timeout_while(seen, Duration::from_secs(5), |seen| {
-                !seen.by_id.contains_key(&id)
-            });
-        waits.push((waited.expect("sound").0.by_id[&id].1 - begun).as_secs_f64() * 1000.0);
-    }
-    for (name, share, limit) in [("p50", 0.5, None), ("p99", 0.99, Some(5.0))] {
-        let (wait, three) = (
-            percentile(&mut waits, share),
-            3.0 * percentile(&mut commits, share),
-        );
-        let rest = match limit {
-            Some(limit) => goal::at_most(wait - three, limit),
-            None => format!("{:.2}", wait - three),
-        };
-        println!(
-            "insert to request, {name}: {wait:.2} ms; minus three commits ({three:.2} ms), in ms: {rest}"
-        );
-    }
-
-    folder.fill("beside", 80_000);
-    let mut beside: Vec<f64> = Vec::new();
-    for i in 0..1_000 {
-        beside.push(ms(|| {
-            insert(&outbox, INSERT, [&format!("busy:{i}"), PAYLOAD]).expect("inserted")
-        }));
-        sleep(Duration::from_millis(5));
-    }
-    let (busy, quiet) = (percentile(&mut beside, 0.99), percentile(&mut idle, 0.99));
-    println!(
-        "a program's insert, p99: {busy:.2} ms beside a drain, {quiet:.2} ms while idle; ratio {}",
-        goal::at_most(busy / quiet, 3.0)
-    );
-    agent.stop();
 }
 
 fn million() {
@@ -357,15 +220,16 @@ fn main() -> ExitCode {
     let parts: [(&str, fn()); _] = [
         ("work", work::run),
         ("instructions", instructions::run),
-        ("drain", drain),
+        ("drain", drain::run),
         ("slow-vendor", slow_vendor::run),
         ("failures", failures::run),
         ("trickle", cpu::trickle),
         ("cpu", cpu::run),
         ("priority", latency::priority),
         ("slow-sync", latency::slow_sync),
-        ("producers", producers),
+        ("producers", producers::run),
         ("follow", follow::run),
+        ("follow-commits", follow::commits),
         ("million", million),
         ("history", history),
         ("queue", queue::run),
