@@ -28,6 +28,12 @@ const WAIT_UNTIL_READY: &str = r#"
 const COUNT_THE_REQUESTS: &str = r#"
     curl -sS --fail "http://$SANDBOX/sandbox/arrivals" > "$OUT/arrivals"
 "#;
+/// Two seconds are not enough on a machine that is busy with other tests.
+const STRETCH_THE_SLEEP: &str = r#"
+    sleep() {
+        until onceward show ORDER_READY:3 2>&1 | grep 'is unreachable' > /dev/null; do command sleep 0.2; done
+    }
+"#;
 /// The link sets a cookie and forwards to the home page.
 const OPEN_THE_LINK: &str = r#"
     link=$(grep '^http://.*/login/' "$OUT/terminal")
@@ -36,11 +42,12 @@ const OPEN_THE_LINK: &str = r#"
 "#;
 
 /// What the test adds after the block that contains a text. A reader would wait, or use a browser.
-const AFTER_BLOCKS: [(&str, &str); 4] = [
+const AFTER_BLOCKS: [(&str, &str); 5] = [
     ("onceward init", USE_THE_RESERVED_PORT),
     ("onceward run", WAIT_UNTIL_READY),
     ("010-0000-0502", COUNT_THE_REQUESTS),
     ("onceward page", OPEN_THE_LINK),
+    ("onceward settle", STRETCH_THE_SLEEP),
 ];
 
 /// The page's code blocks, each beginning with the line that names its language.
