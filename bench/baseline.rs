@@ -7,7 +7,7 @@
 use crate::folder::{median, program};
 use crate::goal;
 
-/// For every p99 time. These vary by a third between runs of one program.
+/// For every p99 time. These vary more between runs of one program than any other figure.
 pub const P99: Margin = Margin::AtMost(1.5);
 
 /// The limit for a figure, as a multiple of the baseline's.
@@ -19,7 +19,12 @@ pub enum Margin {
 
 /// The program to compare with, usually the last release.
 pub fn baseline() -> Option<String> {
-    std::env::var("BENCH_BASELINE").ok()
+    let path = std::env::var("BENCH_BASELINE").ok()?;
+    assert!(
+        !path.is_empty(),
+        "BENCH_BASELINE is empty. Did its build fail?"
+    );
+    Some(path)
 }
 
 /// The results of one measurement, round by round.
