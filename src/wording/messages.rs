@@ -1,6 +1,7 @@
 //! What staff can do about messages that need attention.
 
-use crate::base::text::language::Language;
+use super::reasons;
+use crate::base::text::language::{Language, say};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::ReasonCode;
@@ -128,24 +129,45 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
     language.say(english, korean)
 }
 
+/// Why `count` of `total` undelivered messages have failed, in sentences with a trailing space.
+pub(crate) fn account_causes(
+    language: Language,
+    causes: &[ReasonCode],
+    count: u32,
+    total: u32,
+) -> String {
+    let mut text = String::new();
+    if count != total {
+        text += &say!(
+            language,
+            "{count} of them failed because of the account. ",
+            "이 중 {count}건은 업체 계정 문제입니다. "
+        );
+    }
+    for cause in causes {
+        let why = match cause {
+            // It may have been topped up since.
+            ReasonCode::NoBalance => language.say(
+                "The vendor account’s balance was too low",
+                "발송 당시 업체 계정의 잔액이 부족했습니다",
+            ),
+            _ => reasons::explain_code(language, *cause),
+        };
+        text += &format!("{why}. ");
+    }
+    text
+}
+
 /// What to do about messages that were undelivered because of the account.
-pub(crate) fn send_all_again(language: Language, cause: ReasonCode) -> &'static str {
-    if cause == ReasonCode::NoBalance {
+pub(crate) fn send_all_again(language: Language, causes: &[ReasonCode]) -> &'static str {
+    if causes == [ReasonCode::NoBalance] {
         return language.say(
-            "A top-up does not send them again. Once the account is topped up, choose “Send all again” on the home page.",
-            "충전해도 자동으로 다시 발송되지 않습니다. 충전한 뒤 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요.",
+            "A top-up does not send them again. Once the account is topped up, choose “Send all again” on the home page. If messages remain, or that is not offered, open each one.",
+            "충전해도 자동으로 다시 발송되지 않습니다. 충전한 뒤 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요. 버튼이 없거나 메시지가 남으면 하나씩 열어 확인해 주세요.",
         );
     }
     language.say(
-        "They are not sent again automatically. Contact your administrator. Once the cause is fixed, choose “Send all again” on the home page.",
-        "자동으로 다시 발송되지 않습니다. 서버 담당자에게 알리고, 원인이 해결되면 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요.",
-    )
-}
-
-/// Follows [`send_all_again`] if further messages have other causes. It has a leading space.
-pub(crate) fn open_the_others(language: Language) -> &'static str {
-    language.say(
-        " Open the others to see why they failed.",
-        " 나머지는 메시지를 열어 사유를 확인해 주세요.",
+        "They are not sent again automatically. Contact your administrator. Once the cause is fixed, choose “Send all again” on the home page. If messages remain, or that is not offered, open each one.",
+        "자동으로 다시 발송되지 않습니다. 서버 담당자에게 알리고, 원인이 해결되면 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요. 버튼이 없거나 메시지가 남으면 하나씩 열어 확인해 주세요.",
     )
 }

@@ -104,8 +104,8 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             ),
             say!(
                 language,
-                "Top up the account. Only waiting messages then go automatically. If some were not delivered, choose “Send all again” on the home page. This warning ends once a message gets through.",
-                "잔액을 충전해 주세요. 충전해도 대기 중인 메시지만 자동으로 발송되니, 미도착 메시지가 있으면 홈 화면에서 ‘모두 다시 보내기’를 눌러 주세요. 이 경고는 메시지가 정상적으로 나가면 사라집니다."
+                "Top up the account. Only waiting messages then go automatically. If some were not delivered, choose “Send all again” on the home page, or open each one. This warning ends once a message gets through.",
+                "잔액을 충전해 주세요. 충전해도 대기 중인 메시지만 자동으로 발송되니, 미도착 메시지가 있으면 홈 화면에서 ‘모두 다시 보내기’를 누르거나 하나씩 열어 확인해 주세요. 이 경고는 메시지가 정상적으로 나가면 사라집니다."
             ),
         ),
         AccountTrouble => ask_admin(say!(
@@ -424,8 +424,8 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             ),
             say!(
                 language,
-                "Some messages were delayed or have expired.",
-                "일부 메시지가 늦어졌거나 발송 기한이 지났습니다."
+                "Some messages were delayed, have expired or were not delivered.",
+                "일부 메시지가 늦어졌거나, 발송 기한이 지났거나, 도착하지 않았습니다."
             ),
         ),
         BackupMissing => ask_admin(say!(
@@ -557,7 +557,9 @@ mod tests {
                 let Explanation { title, advice } = explain(Language::Ko, &problem(*kind, code));
                 texts.push(format!("{title}. {advice}"));
             }
-            texts.extend(code.map(|code| messages::send_all_again(Language::Ko, code).to_owned()));
+            texts.extend(
+                code.map(|code| messages::send_all_again(Language::Ko, &[code]).to_owned()),
+            );
             for trouble in [Unknown, Held, Parked, Rejected, Undelivered, Expired] {
                 texts.push(messages::advice(Language::Ko, trouble, code).to_owned());
             }

@@ -104,6 +104,8 @@ fn what_an_empty_balance_has_lost_is_sent_again_once() {
     agent.stop();
 
     // The backup knows nothing of the copies.
+    std::fs::remove_dir_all(world.path("state/inbox")).expect("lost");
+    std::fs::create_dir(world.path("state/inbox")).expect("created");
     world.exits(0, &["restore", backup]);
     let agent = world.start();
     world.exits(0, &["adopt", "--yes"]);
@@ -114,11 +116,7 @@ fn what_an_empty_balance_has_lost_is_sent_again_once() {
     });
     agent.stop();
 
-    assert!(
-        world
-            .rows("inbox", copies)
-            .lines()
-            .all(|id| sent.contains(id))
-    );
+    assert_eq!(world.rows("inbox", copies), sent);
+    assert_eq!(world.count("HELD") as usize, CUSTOMERS - 1);
     assert!(sent.lines().all(|id| world.requests(id) == 1));
 }

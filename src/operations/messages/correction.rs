@@ -58,6 +58,11 @@ impl Part {
             return Ok(None);
         };
 
+        Ok(Some(Self::between(&original, record, region)))
+    }
+
+    /// The parts in which two versions differ. Both must still have their content.
+    pub(crate) fn between(original: &Record, record: &Record, region: Region) -> Vec<Self> {
         let now_ms = clock::wall_ms();
         let number = |Message { recipient, .. }: &Message| {
             recipient::for_sending(recipient, region).unwrap_or_else(|| recipient.clone())
@@ -87,7 +92,7 @@ impl Part {
             (Self::Kind, old.kind != new.kind),
         ];
         let differing = parts.into_iter().filter(|(_, differs)| *differs);
-        Ok(Some(differing.map(|(part, _)| part).collect()))
+        differing.map(|(part, _)| part).collect()
     }
 
     /// Its name in English and in Korean.

@@ -112,14 +112,10 @@ pub(super) fn group(group: &Explained, destination: Option<&str>) -> String {
     }
     text += ": ";
 
-    if let Some((cause, count)) = group.reported.of_account() {
-        let why = reasons::explain_code(Ko, cause);
-        let advice = messages::send_all_again(Ko, cause);
-        if count == group.trouble.count {
-            return format!("{text}{why}. {advice}");
-        }
-        let others = messages::open_the_others(Ko);
-        return format!("{text}이 중 {count}건은 업체 계정 문제입니다. {why}. {advice}{others}");
+    let account = &group.reported.of_account;
+    if account.count > 0 {
+        text += &messages::account_causes(Ko, &account.causes, account.count, group.trouble.count);
+        return text + messages::send_all_again(Ko, &account.causes);
     }
 
     let code = group.reported.common(group.trouble.count).or(group.code);
@@ -186,6 +182,10 @@ pub(super) fn outage(problem: &Problem, summary: &Summary, zone: &TimeZone) -> S
     let mut text = format!("{from}부터 {until}까지 {whose}{title}.");
     if !figures.is_empty() {
         text += &format!(" 영향을 받은 메시지: {}.", figures.join(", "));
+    }
+
+    if counts.undelivered > 0 && counts.undelivered_open == 0 {
+        text += " 미도착 메시지는 이미 다시 보냈거나 처리했습니다.";
     }
 
     let has_trouble = counts.need_attention() > 0;

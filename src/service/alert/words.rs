@@ -256,14 +256,15 @@ fn reported_causes(group: &Explained) -> String {
         text += &format!(" {meaning} ({}).", code.as_str());
     }
 
-    if let Some((cause, _)) = group.reported.of_account() {
-        let fix = if cause == ReasonCode::NoBalance {
+    let account = &group.reported.of_account;
+    if account.count > 0 {
+        let fix = if account.causes == [ReasonCode::NoBalance] {
             "Top up"
         } else {
             "Fix"
         };
         text += &format!(
-            " Undelivered messages are not sent again automatically. {fix} the account, then use `resend`, or “Send all again” on the home page."
+            " Undelivered messages are not sent again automatically. {fix} the account, then use “Send all again” on the home page, or `resend ID` for each."
         );
     }
     text

@@ -59,7 +59,7 @@ impl OutageTracker {
             return self.recount(inbox, dispatcher, now.ms);
         };
         if now.trusted && is_dealt_with(&outage, settings, &rows, inbox, now.ms)? {
-            self.sum_up(outage, inbox, dispatcher)?;
+            self.sum_up(outage, inbox, dispatcher, now.ms)?;
         }
         Ok(())
     }
@@ -70,9 +70,10 @@ impl OutageTracker {
         outage: Outage,
         inbox: &Connection,
         dispatcher: &ToDispatcher,
+        now_ms: i64,
     ) -> rusqlite::Result<()> {
         let summary = Summary {
-            counts: outage.count(inbox)?,
+            counts: outage.count(inbox, now_ms)?,
             outage,
         };
         let matters = summary.counts != Counts::default()
@@ -89,7 +90,7 @@ impl OutageTracker {
         Ok(())
     }
 
-    /// Updates the last summary, if some of its messages were still waiting.
+    /// Updates the last summary, if some of its messages were still waiting to be sent or resent.
     fn recount(
         &mut self,
         inbox: &Connection,
@@ -100,12 +101,14 @@ impl OutageTracker {
             return Ok(());
         }
         let recent = Summary::recent(inbox, now_ms)?;
-        let Some(old) = recent.filter(|summary| summary.counts.waiting > 0) else {
+        let can_change =
+            |summary: &Summary| summary.counts.waiting + summary.counts.undelivered_open > 0;
+        let Some(old) = recent.filter(can_change) else {
             return Ok(());
         };
 
         let new = Summary {
-            counts: old.outage.count(inbox)?,
+            counts: old.outage.count(inbox, now_ms)?,
             outage: old.outage.clone(),
         };
         // A message in flight is in none of the counts.
@@ -247,6 +250,9 @@ impl Survey<'_> {
                 "Undelivered messages go again only with `resend`. See `onceward queue --trouble`"
             }
             (0, 1..) => "See `onceward queue --state EXPIRED,HELD,ERROR`",
+            (0, 0) if undelivered > 0 => {
+                "The undelivered ones have been resent or handled. No action is needed"
+            }
             (0, 0) => "No action is needed",
         };
         let command = match (waiting, need_attention) {

@@ -3,11 +3,11 @@
 
 use super::Visit;
 use super::problems::Card;
-use super::words::say;
 use crate::model::problem::{Problem, ProblemKind};
+use crate::model::reason::ReasonCode;
 use crate::operations::{Filter, Refusal, Selection};
 use crate::store::inbox::queries::attention;
-use crate::wording::{messages, reasons};
+use crate::wording::messages;
 
 /// Selects only these messages, because the others would fail again.
 const RESEND_URL: &str = "/resend?problem=UNDELIVERED&account=1";
@@ -19,21 +19,23 @@ impl Visit<'_> {
         problem: &Problem,
         card: &mut Card,
     ) -> Result<(), Refusal> {
-        use ProblemKind::{AccountTrouble, Undelivered};
-        if !matches!(problem.kind, AccountTrouble | Undelivered) {
+        // Staff cannot mend other trouble with an account, so its card only refers them on.
+        let is_out_of_credit = problem.kind == ProblemKind::AccountTrouble
+            && problem.reason_code == Some(ReasonCode::NoBalance);
+        if problem.kind != ProblemKind::Undelivered && !is_out_of_credit {
             return Ok(());
         }
 
         let words = self.words;
         let destination = problem.destination();
-        let causes =
+        let failures =
             attention::account_failures(&*self.operator.read()?, destination, words.now_ms)?;
-        let Some((cause, count)) = causes.of_account() else {
+        if failures.count == 0 {
             return Ok(());
-        };
+        }
         card.resend = self.resend_url(destination)?;
 
-        if problem.kind == AccountTrouble {
+        if is_out_of_credit {
             // Its link leads to the waiting messages.
             if self.overview.total.waiting == 0 {
                 card.link = None;
@@ -41,27 +43,14 @@ impl Visit<'_> {
             return Ok(());
         }
 
-        let why = reasons::explain_code(words.language(), cause);
-        let has_others = problem.count != Some(count);
-        let mut advice = if has_others {
-            say!(
-                words,
-                "{count} of them: {why}. ",
-                "이 중 {count}건: {why}. "
-            )
-        } else {
-            format!("{why}. ")
+        let total = problem.count.unwrap_or(0);
+        let why =
+            messages::account_causes(words.language(), &failures.causes, failures.count, total);
+        let remedy = match card.resend {
+            Some(_) => messages::send_all_again(words.language(), &failures.causes),
+            None => &card.advice,
         };
-
-        if card.resend.is_none() {
-            advice += &card.advice;
-        } else {
-            advice += messages::send_all_again(words.language(), cause);
-            if has_others {
-                advice += messages::open_the_others(words.language());
-            }
-        }
-        card.advice = advice;
+        card.advice = why + remedy;
         Ok(())
     }
 

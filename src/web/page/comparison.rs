@@ -8,9 +8,11 @@ use serde::Serialize;
 use similar::{Algorithm, DiffTag};
 
 use super::Visit;
+use super::conflict::is_conflict;
 use super::story::text_in;
 use crate::model::message::Class;
 use crate::operations::Refusal;
+use crate::operations::messages::correction::Part;
 use crate::operations::messages::show::{Details, Story};
 
 /// After this time, a comparison marks more than it has to.
@@ -25,7 +27,12 @@ struct Run {
 
 impl Visit<'_> {
     /// The values of `versions.html`. It has texts only if the stories have revealed them.
-    pub(super) fn compare(&self, original: &Story, correction: &Story) -> Result<Value, Refusal> {
+    pub(super) fn compare(
+        &self,
+        original: &Story,
+        correction: &Story,
+        parts: &[Part],
+    ) -> Result<Value, Refusal> {
         let details = [&original.details, &correction.details];
         let texts = details.map(|details| self.customer_text(details));
         let payloads = details.map(payload);
@@ -44,7 +51,7 @@ impl Visit<'_> {
         Ok(context! {
             original => self.describe_version(original, old)?,
             correction => self.describe_version(correction, new)?,
-            parts => Serde(correction.details.differs.as_deref().unwrap_or_default()),
+            parts => Serde(parts),
         })
     }
 
@@ -59,6 +66,7 @@ impl Visit<'_> {
             kind => self.words.kind(message),
             time => self.words.day_at(self.send_time(message)?),
             is_advertising => message.class == Class::Advertising.as_str(),
+            is_correction => is_conflict(message),
             is_wiped => story.details.wiped,
             text => Serde(text),
         })

@@ -9,7 +9,7 @@ use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient;
-use crate::operations::messages::correction::Caution;
+use crate::operations::messages::correction::{Caution, Part};
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
 use crate::operations::messages::show::Story;
@@ -43,15 +43,32 @@ impl Visit<'_> {
         }
 
         let original = self.original(message, privacy)?;
-        let warning = self.conflict_warning(original.as_ref().map(|story| &story.message));
+        let mut warning = self.conflict_warning(original.as_ref().map(|story| &story.message));
         let can_replace = story.you_can.iter().any(Choice::replaces);
         let other_number = match &original {
             Some(original) => self.number_warning(message, &original.message)?,
             None => None,
         };
-        let versions = original
-            .map(|original| self.compare(&original, story))
-            .transpose()?;
+
+        // Once another correction has taken the original's place, the choice is between the two.
+        let original_waits = original
+            .as_ref()
+            .is_some_and(|story| story.message.status == Status::Pending);
+        let mut versions = None;
+        if !original_waits {
+            versions = self.compare_with_released(story, privacy)?;
+        }
+        if versions.is_some() {
+            warning = self.words.say(
+                "Another version was already chosen. If you send this one too, the customer can get both.",
+                "이미 다른 버전을 보내기로 했습니다. 이 메시지도 보내면 고객이 둘 다 받을 수 있습니다.",
+            );
+        } else if let Some(original) = &original {
+            let parts = story.details.differs.as_deref().unwrap_or_default();
+            versions = Some(self.compare(original, story, parts)?);
+        }
+
+        let newer_url = self.newer_correction_url(message)?;
         let cautions = self.cautions(message)?;
         let parts = story.details.differs.iter().flatten().map(|part| {
             let (english, korean) = part.names();
@@ -60,8 +77,54 @@ impl Visit<'_> {
         let differs = Vec::from_iter(parts).join(", ");
         let other_version = self.other_version(message)?;
         Ok(Some(
-            context! { warning, can_replace, other_number, differs, cautions, versions, other_version },
+            context! { warning, can_replace, other_number, differs, cautions, versions, newer_url, other_version },
         ))
+    }
+
+    /// Compares a correction with another that the customer may get, if there is one.
+    fn compare_with_released(
+        &self,
+        story: &Story,
+        privacy: Privacy,
+    ) -> Result<Option<Value>, Refusal> {
+        let Some(record) = self.record_of(&story.message)? else {
+            return Ok(None);
+        };
+        let Some(other) = versions::correction_gone(&*self.operator.read()?, &record)? else {
+            return Ok(None);
+        };
+
+        let parts = if other.wiped || record.wiped {
+            Vec::new()
+        } else {
+            Part::between(&other, &record, self.operator.settings.agent.region)
+        };
+        let other = self.run(&Show {
+            message: other.message.message_id.to_string(),
+            source: None,
+            reveal: privacy == Privacy::Revealed,
+        })?;
+        self.compare(&other, story, &parts).map(Some)
+    }
+
+    /// The newest held correction that came after this one. A replacement would cancel it.
+    fn newer_correction_url(&self, message: &Summary) -> Result<Option<String>, Refusal> {
+        let Some(record) = self.record_of(message)? else {
+            return Ok(None);
+        };
+
+        let later = event_group::later_versions(&*self.operator.read()?, &record)?;
+        let newest = later.into_iter().rfind(Record::is_held_conflict);
+        Ok(newest.map(|one| self.message_url(one.message.message_id.as_str())))
+    }
+
+    /// `None` unless the message is in this agent's inbox.
+    fn record_of(&self, message: &Summary) -> Result<Option<Record>, Refusal> {
+        let reader = self.operator.read()?;
+        match self.operator.find(&reader, &message.message_id, None)? {
+            Found::Taken(record) => Ok(Some(record)),
+            _ => Ok(None),
+        }
     }
 
     /// A link to another correction of the key that the customer may get. For an original without

@@ -59,13 +59,14 @@ fn the_alerts_and_the_home_page_lead_to_sending_again() {
     fail(world, &["0001", "0002"]);
     world.write("works", "");
 
-    for part in ["[긴급]", "미도착 2건"] {
+    for part in ["[긴급]", "미도착 2건("] {
         let text = alert(world, part);
-        assert!(text.contains("잔액이 부족합니다"), "{text}");
+        assert!(text.contains("잔액이 부족"), "{text}");
         assert!(text.contains("‘모두 다시 보내기’"), "{text}");
     }
     for cause in ["has run out of credit", "insufficient funds (NO_BALANCE)"] {
         world.hurry(cause, || {
+            world.skip(Duration::from_secs(4));
             let log = page.agent.log();
             log.lines()
                 .any(|line| line.contains(cause) && line.contains("Send all again"))
@@ -79,7 +80,7 @@ fn the_alerts_and_the_home_page_lead_to_sending_again() {
     );
     let undelivered = card(&page, "UNDELIVERED");
     assert!(
-        undelivered.contains(RESEND) && undelivered.contains("balance is too low"),
+        undelivered.contains(RESEND) && undelivered.contains("balance was too low"),
         "{undelivered}"
     );
     assert!(korean(&browser, RESEND).contains("메시지 2건을 다시 보낼까요?"));
@@ -91,7 +92,10 @@ fn the_alerts_and_the_home_page_lead_to_sending_again() {
 
     let summary = alert(world, "재개되었습니다");
     assert!(summary.contains("미도착 2건"), "{summary}");
-    assert!(summary.contains("따로 조치할 일은 없습니다"), "{summary}");
+    assert!(
+        summary.contains("처리했습니다. 따로 조치할 일은 없습니다"),
+        "{summary}"
+    );
     assert!(!browser.get("/").contains("resend"));
 }
 
@@ -115,7 +119,11 @@ fn other_failures_are_not_sent_again_and_the_summary_recalls_what_is_left() {
         summary.contains("미도착 1건") && summary.contains("‘확인 필요’"),
         "{summary}"
     );
-    assert!(world.command(&["status"]).text().contains("1 undelivered"));
+    let status = world.command(&["status", "--json"]).text();
+    assert!(
+        status.contains("1 undelivered") && status.contains("go again only"),
+        "{status}"
+    );
 
     let undelivered = card(&page, "UNDELIVERED");
     assert!(
@@ -125,6 +133,13 @@ fn other_failures_are_not_sent_again_and_the_summary_recalls_what_is_left() {
     browser.post(RESEND, "as_of=1000000");
     let copies = "SELECT parent FROM inbox WHERE role = 'COPY'";
     assert_eq!(world.rows("inbox", copies), "2:0001");
+    world.hurry("the summary stops asking for a resend", || {
+        world.skip(Duration::from_secs(300));
+        !world
+            .command(&["status", "--json"])
+            .text()
+            .contains("go again only")
+    });
 }
 
 #[test]
@@ -143,4 +158,28 @@ fn send_all_again_covers_only_the_week_that_a_problem_lists() {
         let asked = text(&browser.get(&format!("/resend?{query}")));
         assert!(asked.contains(question), "{asked}");
     }
+}
+
+#[test]
+fn a_copy_that_went_before_the_top_up_is_offered_on_its_own_page() {
+    let page = branch();
+    let world = &page.world;
+    let browser = page.log_in(&[]);
+    fail(world, &["0001"]);
+    browser.post(RESEND, "as_of=1000000");
+    pass_time_until(world, "UNDELIVERED", 2);
+
+    let undelivered = card(&page, "UNDELIVERED");
+    assert!(
+        undelivered.contains("balance was too low. Open the message"),
+        "{undelivered}"
+    );
+    assert!(!undelivered.contains("Send all again"), "{undelivered}");
+
+    let copy = world.rows("inbox", "SELECT message_id FROM inbox WHERE role = 'COPY'");
+    assert!(
+        browser
+            .get(&format!("/message?id={copy}"))
+            .contains(">Send again<")
+    );
 }

@@ -303,3 +303,44 @@ fn a_phone_shows_both_versions_above_the_buttons() {
         assert_eq!(faults(&browser, "cancel correction"), [""; 0]);
     }
 }
+
+#[test]
+fn a_third_version_is_compared_with_the_one_that_will_go() {
+    let page = Page::with(|world| drop(world.exits(0, &["pause"])));
+    let world = &page.world;
+    let browser = page.log_in(&[]);
+    let queue = |hour: u32| {
+        let payload = format!(r#"'{{"text":"At {hour}"}}'"#);
+        world.insert_with("VISIT:7", &[("payload", &payload)]);
+        let sql = format!("SELECT message_id FROM inbox WHERE payload = {payload}");
+        wait("it is ingested", || !world.rows("inbox", &sql).is_empty());
+        world.rows("inbox", &sql)
+    };
+
+    let [_, second, third] = [14, 15, 16].map(queue);
+    for path in ["/message", "/replace"] {
+        let names_newer = |id| {
+            browser
+                .get(&format!("{path}?id={id}"))
+                .contains("A newer correction")
+        };
+        assert_eq!([&second, &third].map(names_newer), [true, false]);
+    }
+
+    browser.post("/replace", &format!("id={third}"));
+    let fourth = queue(17);
+    let html = browser.post("/message", &format!("id={fourth}")).body;
+    for part in [
+        "The other version: Waiting",
+        "<mark>16</mark>",
+        "<mark>17</mark>",
+        "can get both",
+    ] {
+        assert!(html.contains(part), "{part}: {html}");
+    }
+    assert!(
+        browser
+            .get(&format!("/release?id={fourth}"))
+            .contains("can get both")
+    );
+}

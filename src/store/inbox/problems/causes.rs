@@ -16,8 +16,14 @@ pub(in crate::store::inbox) const REPORTED_CAUSE: &str = "(SELECT text FROM repo
 #[derive(Default)]
 pub(crate) struct ReportedCauses {
     pub(crate) all: Vec<(ReasonCode, u32)>,
-    /// Those of `all` whose reports blame the account.
-    of_account: Vec<ReasonCode>,
+    pub(crate) of_account: AccountFailures,
+}
+
+/// The messages whose reports blame the account.
+#[derive(Default)]
+pub(crate) struct AccountFailures {
+    pub(crate) count: u32,
+    pub(crate) causes: Vec<ReasonCode>,
 }
 
 impl ReportedCauses {
@@ -29,8 +35,8 @@ impl ReportedCauses {
             None => self.all.push((code, 1)),
         }
 
-        if blames_account && !self.of_account.contains(&code) {
-            self.of_account.push(code);
+        if blames_account {
+            self.of_account.add(code);
         }
     }
 
@@ -41,11 +47,13 @@ impl ReportedCauses {
             _ => None,
         }
     }
+}
 
-    /// The most frequent cause that lies in the account, with its number of messages.
-    pub(crate) fn of_account(&self) -> Option<(ReasonCode, u32)> {
-        let all = self.all.iter().copied();
-        all.filter(|(code, _)| self.of_account.contains(code))
-            .max_by_key(|(_, count)| *count)
+impl AccountFailures {
+    pub(in crate::store::inbox) fn add(&mut self, cause: ReasonCode) {
+        self.count += 1;
+        if !self.causes.contains(&cause) {
+            self.causes.push(cause);
+        }
     }
 }

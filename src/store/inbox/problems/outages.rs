@@ -8,7 +8,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::causes::ACCOUNT_IS_BLAMED;
-use crate::base::clock;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::inspection::last_seen_ms;
 use crate::store::inbox::queries::views::troubled_messages;
@@ -20,9 +19,9 @@ const SUMMARY_LASTS_MS: i64 = 86_400_000;
 const DOWNTIME_MIN_MS: i64 = 150_000;
 /// A message counts as sent late if its request began this long after it was meant to go.
 const LATE_MS: i64 = 60_000;
-/// How long before an outage an unknown outcome still counts towards it. Requests that get no
+/// How long before an outage a failure still counts towards it. Requests that get no
 /// response end before their destination closes, and this is the longest timeout.
-const UNKNOWN_BEFORE_MS: i64 = 300_000;
+const ONSET_MS: i64 = 300_000;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Outage {
@@ -73,7 +72,7 @@ impl Outage {
 
     /// Counts what has become of the outage's messages. This reads every message that has ended
     /// since the outage began, so keep it out of the dispatcher.
-    pub(crate) fn count(&self, inbox: &Connection) -> Result<Counts> {
+    pub(crate) fn count(&self, inbox: &Connection, now_ms: i64) -> Result<Counts> {
         let in_status = |table: &str, status: &str| {
             format!(
                 "SELECT count(*) FROM {table} WHERE status = '{status}' AND max(created_at_ms, not_before_ms) <= ?2"
@@ -85,7 +84,7 @@ impl Outage {
             "{} AND delivery = 'UNDELIVERED' AND updated_at_ms >= ?1 - ?4 AND ({ACCOUNT_IS_BLAMED} OR {was_late})",
             in_status("inbox INDEXED BY inbox_undelivered", "SENT")
         );
-        let troubled = troubled_messages(inbox, clock::wall_ms())?;
+        let troubled = troubled_messages(inbox, now_ms)?;
 
         let sql = format!(
             "SELECT ({} AND updated_at_ms >= ?1 AND delivery IS NOT 'UNDELIVERED' AND {was_late}) AS sent_late,
@@ -100,7 +99,7 @@ impl Outage {
             in_status("inbox", "PENDING"),
         );
 
-        let values = params![self.began_ms, self.ended_ms, LATE_MS, UNKNOWN_BEFORE_MS];
+        let values = params![self.began_ms, self.ended_ms, LATE_MS, ONSET_MS];
         inbox.query_row(
             &sql,
             values,

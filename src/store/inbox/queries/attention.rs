@@ -4,9 +4,10 @@ use rusqlite::{Connection, Result};
 
 use super::views::troubled_messages;
 use crate::model::problem::ProblemKind;
+use crate::model::reason::Reason;
 use crate::store::db::Lossy;
 use crate::store::inbox::formats;
-use crate::store::inbox::problems::causes::{ACCOUNT_IS_BLAMED, REPORTED_CAUSE, ReportedCauses};
+use crate::store::inbox::problems::causes::{ACCOUNT_IS_BLAMED, AccountFailures, REPORTED_CAUSE};
 
 /// One problem of one message.
 #[derive(Clone, Copy)]
@@ -87,13 +88,12 @@ pub(crate) fn still_current(
         .collect()
 }
 
-/// The causes of the undelivered messages whose reports blame the account, at one destination or
-/// at all.
+/// The undelivered messages whose reports blame the account, at one destination or at all.
 pub(crate) fn account_failures(
     inbox: &Connection,
     destination: Option<&str>,
     now_ms: i64,
-) -> Result<ReportedCauses> {
+) -> Result<AccountFailures> {
     let sql = format!(
         "SELECT coalesce({REPORTED_CAUSE}, '') FROM (SELECT id FROM ({}) WHERE problem = 'UNDELIVERED' LIMIT {}) CROSS JOIN inbox USING (id)
           WHERE destination = coalesce(?1, destination) AND {ACCOUNT_IS_BLAMED}",
@@ -103,10 +103,10 @@ pub(crate) fn account_failures(
     let mut statement = formats::prepare(inbox, &sql)?;
     let mut rows = statement.query([destination])?;
 
-    let mut causes = ReportedCauses::default();
+    let mut failures = AccountFailures::default();
     while let Some(row) = rows.next()? {
         let stored: String = row.lossy(0)?;
-        causes.add(&stored, true);
+        failures.add(Reason::parse(&stored).code);
     }
-    Ok(causes)
+    Ok(failures)
 }

@@ -85,7 +85,7 @@ pub(crate) struct Selection {
     pub(crate) is_listing: bool,
 }
 
-/// The conditions that select exactly the messages behind a figure of the report. A request omits
+/// The conditions that select exactly the messages behind a figure on the page. A request omits
 /// an empty refinement, which an agent of an earlier release would refuse.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
