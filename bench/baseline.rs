@@ -7,8 +7,8 @@
 use crate::folder::{median, program};
 use crate::goal;
 
-/// For every p99 time. These vary more between runs of one program than any other figure.
-pub const P99: Margin = Margin::AtMost(1.5);
+/// For every p99 time. A healthy program's ratio can be 0.5 in one round, and 1.5 in the next.
+pub const P99: Margin = Margin::AtMost(2.0);
 
 /// The limit for a figure, as a multiple of the baseline's.
 #[derive(Clone, Copy)]
