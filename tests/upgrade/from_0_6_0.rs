@@ -24,7 +24,11 @@ fn every_row_survives_and_only_the_waiting_messages_are_sent() {
 }
 
 pub fn send_the_waiting_messages(release: &str) {
-    let world = world_with_mirror(release);
+    send_these_too(world_with_mirror(release), &[]);
+}
+
+/// The same for a fixture in which more messages wait.
+pub fn send_these_too(world: World, more: &[&str]) {
     let contents = || {
         [
             "SELECT message_id, status, reason, payload, not_before_ms FROM inbox WHERE message_id NOT GLOB '*new' ORDER BY id",
@@ -52,7 +56,8 @@ pub fn send_the_waiting_messages(release: &str) {
         &id_of(&world, "dedup_key = 'job-pending'"),
         &id_of(&world, "recipient = '01000000007'"),
     ];
-    for id in waiting {
+    let waiting = [&waiting, more].concat();
+    for id in &waiting {
         world.ends(id, "SENT", 1);
     }
     agent.stop();

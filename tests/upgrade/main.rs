@@ -26,6 +26,7 @@ mod from_0_5_0;
 mod from_0_6_0;
 mod from_0_7_0;
 mod from_0_8_0;
+mod from_0_9_0;
 mod interrupted;
 mod messages;
 mod own_files;
