@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use jiff::tz::TimeZone;
+
 use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
@@ -58,12 +60,13 @@ pub fn run(
         assume_sent: args.assume_sent,
         note,
     };
-    let done = Context::load(settings)?.ask(&request)?;
+    let context = Context::load(settings)?;
+    let done = context.ask(&request)?;
 
     if args.json {
         print::json(&done)?;
     } else {
-        print_matches(&done);
+        print_matches(&done, &context.settings.agent.timezone);
         print_summary(&done);
     }
 
@@ -78,7 +81,7 @@ pub fn run(
     Ok(())
 }
 
-fn print_matches(done: &Settlements) {
+fn print_matches(done: &Settlements, zone: &TimeZone) {
     let rows = done.matches.iter().map(|one| {
         let finding = match one.finding {
             Finding::Sent => "SENT",
@@ -92,11 +95,26 @@ fn print_matches(done: &Settlements) {
             finding.to_owned(),
             one.row.clone(),
             one.result.clone(),
+            one.dedup_key.clone(),
+            one.send_at_ms
+                .map(|ms| print::time(ms, zone))
+                .unwrap_or_default(),
         ]
     });
 
     if !done.matches.is_empty() {
-        print::table(&["MESSAGE", "TO", "FINDING", "ROW", "RESULT"], rows);
+        print::table(
+            &[
+                "MESSAGE",
+                "TO",
+                "FINDING",
+                "ROW",
+                "RESULT",
+                "KEY",
+                "SEND TIME",
+            ],
+            rows,
+        );
     }
 }
 
@@ -117,7 +135,7 @@ fn print_summary(done: &Settlements) {
 
     if proposed > 0 {
         errln!(
-            "A proposed match is based on the phone number, not the ID. Check the row, then run `onceward settle ID --sent` or `--failed`. A release would send it again."
+            "A proposed match is based on the phone number, not the ID. Check the row against the key and the send time. If it is that message, run `onceward settle ID --sent` or `--failed`, because a release would send it again. Otherwise, do not settle it."
         );
     }
     if done.mangled_ids > 0 {

@@ -10,16 +10,13 @@ use rusqlite::Connection;
 
 use super::SettleFromList;
 use super::columns::{Columns, Role, Verdict, is_count, is_mangled, is_no_fallback, times_ms};
+use super::explained::{Taken, is_within, was_due};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::recipient;
 use crate::model::reports::Delivery;
 use crate::spreadsheet::table::{Row, Sheet};
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
-
-/// How far a row's time may be from a message's requests, to allow for the vendor's queue and
-/// clock.
-const TOLERANCE_MS: i64 = 10 * 60_000;
 
 /// What one row says about a message.
 pub(super) struct Evidence {
@@ -30,6 +27,15 @@ pub(super) struct Evidence {
     pub result: String,
 }
 
+/// A row without a known id, to the number of a scheduled message.
+struct TimedRow {
+    times: Vec<i64>,
+    /// The unsettled messages to its number.
+    addressed: Vec<usize>,
+    /// What it would say about those that were not due at its time.
+    early: Vec<(usize, Evidence)>,
+}
+
 pub(super) struct Matcher<'a> {
     request: &'a SettleFromList,
     settings: &'a Settings,
@@ -37,6 +43,8 @@ pub(super) struct Matcher<'a> {
     messages: &'a [Unsettled],
     by_id: HashMap<&'a str, usize>,
     by_recipient: HashMap<String, Vec<usize>>,
+    timed_rows: Vec<TimedRow>,
+    taken: Taken,
     /// The strongest evidence, by index into `messages`.
     pub found: BTreeMap<usize, Evidence>,
     pub rows: u32,
@@ -69,6 +77,8 @@ impl<'a> Matcher<'a> {
             messages,
             by_id,
             by_recipient,
+            timed_rows: Vec::new(),
+            taken: Taken::default(),
             found: BTreeMap::new(),
             rows: 0,
             mangled_ids: 0,
@@ -82,38 +92,113 @@ impl<'a> Matcher<'a> {
             self.rows += 1;
             self.mangled_ids += u32::from(!mangled.is_empty());
 
+            self.taken
+                .listed_ids
+                .extend(ids.iter().map(|id| (*id).to_owned()));
+
             let identified = self.identified(&row, columns, &ids)?;
-            let by_id = !identified.is_empty();
-            let matches = if by_id {
-                identified
-            } else {
-                self.resembling(&row, columns, &ids)?
-            };
-
-            for index in matches {
-                let verdict = self.verdict(&row, columns, &self.messages[index]);
-                let is_stronger = self
-                    .found
-                    .get(&index)
-                    .is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict));
-                if !is_stronger {
-                    continue;
-                }
-
-                let cells = [Role::Result, Role::Fallback]
-                    .map(|role| columns.cells(&row, role))
-                    .concat();
-                let place = format!("{}!{}", sheet.name, row.number);
+            if identified.is_empty() {
+                self.propose(sheet, &row, columns, &ids)?;
+            }
+            for index in identified {
                 let evidence = Evidence {
-                    by_id,
-                    verdict,
-                    row: place.trim_start_matches('!').to_owned(),
-                    result: cells.join(" ").chars().take(40).collect(),
+                    by_id: true,
+                    ..self.evidence(sheet, &row, columns, index)
                 };
-                self.found.insert(index, evidence);
+                self.keep_if_stronger(index, evidence);
             }
         }
         Ok(())
+    }
+
+    /// After the last sheet: proposes the rows that no other message explains for the messages that
+    /// were not due yet.
+    pub(super) fn propose_unexplained(&mut self) -> rusqlite::Result<()> {
+        let mut rows = std::mem::take(&mut self.timed_rows);
+        rows.sort_by_key(|row| row.times.iter().min().copied());
+
+        for row in rows {
+            let addressed =
+                Vec::from_iter(row.addressed.iter().map(|index| &self.messages[*index]));
+            if self.taken.explain(self.inbox, &row.times, &addressed)? {
+                continue;
+            }
+            for (index, evidence) in row.early {
+                self.keep_if_stronger(index, evidence);
+            }
+        }
+        Ok(())
+    }
+
+    /// Proposes a row for the messages with its number that were due at its time.
+    fn propose(
+        &mut self,
+        sheet: &Sheet,
+        row: &Row<'_>,
+        columns: &Columns,
+        ids: &[&str],
+    ) -> rusqlite::Result<()> {
+        let addressed = self.resembling(row, columns, ids)?;
+        if addressed.is_empty() {
+            return Ok(());
+        }
+
+        let now = clock::local(clock::wall_ms(), &self.settings.agent.timezone);
+        let times = times_ms(row, &now);
+        let mut early = Vec::new();
+        let mut has_scheduled = false;
+
+        for &index in &addressed {
+            let message = &self.messages[index];
+            has_scheduled |= message.send_at_ms > message.earliest_ms;
+
+            // "Not in the list" would invite a resend, so a time that cannot be read rules nothing
+            // out.
+            if !times.is_empty() && !is_within(&times, message.earliest_ms..=message.latest_ms) {
+                continue;
+            }
+
+            let evidence = self.evidence(sheet, row, columns, index);
+            if times.is_empty() || was_due(message, &times) {
+                self.keep_if_stronger(index, evidence);
+            } else {
+                early.push((index, evidence));
+            }
+        }
+
+        if has_scheduled {
+            self.timed_rows.push(TimedRow {
+                times,
+                addressed,
+                early,
+            });
+        }
+        Ok(())
+    }
+
+    /// What a row says about a message whose id it lacks.
+    fn evidence(&self, sheet: &Sheet, row: &Row<'_>, columns: &Columns, index: usize) -> Evidence {
+        let cells = [Role::Result, Role::Fallback]
+            .map(|role| columns.cells(row, role))
+            .concat();
+        let place = format!("{}!{}", sheet.name, row.number);
+
+        Evidence {
+            by_id: false,
+            verdict: self.verdict(row, columns, &self.messages[index]),
+            row: place.trim_start_matches('!').to_owned(),
+            result: cells.join(" ").chars().take(40).collect(),
+        }
+    }
+
+    fn keep_if_stronger(&mut self, index: usize, evidence: Evidence) {
+        let is_stronger = self
+            .found
+            .get(&index)
+            .is_none_or(|known| (known.by_id, known.verdict) < (evidence.by_id, evidence.verdict));
+        if is_stronger {
+            self.found.insert(index, evidence);
+        }
     }
 
     /// The messages whose ids the row has.
@@ -159,7 +244,7 @@ impl<'a> Matcher<'a> {
             .collect()
     }
 
-    /// The messages with the row's number and time, unless the row is known to be another message.
+    /// The messages with the row's number, unless the row is known to be another message.
     fn resembling(
         &self,
         row: &Row<'_>,
@@ -175,7 +260,7 @@ impl<'a> Matcher<'a> {
                 .filter(|text| (9..20).contains(&text.len()))
                 .collect()
         };
-        let mut candidates = self.addressed(&cells);
+        let candidates = self.addressed(&cells);
         if candidates.is_empty() {
             return Ok(candidates);
         }
@@ -184,20 +269,6 @@ impl<'a> Matcher<'a> {
                 return Ok(Vec::new());
             }
         }
-
-        let now = clock::local(clock::wall_ms(), &self.settings.agent.timezone);
-        let times = times_ms(row, &now);
-        // "Not in the list" would invite a resend, so a time that cannot be read rules nothing out.
-        if times.is_empty() {
-            return Ok(candidates);
-        }
-
-        candidates.retain(|index| {
-            let message = &self.messages[*index];
-            times.iter().any(|ms| {
-                ms + TOLERANCE_MS >= message.earliest_ms && ms - TOLERANCE_MS <= message.latest_ms
-            })
-        });
         Ok(candidates)
     }
 

@@ -2,7 +2,7 @@
 //! causes a message to be sent.
 //!
 //! `columns.rs` finds out what the columns of each sheet mean, and `matching.rs` matches its rows
-//! to the unsettled messages.
+//! to the unsettled messages. `explained.rs` keeps a row from being proposed for a later message.
 //!
 //! # Invariants
 //!
@@ -12,6 +12,7 @@
 //!   neither as sent nor as failed. Only `assume_sent` takes a row without a known result for sent.
 
 mod columns;
+mod explained;
 mod matching;
 
 use serde::{Deserialize, Serialize};
@@ -67,6 +68,11 @@ pub(crate) struct ListMatch {
     pub row: String,
     /// The row's result cells.
     pub result: String,
+    #[serde(default)]
+    pub dedup_key: String,
+    /// The time of its request or, if none is recorded, when it is due. UTC milliseconds.
+    #[serde(default)]
+    pub send_at_ms: Option<i64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -132,6 +138,7 @@ impl Request for SettleFromList {
         for (sheet, columns) in sheets.iter().zip(&layouts) {
             matcher.read(sheet, columns)?;
         }
+        matcher.propose_unexplained()?;
         let Matcher {
             found,
             rows,
@@ -157,6 +164,8 @@ impl Request for SettleFromList {
                 finding,
                 row,
                 result,
+                dedup_key: message.dedup_key,
+                send_at_ms: Some(message.send_at_ms),
             },
         );
         let has_result_column = layouts.iter().any(|columns| columns.has(Role::Result));

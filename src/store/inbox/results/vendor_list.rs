@@ -14,6 +14,7 @@ use crate::store::inbox::{By, Fact, Move, Turn, formats};
 pub(crate) struct Unsettled {
     pub id: i64,
     pub message_id: MessageId,
+    pub dedup_key: String,
     pub vendor_ref: Option<String>,
     pub recipient: String,
     pub payload: String,
@@ -21,7 +22,20 @@ pub(crate) struct Unsettled {
     /// Its request began between these times.
     pub earliest_ms: i64,
     pub latest_ms: i64,
+    /// The time of its request or, if none is recorded, the time at which it is due.
+    pub send_at_ms: i64,
 }
+
+/// A message that the vendor has accepted, so that its history has a row for it.
+pub(crate) struct Sent {
+    pub id: i64,
+    pub message_id: MessageId,
+    pub vendor_ref: Option<String>,
+    pub send_at_ms: i64,
+}
+
+/// SQL: when the current `inbox` row was first due.
+const DUE_MS: &str = "max(created_at_ms, ifnull(not_before_ms, 0))";
 
 /// Messages in ERROR or in doubt, and those requeued from either state but not yet sent.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
@@ -29,15 +43,31 @@ pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> 
     let doubt = crate::store::inbox::doubt::cause_sql(inbox)?;
 
     formats::prepare(inbox, &format!(
-            "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
-                    coalesce({requested}, updated_at_ms) AS latest_ms
+            "SELECT id, message_id, dedup_key, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
+                    coalesce({requested}, updated_at_ms) AS latest_ms, coalesce({requested}, {DUE_MS}) AS send_at_ms
                FROM inbox WHERE id IN (
                  SELECT id FROM inbox WHERE status = 'ERROR'
                  UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {doubt} IS NOT NULL
                  UNION SELECT id FROM inbox WHERE status IN ('PENDING', 'HELD', 'PARKED') AND message_id IN (SELECT subject FROM fact WHERE kind = ?1))
               ORDER BY id"
         ))?
-        .query_map([Fact::Overruled.as_str()], |row| from_row!(row => Unsettled { id, message_id, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms }))?
+        .query_map([Fact::Overruled.as_str()], |row| from_row!(row => Unsettled { id, message_id, dedup_key, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms, send_at_ms }))?
+        .collect()
+}
+
+/// The SENT messages to the same number as this message.
+pub(crate) fn sent_to_same_number(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Sent>> {
+    let requested = requested_ms(inbox)?;
+    let sql = format!(
+        "SELECT id, message_id, vendor_ref, coalesce({requested}, {DUE_MS}) AS send_at_ms FROM inbox
+          WHERE phone = (SELECT phone FROM inbox WHERE id = ?1) AND +status = 'SENT'"
+    );
+    inbox
+        .prepare_cached(&sql)?
+        .query_map(
+            [id],
+            |row| from_row!(row => Sent { id, message_id, vendor_ref, send_at_ms }),
+        )?
         .collect()
 }
 

@@ -68,8 +68,15 @@ impl Visit<'_> {
             .sort_by_key(|one| matches!(one.finding, Finding::Sent | Finding::Failed));
         done.matches.truncate(ROWS_SHOWN);
 
+        let send_times = Vec::from_iter(
+            done.matches
+                .iter()
+                .map(|one| one.send_at_ms.map(|ms| self.words.day_at(ms))),
+        );
+
         let values = context! {
             done => Serde(&done),
+            send_times,
             sent, failed, unclear, proposed, more, fields
         };
         Ok(self.render("reconcile.html", values))
