@@ -17,6 +17,7 @@ use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
 use crate::service::agent::Agent;
 use crate::service::last_crash::Run;
 use crate::service::last_start;
+use crate::service::loss;
 use crate::web::Server;
 
 /// An agent that runs on its own threads until it is stopped or dropped. Threads can share it.
@@ -48,7 +49,12 @@ impl Embedded {
     pub fn start(settings_file: impl AsRef<Path>) -> Result<Self, Refusal> {
         let settings = Settings::load_with_secrets(settings_file.as_ref())?;
         require_owner(&settings.agent.state_dir)?;
-        Self::start_with(&Arc::new(settings))
+
+        let settings = Arc::new(settings);
+        Self::start_with(&settings).map_err(|mut refusal| {
+            loss::explain(&mut refusal.text, &settings);
+            refusal
+        })
     }
 
     pub(crate) fn start_with(settings: &Arc<Settings>) -> Result<Self, Refusal> {

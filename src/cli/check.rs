@@ -15,6 +15,7 @@ use crate::operations::health::check::Check;
 use crate::operations::health::first_contact::{
     AlimtalkTrial, BeginContact, Begun, FollowContact, Followed,
 };
+use crate::operations::health::losses;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, Show, TryAlerts};
 
@@ -119,6 +120,7 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
         Err(refusal) => all.add(Grade::Bad, "agent", refusal.text),
     }
 
+    losses::add_recovery(&mut all, &context.settings);
     print(&all, args.json)
 }
 

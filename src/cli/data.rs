@@ -7,9 +7,12 @@ use super::offsite;
 use super::print::outln;
 use super::reach::load_despite_mistakes;
 use crate::base::user;
+use crate::config::Settings;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::{backup, moving, restore, rotation};
+use crate::service::loss;
+use crate::service::offsite::ENVIRONMENT_FILE;
 use crate::service::problems::Recorder;
 
 #[derive(clap::Args)]
@@ -96,7 +99,7 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
             let (settings, _) = load_despite_mistakes(settings)?;
-            let restored = restore::run(&settings.agent.state_dir, folder)?;
+            let restored = restore::from_folder(&settings, folder)?;
             outln!("{}", restored.in_words(&settings.agent.timezone));
             settings
         }
@@ -119,4 +122,23 @@ pub fn explain_to_root(mut refusal: Refusal) -> Refusal {
         refusal.text += ". When run as root, this command switches to the owner of state_dir, who needs access to that directory and must own its files";
     }
     refusal
+}
+
+/// Adds the way back to an error about a lost database, or about the settings of a lost server.
+pub(super) fn explain_loss(refusal: &mut Refusal, settings: &Path) {
+    if refusal.kind == Kind::NotFound
+        && !settings.exists()
+        && settings.with_file_name(ENVIRONMENT_FILE).exists()
+    {
+        refusal.text += "\nIf the settings were lost, do not run `init`. The off-site copy has them: `sudo onceward restore --offsite`";
+        return;
+    }
+
+    // Root looks into the state only as its owner.
+    if loss::own_files::may_be_named_in(&refusal.text) {
+        let settings = Settings::salvage(settings);
+        if user::become_owner_of(&settings.agent.state_dir).is_ok() {
+            loss::explain(&mut refusal.text, &settings);
+        }
+    }
 }

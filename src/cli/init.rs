@@ -12,9 +12,12 @@ use crate::base::storage;
 use crate::config::{DEFAULT_PATH, Preset, Settings};
 use crate::operations::health::volumes;
 pub use crate::operations::maintenance::init::make_folder;
-use crate::operations::maintenance::init::{self, Owner, cannot};
+use crate::operations::maintenance::init::{self, Initialised, Owner, cannot};
 use crate::operations::{Kind, Refusal};
+use crate::service::loss::{Backups, LOST_OUTBOX, WRITTEN_OUTBOXES};
 use crate::store::inbox;
+use crate::store::inbox::recovery::forgotten;
+use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
 #[derive(clap::Args)]
@@ -50,18 +53,10 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     let preset = args.vendor.clone().unwrap_or_default();
     let writes_settings = !config.exists();
     if writes_settings {
-        let (state_dir, socket) = if config == Path::new(DEFAULT_PATH) {
-            (
-                "/var/lib/onceward".into(),
-                "/run/onceward/onceward.sock".into(),
-            )
-        } else {
-            (folder.join("state"), folder.join("onceward.sock"))
-        };
-        let is_new = write_new(&config, 0o644, &preset.settings(&state_dir, &socket))?;
+        let is_new = write_new(&config, 0o644, &preset.settings_for(&config))?;
         print_file(&config, is_new);
         for secret in preset.secrets.iter().map(|name| folder.join(name)) {
-            let is_new = write_new(&secret, 0o600, "change-me\n")?;
+            let is_new = write_new(&secret, 0o600, Preset::SECRET)?;
             print_file(&secret, is_new);
         }
     } else {
@@ -79,17 +74,10 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     print_file(&sqlite::own_path(state_dir), made.outbox);
     print_file(&inbox::path(state_dir), made.inbox);
 
-    if initialised.had_witness && made.inbox && made.outbox {
-        errln!(
-            "\nWarning: an agent has used {} before, and its databases are gone. Messages that it already sent could be \
-             sent again. If a disk or volume is not mounted, mount it. If there is a backup, run `onceward restore` before you start the agent.",
-            state_dir.display()
-        );
-    }
     for warning in volumes::warnings(&settings) {
         errln!("\nWarning: {warning}.");
     }
-    for secret in initialised.unowned_secrets {
+    for secret in &initialised.unowned_secrets {
         outln!(
             "\n{0} keeps its owner, because it is outside {1} or is a link. To let the agent read it: sudo chown --reference='{2}' '{0}'",
             secret.display(),
@@ -97,16 +85,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
             state_dir.display()
         );
     }
-    if made.inbox && !made.outbox {
-        outln!(
-            "\nThe outbox is older than the inbox. Run `onceward adopt` to put unfinished messages on hold and start sending new ones."
-        );
-    }
-    if made.outbox && !made.inbox {
-        outln!(
-            "\nAt its next start, the agent restores the opt-outs from inbox.db. Check them with `onceward suppress list`."
-        );
-    }
+    explain_loss(&initialised, &settings);
 
     let start = if config != Path::new(DEFAULT_PATH) {
         format!("onceward --config {} run", config.display())
@@ -124,6 +103,61 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         outln!("\nTo start the agent: {start}");
     }
     Ok(())
+}
+
+/// Says what to do if the new databases replace lost ones.
+fn explain_loss(initialised: &Initialised, settings: &Settings) {
+    let state_dir = &settings.agent.state_dir;
+    let made = initialised.made;
+    let mirrors = files::all(state_dir);
+    let has_survivor = !made.inbox || !made.outbox || !mirrors.is_empty();
+    if !has_survivor && !initialised.had_witness {
+        return;
+    }
+
+    if made.inbox {
+        let lost = if made.outbox {
+            "its databases are"
+        } else {
+            "its inbox.db is"
+        };
+        errln!(
+            "\nWarning: an agent has used {} before, and {lost} gone. Messages that it already sent could be \
+             sent again. If a disk or volume is not mounted, mount it.\n\
+             If there is a backup, do not start the agent yet. {}.",
+            state_dir.display(),
+            Backups::of(settings).steps().join(". ")
+        );
+
+        outln!(
+            "\nWithout a backup, the applications must be added again, or nothing of theirs is sent."
+        );
+        for mirror in &mirrors {
+            outln!(
+                "Run `{}`, where FILE is that application's database.",
+                forgotten::command(&mirror.name)
+            );
+        }
+        if has_survivor {
+            outln!("{WRITTEN_OUTBOXES}");
+            outln!(
+                "Finally, run `onceward adopt` to put unfinished messages on hold and start sending new ones."
+            );
+        } else {
+            outln!(
+                "Use `onceward source add` with their old names. For a followed table, add `--follow --existing hold`."
+            );
+        }
+    }
+
+    if made.outbox {
+        let opt_outs = if made.inbox {
+            "Without a backup, all opt-outs are lost. Add them with `onceward suppress add` before you start the agent."
+        } else {
+            "At its next start, the agent restores the opt-outs from inbox.db. Check them with `onceward suppress list`."
+        };
+        outln!("\n{LOST_OUTBOX}\n{opt_outs}");
+    }
 }
 
 /// Fails unless the settings have a destination for this vendor. Existing settings are never

@@ -251,9 +251,14 @@ pub fn main() -> ExitCode {
         cli.config.as_deref(),
         std::env::var("ONCEWARD_CONFIG").ok().as_deref(),
     );
+    // The errors of a restore are about the backup's files.
+    let is_restore = matches!(cli.command, Command::Restore(_));
     match cli.command.run(&path) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(refusal) => {
+        Err(mut refusal) => {
+            if !is_restore {
+                data::explain_loss(&mut refusal, &path);
+            }
             if !refusal.text.is_empty() {
                 errln!("onceward: {refusal}");
             }

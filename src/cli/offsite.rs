@@ -9,6 +9,7 @@ use crate::config::Settings;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::offsite::fetch::Repository;
 use crate::recovery::offsite::store;
+use crate::service::loss;
 
 pub fn backup(settings: &Settings) -> Result<(), Refusal> {
     store::run(settings, &|line| outln!("{line}"))
@@ -17,7 +18,8 @@ pub fn backup(settings: &Settings) -> Result<(), Refusal> {
 /// Restores a branch or a snapshot, and returns the settings that are in place afterwards.
 pub fn restore(settings_file: &Path, name: Option<&str>, yes: bool) -> Result<Settings, Refusal> {
     let settings_file = std::path::absolute(settings_file)?;
-    let repository = Repository::open(&settings_file)?;
+    let repository =
+        Repository::open(&settings_file).map_err(|refusal| with_daily(refusal, &settings_file))?;
     let name = match name {
         Some(name) => name.to_owned(),
         None => choose_branch(&repository)?,
@@ -25,6 +27,15 @@ pub fn restore(settings_file: &Path, name: Option<&str>, yes: bool) -> Result<Se
 
     let confirm = |warning: String| input::confirm(&warning, yes);
     repository.restore(&name, &settings_file, &|line| outln!("{line}"), &confirm)
+}
+
+/// Names the daily backup, for a repository that cannot be used.
+fn with_daily(mut refusal: Refusal, settings_file: &Path) -> Refusal {
+    refusal.text += &format!(
+        "\nIf the off-site copy cannot be reached, restore a daily backup, which `{}` lists. If you have done that already, continue with the steps that it printed.",
+        loss::daily_command(settings_file)
+    );
+    refusal
 }
 
 fn choose_branch(repository: &Repository) -> Result<String, Refusal> {

@@ -5,12 +5,14 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
+use super::input;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::status::source_row;
 use crate::base::clock;
 use crate::jobs::RemoveJob;
 use crate::operations::sources::follow::Followed;
+use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{
     AddSourceTable, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript,
     Reassign, Refusal, RemoveSource,
@@ -134,6 +136,7 @@ fn follow(context: &Context, mut request: FollowSource) -> Result<String, Refusa
     const CHOICES: &str =
         "skip (never send them), hold (review them) or send (nothing has sent them yet)";
 
+    confirm_name(context, &request.name)?;
     loop {
         let (question, last_id) = match context.ask(&request)? {
             Followed::Added(text) => return Ok(text),
@@ -154,6 +157,16 @@ fn follow(context: &Context, mut request: FollowSource) -> Result<String, Refusa
 
         request.existing = Some(choice);
         request.last_id = Some(last_id);
+    }
+}
+
+/// Warns if the table may be a forgotten source with another name, and asks on a terminal.
+fn confirm_name(context: &Context, name: &str) -> Result<(), Refusal> {
+    let name = name.to_owned();
+    match context.ask(&CheckSourceName { name }) {
+        Ok(Some(warning)) => input::confirm_on_terminal(&warning, false),
+        // An older agent lacks this request. The next request reports any other error.
+        Ok(None) | Err(_) => Ok(()),
     }
 }
 

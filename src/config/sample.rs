@@ -4,6 +4,7 @@ use std::path::Path;
 
 use jiff::tz::TimeZone;
 
+use super::DEFAULT_PATH;
 use crate::adapters::contract::AdapterType;
 use crate::adapters::http::presets::{HttpPreset, PRESETS};
 use crate::adapters::{bizppurio, registry};
@@ -25,6 +26,9 @@ pub(crate) struct Preset {
 }
 
 impl Preset {
+    /// The contents of each new secret file.
+    pub const SECRET: &str = "change-me\n";
+
     pub fn all() -> impl Iterator<Item = Self> {
         registry::TYPES
             .iter()
@@ -75,6 +79,34 @@ impl Preset {
             name,
             keys: format!("type = \"{name}\"\n{url}\n{sample}"),
             secrets: sample_secrets,
+        }
+    }
+
+    /// The text that `init` writes into a settings file at this absolute path.
+    pub fn settings_for(&self, file: &Path) -> String {
+        if file == Path::new(DEFAULT_PATH) {
+            let socket = Path::new("/run/onceward/onceward.sock");
+            return self.settings(Path::new("/var/lib/onceward"), socket);
+        }
+        self.settings(
+            &file.with_file_name("state"),
+            &file.with_file_name("onceward.sock"),
+        )
+    }
+
+    /// Whether a file is a secret or the settings of `init`, with no value of a person's. Comments
+    /// do not count, nor does the time zone, which comes from the system.
+    pub fn has_written(file: &Path, bytes: &[u8]) -> bool {
+        let values = |text: &str| {
+            let mut table: toml::Table = text.parse().ok()?;
+            table.get_mut("agent")?.as_table_mut()?.remove("timezone");
+            Some(table)
+        };
+
+        let text = String::from_utf8_lossy(bytes);
+        match values(&text) {
+            None => text == Self::SECRET,
+            found => Self::all().any(|preset| values(&preset.settings_for(file)) == found),
         }
     }
 

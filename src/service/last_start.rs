@@ -20,6 +20,9 @@ pub(crate) struct Failure {
     pub(crate) why: String,
     /// When an alert about it was delivered, in UTC milliseconds.
     pub(crate) told_ms: Option<i64>,
+    /// Identifies the database files at that time.
+    #[serde(default)]
+    pub(crate) databases: String,
 }
 
 impl Failure {

@@ -1,6 +1,6 @@
 //! The running process. [`agent`] starts, reloads and stops everything, and `problems` finds what
-//! is wrong. `alert`, `event_webhook` and `maintenance` are background threads. The other modules
-//! keep the small records that `problems` reads.
+//! is wrong. `alert`, `event_webhook` and `maintenance` are background threads. `loss` says how to
+//! get a lost database back. The other modules keep the small records that `problems` reads.
 
 pub mod agent;
 pub mod alert;
@@ -8,6 +8,7 @@ pub(crate) mod event_webhook;
 pub(crate) mod last_backup;
 pub(crate) mod last_crash;
 pub(crate) mod last_start;
+pub(crate) mod loss;
 pub(crate) mod maintenance;
 pub(crate) mod offsite;
 pub(crate) mod problems;

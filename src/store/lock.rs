@@ -10,7 +10,6 @@
 //!   one `inbox.db`.
 
 use std::fs::File;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{FlockOperation, flock};
@@ -48,7 +47,7 @@ pub enum LockError {
         holder: String,
     },
     /// The directory is missing or inaccessible.
-    #[error("{}: {error}{}", folder.display(), if error.kind() == ErrorKind::NotFound { ". Run `onceward init` first" } else { "" })]
+    #[error("{}: {error}", folder.display())]
     Io {
         /// The directory that could not be opened or locked.
         folder: PathBuf,

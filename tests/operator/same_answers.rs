@@ -122,7 +122,7 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 27] = [
+const COMMANDS_ALONE: [&str; 28] = [
     "why_stopped",
     "note_unused",
     "enqueue_job",
@@ -135,6 +135,7 @@ const COMMANDS_ALONE: [&str; 27] = [
     "change_new_job",
     "account_for_period",
     "steps_before_adopt",
+    "check_source_name",
     "begin_contact",
     "follow_contact",
     "reload",

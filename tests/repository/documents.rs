@@ -114,8 +114,8 @@ fn script(page: &str, root: &str) -> String {
                 serde_json::from_str::<serde_json::Value>(text).expect("the example is valid JSON");
                 continue;
             }
-            // Needs another setup: see tutorial.rs, offline.rs, tests/integrations/jobs and
-            // packaging/test.
+            // Needs another setup: see tutorial.rs, offline.rs, tests/integrations/jobs,
+            // tests/failures/drills and packaging/test.
             "bash" => continue,
             "text" | "caddyfile" | "ini" | "nginx" | "yaml" => continue,
             other => panic!("what is a block of {other:?}?"),

@@ -56,7 +56,6 @@ java() {
 cargo() { if [ "$1" = run ]; then onceward "${@:3}"; fi; }
 
 sqlite3 srv/shop/shop.db 'CREATE TABLE orders (id INTEGER PRIMARY KEY, phone TEXT NOT NULL)'
-cp srv/shop/shop.db var/backups
 onceward init
 systemctl start
 if [ "${IS_FOLLOWED:-}" ]; then

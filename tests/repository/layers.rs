@@ -18,6 +18,7 @@ const INNER_ORDERS: &[(&str, &[&str])] = &[
             "last_start",
             "last_crash",
             "offsite",
+            "loss",
             "unused",
             "problems",
             "alert",

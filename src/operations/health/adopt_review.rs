@@ -13,7 +13,8 @@ use crate::operations::messages::vendor_check::can_be_verified;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::recovery::forgotten::{self, Forgotten};
+use crate::store::inbox::recovery::missing::{MissingPeriod, UNKNOWN_START};
 use crate::store::inbox::recovery::unadopted;
 
 /// `status` reads no more held messages than this.
@@ -24,6 +25,9 @@ const STATUS_LIMIT: usize = 1_000;
 pub(crate) struct Review {
     /// The missing period, in words.
     period: Option<String>,
+    is_start_unknown: bool,
+    /// The sources that must be added again.
+    forgotten: Vec<Forgotten>,
     /// The outboxes that `adopt` has not read yet.
     unadopted: Vec<String>,
     /// Not all held messages were read.
@@ -75,13 +79,22 @@ impl Review {
     }
 
     fn read(operator: &Operator, reader: &Connection, limit: usize) -> Result<Self, Refusal> {
-        let period = MissingPeriod::read(reader)?
-            .map(|period| period.in_words(&operator.settings.agent.timezone));
+        let period = MissingPeriod::read(reader)?;
         let mut review = Self {
-            period,
+            period: period.map(|period| period.in_words(&operator.settings.agent.timezone)),
+            is_start_unknown: period.is_some_and(|period| period.from_ms.is_none()),
+            forgotten: forgotten::unregistered(reader)?,
             unadopted: unadopted::all(reader)?,
             ..Self::default()
         };
+
+        // A forgotten source that is registered again lacks only `adopt`.
+        for name in forgotten::names(reader)? {
+            let is_registered = review.forgotten.iter().all(|source| source.name != name);
+            if is_registered && !review.unadopted.contains(&name) {
+                review.unadopted.push(name);
+            }
+        }
 
         let now = clock::now();
         let mut after = 0;
@@ -158,13 +171,25 @@ impl Review {
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
             format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released until then.")
         }));
+        for source in &self.forgotten {
+            steps.push(format!(
+                "Add the source {} again. {}.",
+                source.name,
+                source.advice()
+            ));
+        }
         if let Some(period) = &self.period {
-            steps.push(format!("Repeat the opt-outs and list uploads from the missing period ({period}) in their original order. Run every job once, including any added since the backup. New rows from lists and jobs are held."));
+            let start = if self.is_start_unknown {
+                format!(" {UNKNOWN_START}")
+            } else {
+                String::new()
+            };
+            steps.push(format!("Repeat the opt-outs and list uploads from the missing period ({period}) in their original order. Run every job once, including any added since the backup. New rows from lists and jobs are held.{start}"));
             steps.push("Only then repeat that period's cancellations, holds, new send times and erasures, because a job or an upload would bring their messages back.".into());
         }
         if self.unverifiable > 0 {
             steps.push(format!(
-                "A lookup cannot rule out a send for {} of the held messages. Compare with the vendor's history, using `onceward settle --from FILE`, and settle what that proposes.",
+                "A lookup cannot rule out a send for {} of the held messages. Compare with the vendor's history, using `onceward settle --from FILE`. Check each match that it proposes against its row, and settle only the right ones.",
                 many(self.unverifiable)
             ));
         }

@@ -88,6 +88,8 @@ impl Request for Check {
         verdicts.add_result("inbox.db", time_commit(&inbox, prove_inbox));
 
         let reader = operator.read()?;
+        super::losses::check(&mut verdicts, &operator.settings, &reader)?;
+
         // Shared outboxes are checked below, with the settings that were just read.
         for mut source in operator.served_sources(&reader, None, Timeout::Full)? {
             if source.state().kind() == SourceKind::File {

@@ -12,6 +12,7 @@ pub(crate) mod jobs;
 mod kind_metrics;
 pub(crate) mod ledger;
 mod leftovers;
+pub(crate) mod losses;
 pub(crate) mod may_send;
 pub(crate) mod metrics;
 mod next_start;

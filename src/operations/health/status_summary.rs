@@ -68,14 +68,26 @@ fn sending_state(overview: &Overview) -> String {
     } else {
         "Ready"
     };
-    let unusable: Vec<String> = overview
+    let mut unusable: Vec<String> = overview
         .sources
         .iter()
         .filter(|source| !source.is_ok())
         .map(|source| words::outbox(&source.name))
         .collect();
 
+    // A source that a rebuilt inbox has forgotten is only among the problems.
+    for problem in &overview.problems {
+        let name = words::outbox(&problem.subject);
+        if problem.kind == ProblemKind::SourceUnusable && !unusable.contains(&name) {
+            unusable.push(name);
+        }
+    }
+    let may_lack_data = overview.problems.iter().any(|problem| {
+        problem.kind == ProblemKind::OffsiteFailing && problem.severity == Severity::Critical
+    });
+
     match unusable.as_slice() {
+        [] if may_lack_data => format!("{begin}, but data may be missing."),
         [] if overview.failing_threads.is_empty() => format!("{begin}."),
         [] => format!("{begin}, but a thread has failed."),
         names => format!("{begin}, but {} cannot be used.", names.join(" and ")),

@@ -19,8 +19,10 @@ use crate::base::{clock, user};
 use crate::config::{DEFAULT_PATH, Reference, Settings};
 use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
+use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::lock::Lock;
+use crate::store::outbox::follow::files;
 use crate::store::outbox::{OWN, sqlite};
 
 /// The folders inside the state folder, with their modes. Applications in the group write to the
@@ -166,6 +168,10 @@ fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     let made_inbox = make(&path, 0o600, db::schema("inbox"), inbox_pages, |inbox| {
         let agent = inbox::new_agent_id(state_dir);
         inbox::set_agent_id(inbox, &agent)?;
+        for mirror in files::all(state_dir) {
+            forgotten::record(inbox, &mirror.name)?;
+        }
+
         let witness = Witness::open(state_dir).and_then(|witness| witness.begin(&agent, 0));
         witness.map_err(|error| db::other(error.to_string()))
     })?;

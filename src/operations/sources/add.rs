@@ -9,6 +9,7 @@ use super::registration::{check_name, check_not_registered, real_path, with_warn
 use crate::base::storage;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{DbError, location};
+use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::follow::{Mirror, files};
@@ -69,7 +70,7 @@ impl Request for AddSourceTable {
         check_not_registered(operator, name, &path)?;
 
         let reader = operator.read()?;
-        if followed_file(&reader, name)?.is_some() {
+        if followed_file(&reader, name)?.is_some() || forgotten::contains(&reader, name)? {
             let text = format!(
                 "the source {name} is followed. Add --follow, or run `onceward source remove {name}` first"
             );

@@ -9,10 +9,12 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::forgotten::unblock;
 use super::registration::{check_name, check_not_registered, real_path, with_warnings};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{DbError, descriptors, location};
+use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::sources::former_names;
 use crate::store::inbox::{self, By, Did};
@@ -57,7 +59,8 @@ impl Request for FollowSource {
         let mut log = SqliteLog::new(Path::new(&path));
         let mut table = log.describe().map_err(with_advice)?;
         let former_names = former_names(&*operator.read()?, &path)?;
-        if !former_names.contains(name) {
+        let is_forgotten = forgotten::contains(&*operator.read()?, name)?;
+        if !former_names.contains(name) && !is_forgotten {
             let has_mirror = |former: &String| files::of(state_dir, former).path.exists();
             table.former_source = table
                 .former_source
@@ -78,7 +81,10 @@ impl Request for FollowSource {
             "{follows} the table {TABLE} in {named}, and never writes to that file."
         )];
 
-        if mirror.path.exists() {
+        let has_mirror = mirror.path.exists();
+        let is_adopted = !has_mirror || adopt::served_by(&mirror)?.as_ref() == Some(&agent);
+        if has_mirror {
+            let is_followed = followed_file(&*operator.read()?, name)?.is_some();
             let kept = Mirror::open(&mirror)?;
             kept.dismiss_missed()?;
             if kept.accept_columns(&table.columns)? {
@@ -89,7 +95,7 @@ impl Request for FollowSource {
             }
 
             if let Some(choice) = self.existing {
-                let line = if followed_file(&*operator.read()?, name)?.is_some() {
+                let line = if is_followed {
                     "--existing has no effect, because the source is already followed."
                 } else {
                     kept.choose_for_unread(choice, table.last_assigned_id)?;
@@ -98,7 +104,17 @@ impl Request for FollowSource {
                 lines.push(line.into());
             }
 
-            let line = if adopt::served_by(&mirror)? == Some(agent) {
+            // `adopt` could not read the table, which may have cancelled the held messages.
+            if is_forgotten && is_adopted && !is_followed {
+                let rules = CopyRules::read(&*operator.read()?, &operator.settings)?;
+                while !kept.copy_page(&mut log, &rules)?.is_complete {}
+                lines.push(
+                    "Its rows since the loss are on hold. `onceward status` has the next steps."
+                        .into(),
+                );
+            }
+
+            let line = if is_adopted {
                 "Its mirror is kept, so reading continues where it left off."
             } else {
                 "Its mirror belongs to another agent. Run `onceward adopt` to transfer it to this agent."
@@ -130,8 +146,18 @@ impl Request for FollowSource {
                 target: file.clone(),
             };
             turn.remember_link_target(&source, &link)?;
+            if !has_mirror && !is_forgotten {
+                forgotten::note_newcomer(turn, &source)?;
+            }
             turn.audit(&by, &source, None, Some(&file))
         })?;
+        if is_adopted {
+            lines.extend(unblock(
+                operator,
+                name,
+                &By::new(who, Did::AddSource, None),
+            )?);
+        }
 
         lines.push(format!(
             "Applications can read the results from the table outbox in {}.",

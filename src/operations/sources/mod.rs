@@ -4,6 +4,7 @@
 mod add;
 mod connection;
 pub(crate) mod follow;
+pub(crate) mod forgotten;
 pub(crate) mod import_keys;
 mod registration;
 pub(crate) mod sharing;
@@ -61,6 +62,7 @@ impl Request for RemoveSource {
             None => "Rows of outbox_request",
         };
 
+        let was_forgotten = inbox::recovery::forgotten::contains(&*operator.read()?, &name)?;
         let by = By::new(who, Did::RemoveSource, None);
         let (removed, is_held) = operator.write(move |turn| {
             let removed = turn.remove_source(&name)?;
@@ -74,6 +76,13 @@ impl Request for RemoveSource {
                 "unknown source {:?}. See `onceward source list`. For a job, add --job",
                 self.name
             )));
+        }
+
+        if was_forgotten {
+            return Ok(format!(
+                "Removed the source {}. Its table is not read, so its unread cancellations and messages are lost. Check each of its held messages before you release it.",
+                self.name
+            ));
         }
 
         let fate = if is_held {

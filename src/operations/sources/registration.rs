@@ -7,6 +7,7 @@ use crate::config::SourceSettings;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::db::{self, DbError};
 use crate::store::inbox;
+use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::sources::leads_to;
 use crate::store::outbox::OWN;
@@ -70,6 +71,13 @@ pub(super) fn check_not_registered(
         let file = followed_file(&reader, &other.name)?.unwrap_or(other.path);
         let is_same_file = leads_to(&file, path)
             || other.name != name && id.is_some() && db::place(Path::new(&file)) == id;
+        if is_same_file && other.name != name && forgotten::contains(&reader, name)? {
+            let text = format!(
+                "{file} was added under the wrong name. Run `onceward source remove {}`, and repeat this command",
+                other.name
+            );
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
         if (other.name == name) != is_same_file {
             let text = format!(
                 "the source {0} is already registered as {file}. To change its path, run `onceward source remove {0}` first",

@@ -28,8 +28,11 @@ pub(crate) use self::preparation::StepsBeforeAdopt;
 use crate::engine::dispatcher::Event;
 use crate::lists::with_two_secrets;
 use crate::operations::health::adopt_review::Review;
+use crate::operations::sources::forgotten::unblock;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::{self, By, Did};
+use crate::service::loss::WRITTEN_OUTBOXES;
+use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::{self, By, Did, OWN};
 use crate::store::outbox::sqlite::{adopt, own_path};
 
 const ROWS_PER_TURN: u32 = 256;
@@ -59,6 +62,7 @@ impl Request for Adopt {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Adopted, Refusal> {
         let is_copy = inbox::needs_adopt(&*operator.read()?)?.is_some();
+        let has_forgotten = !forgotten::names(&*operator.read()?)?.is_empty();
         let former_agent = inbox::agent_id(&*operator.read()?)?;
         if is_copy {
             check_restore_is_complete(operator)?;
@@ -90,8 +94,10 @@ impl Request for Adopt {
             operator.running()?.send(Event::TryNow(None));
         }
 
+        adopted.unblock_forgotten(operator, &By::new(who, Did::Adopt, None))?;
+
         adopted.held = inbox::on_hold(&*operator.read()?)?;
-        adopted.text = if has_changed || !adopted.left.is_empty() {
+        let outcome = if has_changed || !adopted.left.is_empty() {
             adopted.in_words(operator, "New messages")?
         } else {
             format!(
@@ -99,6 +105,16 @@ impl Request for Adopt {
                 Review::of_all(operator)?
             )
         };
+
+        let is_rebuilt = !is_copy && adopted.sources.iter().any(|name| name == OWN);
+        if is_rebuilt || has_forgotten {
+            adopted.text += &format!("{WRITTEN_OUTBOXES}\n");
+        }
+        if is_copy {
+            adopted.text += "If these databases come from another server, keep the old server off for good, or both send the same messages.\n";
+        }
+        adopted.text += &outcome;
+
         if is_copy {
             for source in &operator.settings.sources {
                 adopted.text += &format!(
@@ -159,6 +175,21 @@ fn hold(operator: &Operator, source: Option<&str>, kind: Hold) -> Result<(), Ref
 }
 
 impl Adopted {
+    /// Ends the block of each forgotten source that was added again. That needs the relays, which
+    /// run only once the inbox is adopted.
+    fn unblock_forgotten(&mut self, operator: &Operator, by: &By) -> Result<(), Refusal> {
+        let mut names = forgotten::names(&*operator.read()?)?;
+        names.retain(|name| self.left.iter().all(|(left, _)| left != name));
+
+        for name in names {
+            match unblock(operator, &name, by) {
+                Ok(lines) => self.text.extend(lines.into_iter().map(|line| line + "\n")),
+                Err(why) => self.left.push((name, why.text)),
+            }
+        }
+        Ok(())
+    }
+
     /// The text for the operator. `messages` is the subject of the sentence that says what is sent.
     fn in_words(&self, operator: &Operator, messages: &str) -> Result<String, Refusal> {
         let left = self.left.iter().map(|(name, why)| {
@@ -174,6 +205,14 @@ impl Adopted {
                     source.name, why.text
                 ));
             }
+        }
+
+        for source in forgotten::unregistered(&*operator.read()?)? {
+            missing.push(format!(
+                "The source {} is missing: {}.",
+                source.name,
+                source.cause()
+            ));
         }
 
         let has_all = self.left.is_empty() && missing.is_empty();

@@ -6,13 +6,15 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::operations::sources::unreadable;
 use crate::operations::{Operator, Refusal, Request};
+use crate::service::loss::Backups;
 use crate::store::inbox;
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::recovery::missing::{MissingPeriod, UNKNOWN_START};
 
 pub(in crate::recovery) const STEPS_BEFORE_ADOPT: &str = "  \
-    1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
-    2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
-    3. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after `adopt`.";
+    1. If this server replaces another, keep the old server off for good. Both would send the same messages.\n  \
+    2. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
+    3. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
+    4. Rerun any script that would insert that period's messages again, unless it uses --job. They are held now, but would be sent twice after `adopt`.";
 
 /// Asks what must be done before `adopt`. It adopts nothing.
 #[derive(Serialize, Deserialize)]
@@ -36,6 +38,17 @@ impl Request for StepsBeforeAdopt {
         };
 
         let mut lines = unreadable::steps_for_all(&reader)?;
+        if period.from_ms.is_none() {
+            lines.push(UNKNOWN_START.into());
+        }
+        if inbox::restore_token(&reader)?.is_none() {
+            let backups = Backups::of(&operator.settings);
+            lines.push(format!(
+                "If a backup is newer than these databases, as after a revert, do not continue. Instead, {}. {}.",
+                backups.how_to_stop(),
+                backups.steps().join(". ")
+            ));
+        }
         lines.push(format!(
             "The period {} is missing. `adopt` resumes sending, so complete these steps first:\n{STEPS_BEFORE_ADOPT}",
             period.in_words(&operator.settings.agent.timezone)

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use crate::base::text::lines;
 use crate::base::user;
 use crate::operations::{Kind, Refusal};
+pub(super) use crate::service::offsite::ENVIRONMENT_FILE as FILE;
 
-pub(super) const FILE: &str = "restic.env";
 const REPOSITORY: &str = "RESTIC_REPOSITORY";
 const REPOSITORY_FILE: &str = "RESTIC_REPOSITORY_FILE";
 const PASSWORDS: [&str; 3] = [

@@ -14,6 +14,7 @@ use crate::config::{Settings, SettingsError};
 use crate::operations::maintenance::init;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::restore;
+use crate::service::loss;
 use crate::service::offsite::RunningTime;
 use crate::store::inbox;
 use crate::store::lock::Lock;
@@ -63,12 +64,10 @@ impl Repository {
             Err(error) => return Err(error.into()),
         };
 
-        let mut is_sample = false;
+        let mut may_have_samples = false;
         if let Some(state_dir) = &present {
             let usage = usage(state_dir)?;
-            // Only the sample files of `init` are replaced. Settings without databases were written
-            // by a person, or have survived the loss of the data disk.
-            is_sample = usage == Usage::Initialised;
+            may_have_samples = usage == Usage::Initialised;
             if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
                 confirm(format!(
                     "This server has messages of its own, and the branch {} was backed up by another server. Restoring merges the two permanently, so continue only if this server replaces that one.",
@@ -79,7 +78,7 @@ impl Repository {
 
         super::Workspace::remove_abandoned();
         let (workspace, setup) = super::read_back(&self.restic, snapshot, Locking::None)
-            .map_err(|refusal| self.with_earlier(snapshot, refusal))?;
+            .map_err(|refusal| self.with_earlier(snapshot, refusal, settings_file))?;
         say(format!(
             "Snapshot {} of the branch {}, from {}, is intact.",
             snapshot.short_id(),
@@ -87,7 +86,7 @@ impl Repository {
             time(snapshot)
         ));
 
-        for line in setup.put_back(settings_file, is_sample)? {
+        for line in setup.put_back(settings_file, may_have_samples)? {
             say(line);
         }
         if !setup.left_out.is_empty() {
@@ -114,6 +113,7 @@ impl Repository {
         let restored = restore::run(state_dir, &workspace.databases())?;
 
         let mut record = super::read_record(state_dir)?;
+        record.catch_up();
         let newest = &self.snapshots.of(&snapshot.branch)[0];
         if record.branch.as_ref() != Some(&newest.branch) {
             record.time = RunningTime::from_ms(newest.label.running_ms);
@@ -178,7 +178,11 @@ impl Repository {
 
     /// Adds a list of earlier snapshots to an error. Falling back automatically would mistake a
     /// broken connection for damage, and lose what the newest snapshot has.
-    fn with_earlier(&self, failed: &Snapshot, refusal: Refusal) -> Refusal {
+    fn with_earlier(&self, failed: &Snapshot, refusal: Refusal, settings_file: &Path) -> Refusal {
+        let daily = format!(
+            "restore a daily backup, which `{}` lists",
+            loss::daily_command(settings_file)
+        );
         let earlier = self
             .snapshots
             .of(&failed.branch)
@@ -189,12 +193,17 @@ impl Repository {
             .map(|snapshot| format!("  {}  {}", snapshot.short_id(), time(snapshot)))
             .collect::<Vec<_>>();
         if earlier.is_empty() {
-            return refusal;
+            let text = format!("{}.\nIf that happens again, {daily}", refusal.text);
+            return Refusal { text, ..refusal };
         }
 
         let advice = "If that happens again, add the id of an earlier snapshot to the command";
         Refusal {
-            text: format!("{}.\n{advice}:\n{}", refusal.text, earlier.join("\n")),
+            text: format!(
+                "{}.\n{advice}:\n{}\nIf none can be read, {daily}",
+                refusal.text,
+                earlier.join("\n")
+            ),
             ..refusal
         }
     }

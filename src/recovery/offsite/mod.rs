@@ -18,9 +18,11 @@
 //! - **An off-site copy counts only once it was read back.** The proven snapshot never expires.
 //! - **A server expires a branch's snapshots only if no other server has continued that branch.**
 //!   Otherwise it begins a branch of its own (`Snapshots::branch_for`).
+//! - **Nothing is stored or expired once a snapshot was ahead of its inbox** (`ahead.rs`).
 //! - **A change that `progress::summary` does not see is not uploaded** (`state.rs`), so extend the
 //!   inbox's and the outbox's summary for new kinds of data.
 
+mod ahead;
 mod drop_ins;
 mod environment;
 pub(crate) mod fetch;
@@ -64,7 +66,7 @@ fn read_back(
     let workspace = Workspace::with_room_for(snapshot.label.bytes)?;
     let read = || {
         restic.fetch(snapshot, &workspace, locking)?;
-        let turn = state::verify(&workspace.databases())?;
+        let turn = state::verify(&workspace.databases(), Path::new("databases"))?;
         let expected = snapshot.label.turn;
         if turn != expected {
             let text = format!("its inbox.db ends at commit {turn} instead of {expected}");

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::drop_ins::{DropIns, entries};
 use super::environment;
 use crate::base::{clock, user};
-use crate::config::{DEFAULT_PATH, JOBS_FOLDER, Reference, Settings};
+use crate::config::{DEFAULT_PATH, JOBS_FOLDER, Preset, Reference, Settings};
 use crate::operations::maintenance::init::{cannot, make_folder};
 use crate::operations::{Kind, Refusal};
 use crate::store::db;
@@ -162,12 +162,12 @@ impl Setup {
     }
 
     /// Writes the missing files, and returns a line for each that was missing or differs. With
-    /// `replaces`, those in the settings' folder take the place of differing ones, such as the
-    /// samples of `init`.
+    /// `replaces_samples`, it also replaces the unchanged files of `init`. Any other file may be
+    /// newer than the snapshot's, and is kept.
     pub(super) fn put_back(
         &self,
         settings_file: &Path,
-        replaces: bool,
+        replaces_samples: bool,
     ) -> Result<Vec<String>, Refusal> {
         let folder = settings_file.parent().unwrap_or(Path::new("/"));
         let service = user::service();
@@ -184,8 +184,8 @@ impl Setup {
             let shown = path.display();
             match fs::read(&path) {
                 Ok(bytes) if bytes == file.bytes => continue,
-                Ok(_) if !replaces || file.path.is_absolute() => {
-                    lines.push(format!("Kept {shown}, which differs from the snapshot's."));
+                Ok(bytes) if !replaces_samples || !Preset::has_written(&path, &bytes) => {
+                    lines.push(format!("Kept {shown}, which differs from the snapshot's. To get the snapshot's instead, move it away and repeat this command."));
                     continue;
                 }
                 Ok(_) => {

@@ -148,6 +148,10 @@ impl Snapshots {
         self.branches.get(branch).map_or(&[], Vec::as_slice)
     }
 
+    pub(super) fn all(&self) -> impl Iterator<Item = &Snapshot> {
+        self.branches.values().flatten()
+    }
+
     pub(super) fn newest_of_each(&self) -> impl Iterator<Item = &Snapshot> {
         self.branches
             .values()
@@ -157,9 +161,7 @@ impl Snapshots {
     /// The newest snapshot of the branch with this name, or the snapshot with this id.
     pub(super) fn find(&self, name: &str) -> Option<&Snapshot> {
         let has_id = |snapshot: &&Snapshot| name.len() >= 8 && snapshot.id.starts_with(name);
-        self.of(name)
-            .first()
-            .or_else(|| self.branches.values().flatten().find(has_id))
+        self.of(name).first().or_else(|| self.all().find(has_id))
     }
 
     /// The branch whose newest snapshot is this agent's, or is the one that its server last stored

@@ -62,6 +62,11 @@ pub(super) fn agent(state_dir: &Path) -> Result<String, Refusal> {
     Ok(digest(&[inbox::agent_id(&inbox)?.into()]))
 }
 
+pub(super) fn last_turn(state_dir: &Path) -> Result<i64, Refusal> {
+    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    Ok(progress::last_turn(&inbox)?)
+}
+
 /// Whether neither database has had a message or an opt-out.
 pub(super) fn is_fresh(state_dir: &Path) -> Result<bool, Refusal> {
     if !progress::is_fresh(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)? {
@@ -120,15 +125,16 @@ pub(super) fn digest(parts: &[Vec<u8>]) -> String {
     hex::encode(&context.finish().as_ref()[..12])
 }
 
-/// Checks every database of a working copy, and returns the last turn of its inbox.
-pub(super) fn verify(folder: &Path) -> Result<i64, Refusal> {
+/// Checks every database of a working copy, and returns the last turn of its inbox. An error
+/// names the file as one in `shown_folder`, so that a snapshot's damage is not taken for the agent's.
+pub(super) fn verify(folder: &Path, shown_folder: &Path) -> Result<i64, Refusal> {
     let all = mirrors(folder, folder)?
         .into_iter()
         .chain(databases(folder));
     for Database { name, store, .. } in all {
         let path = folder.join(&name);
         db::check_integrity(&store.open(&path, Use::Reading)?)
-            .map_err(|error| DbError::new(Path::new(&name), error))?;
+            .map_err(|error| DbError::new(&shown_folder.join(&name), error))?;
     }
 
     let inbox = INBOX.open(&folder.join("inbox.db"), Use::Reading)?;

@@ -12,6 +12,7 @@
 use std::fs::File;
 use std::path::Path;
 
+use super::ahead;
 use super::environment::Environment;
 use super::restic::{Cache, Locking, Restic};
 use super::setup::Setup;
@@ -25,6 +26,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::backup;
 use crate::recovery::original::Original;
+use crate::service::loss::{own_files, revert};
 use crate::service::offsite::{
     NOT_RESTORED, Record, RunningTime, SAMPLE_PASSWORD, Step, TWO_SERVERS,
 };
@@ -101,7 +103,11 @@ impl Run<'_> {
             Ok(Some(_)) => self.record.succeed(step),
             Ok(None) => self.record.postpone(),
             Err(refusal) if refusal.kind == Kind::TryAgain => {}
-            Err(refusal) => self.record.fail(step, &refusal.text),
+            Err(refusal) => {
+                let identity = || Ok::<_, Refusal>(own_files::identity(self.state_dir));
+                self.record.databases = user::as_owner_of(self.state_dir, identity)?;
+                self.record.fail(step, &refusal.text);
+            }
         }
 
         let saved = self.save();
@@ -136,11 +142,21 @@ impl Run<'_> {
         let snapshots = self.open(&restic)?;
         self.record.unreadable.clone_from(&snapshots.unreadable);
 
+        let location = location(&restic);
+        if let Some(found) = &self.record.ahead
+            && !ahead::is_same_repository(found, &snapshots, &location)
+        {
+            self.record.catch_up();
+        }
+
         let host = rustix::system::uname()
             .nodename()
             .to_string_lossy()
             .into_owned();
         if objection.is_none_or(|why| why == state::FRESH) {
+            user::as_owner_of(self.state_dir, || {
+                self.refuse_if_behind(&snapshots, &location)
+            })?;
             self.look_for_namesakes(&snapshots, &host)?;
         }
         if let Some(why) = objection {
@@ -197,7 +213,7 @@ impl Run<'_> {
         }
 
         self.record
-            .continue_from(&newest.id, &branch, location(&restic), self.state_dir);
+            .continue_from(&newest.id, &branch, location, self.state_dir);
         self.record.is_on_local_disk = restic.is_on_local_disk(self.state_dir);
         if self.record.is_on_local_disk {
             (self.say)(
@@ -205,6 +221,20 @@ impl Run<'_> {
             );
         }
         Ok(Some((restic, snapshots, newest)))
+    }
+
+    /// Fails if a snapshot is or was ahead of the inbox. It may have the only copy of some opt-outs.
+    fn refuse_if_behind(&mut self, snapshots: &Snapshots, location: &str) -> Result<(), Refusal> {
+        if self.record.ahead.is_none() {
+            self.record.ahead = ahead::find(snapshots, location, self.state_dir)?;
+        }
+        let Some(found) = &self.record.ahead else {
+            return Ok(());
+        };
+
+        let explanation = revert::explain(found, self.settings).join(".\n");
+        let text = format!("{}: {explanation}.", revert::HEADLINE);
+        Err(Refusal::new(Kind::Conflict, text))
     }
 
     /// Notes the branches that began under this host's name. A server that begins a branch under a
@@ -280,7 +310,7 @@ impl Run<'_> {
             Original::copy_pages,
         )?;
         // A page copy would pass damage on, and the good snapshots would expire.
-        let turn = state::verify(&workspace.databases())?;
+        let turn = state::verify(&workspace.databases(), Path::new(""))?;
 
         let label = Label {
             number,

@@ -10,6 +10,7 @@ use crate::base::clock;
 use crate::operations::Refusal;
 use crate::operations::maintenance::init::remove;
 use crate::recovery::backup::Database;
+use crate::service::offsite::Record;
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::merge::Trust;
 use crate::store::inbox::recovery::missing::MissingPeriod;
@@ -201,7 +202,11 @@ pub(super) fn inbox(
         .map_err(failed)?;
 
     // The replaced inbox is *confirmed* if it is intact, and known to be its agent's latest state.
-    let witness = Witness::open_to_read(state_dir).ok();
+    // A witness that was reverted with its machine proves nothing.
+    let may_be_reverted = Record::read(state_dir).is_some_and(|record| record.ahead.is_some());
+    let witness = Witness::open_to_read(state_dir)
+        .ok()
+        .filter(|_| !may_be_reverted);
     let confirmed = theirs.as_ref().filter(|theirs| {
         replaced.is_intact
             && !theirs.is_superseded

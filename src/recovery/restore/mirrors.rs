@@ -9,6 +9,7 @@ use crate::operations::Refusal;
 use crate::operations::maintenance::init::make_folder;
 use crate::recovery::backup::Database;
 use crate::store::db;
+use crate::store::inbox::recovery::forgotten;
 use crate::store::outbox::follow::files;
 
 /// Copies each mirror of the backup beside its place, in the current format.
@@ -41,4 +42,26 @@ pub(super) fn merge(mirror: &Database, new: &Path, report: &mut Restored) -> Res
         tables.extend(rules::MIRROR.iter());
     }
     Ok(merge::outbox(new, &old, &tables, report)?)
+}
+
+/// Clears the records of forgotten sources that the restored inbox explains. Returns a line for
+/// each surviving mirror that it does not.
+pub(super) fn account_for_survivors(
+    state_dir: &Path,
+    inbox: &Path,
+) -> Result<Vec<String>, Refusal> {
+    let inbox = db::open(inbox, db::Use::Application)?;
+    forgotten::clear_explained(&inbox)?;
+
+    let mut lines = Vec::new();
+    for mirror in files::all(state_dir) {
+        if !forgotten::is_explained(&inbox, &mirror.name)? {
+            lines.push(format!(
+                "The backup does not know the source {}. If it is still in use, run `{}`, where FILE is the application's database.",
+                mirror.name,
+                forgotten::command(&mirror.name)
+            ));
+        }
+    }
+    Ok(lines)
 }

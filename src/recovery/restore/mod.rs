@@ -8,21 +8,23 @@
 //! - **An interrupted restore can be repeated.** Everything happens in copies beside the databases,
 //!   and only the last step replaces files.
 
+mod folder;
 mod merge;
 mod mirrors;
 mod report;
 
 use std::path::{Path, PathBuf};
 
+pub(crate) use self::folder::from_folder;
 use self::merge::Replaced;
 pub(crate) use self::report::Restored;
 use super::backup::{self, Database, databases, mark_as_backup};
+use super::moving;
 use super::original::Original;
-use super::{moving, rotation};
 use crate::base::{clock, kill, user};
+use crate::operations::Refusal;
 use crate::operations::maintenance::init::{put_in_place, remove};
 use crate::operations::sources::unreadable;
-use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
 use crate::store::inbox::recovery::missing::MissingPeriod;
@@ -53,6 +55,7 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     };
     let old_outbox = Replaced::read(outbox, new_outbox, &mut report)?;
     let old_inbox = Replaced::read(inbox, new_inbox, &mut report)?;
+    report.has_lost_outbox = old_outbox.as_ref().is_none_or(|old| !old.is_intact);
     let mark = FinalMark::read(&db::open(new_inbox, Use::Reading)?)?;
     let retirement = old_inbox
         .as_ref()
@@ -99,6 +102,9 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
         MissingPeriod::after_adopt(&db::open(new_inbox, Use::Application)?, clock::wall_ms())?;
 
     report.missing_sources = unreadable::steps_for_all(&db::open(new_inbox, Use::Application)?)?;
+    report
+        .missing_sources
+        .extend(mirrors::account_for_survivors(state_dir, new_inbox)?);
 
     // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last,
     // because it shows `adopt` that all files were replaced.
@@ -127,20 +133,6 @@ impl Contents {
         folder: &Path,
         [outbox, inbox]: &[Database; 2],
     ) -> Result<Self, Refusal> {
-        if !folder.join(&inbox.name).exists()
-            && let Some(latest) = rotation::with_manifest(folder)
-                .unwrap_or_default()
-                .into_iter()
-                .max()
-        {
-            let text = format!(
-                "{} contains dated backups. Name one of them, such as {}",
-                folder.display(),
-                latest.display()
-            );
-            return Err(Refusal::new(Kind::NotFound, text));
-        }
-
         let open = |database: &Database| {
             let path = folder.join(&database.name);
             database.store.open(&path, Use::Reading).map(drop)

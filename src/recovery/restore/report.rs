@@ -4,6 +4,7 @@ use jiff::tz::TimeZone;
 
 use crate::operations::text::words;
 use crate::recovery::adopt::STEPS_BEFORE_ADOPT;
+use crate::service::loss::LOST_OUTBOX;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 
 /// What a restore has kept of the replaced files, and what it could not read.
@@ -24,6 +25,10 @@ pub(crate) struct Restored {
     pub(super) is_confirmed: bool,
     pub(super) is_final: bool,
     pub(super) lacks_outbox: bool,
+    /// Whether the replaced `outbox.db` was missing or damaged.
+    pub(super) has_lost_outbox: bool,
+    /// The advice to restore the off-site copy too. It applies if a period is missing.
+    pub(super) offsite_step: Option<String>,
     pub(super) missing: Option<MissingPeriod>,
     /// Whether there were no files to replace.
     pub(super) is_new_server: bool,
@@ -70,14 +75,20 @@ impl Restored {
         if !self.erased.is_empty() {
             lines.push(format!("The restore may have brought back data of erased customers: {}. After `adopt`, run `onceward erase` for them again.", self.erased.join(", ")));
         }
+        if self.has_lost_outbox && !self.is_final {
+            lines.push(LOST_OUTBOX.into());
+        }
         lines.extend(self.missing_sources.clone());
         lines.extend(self.called_off.clone());
+        if missing.is_some() {
+            lines.extend(self.offsite_step.clone());
+        }
 
         lines.push(match missing {
             Some(period) => format!(
-                "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 4.\n\
+                "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 5.\n\
                  {STEPS_BEFORE_ADOPT}\n  \
-                 4. Start the agent, for example with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps: first lists and jobs, and then cancellations and erasures.",
+                 5. Start the agent, for example with `sudo systemctl enable --now onceward`. Run `onceward adopt`. It prints the remaining steps: first lists and jobs, and then cancellations and erasures.",
                 period.in_words(zone)
             ),
             None if self.called_off.is_some() => {
@@ -86,7 +97,7 @@ impl Restored {
             None if self.is_final => {
                 "This is a final backup. If no server has run from it, run `onceward adopt --moved`; otherwise run `onceward adopt`. Nothing is sent until then.".into()
             }
-            None => "Nothing is sent until you run `onceward adopt`.".into(),
+            None => "Start the agent. Nothing is sent until you run `onceward adopt`.".into(),
         });
         lines.join("\n")
     }

@@ -14,6 +14,7 @@ use super::words::Alert;
 use crate::base::{clock, systemd, user};
 use crate::config::{AlertSettings, Settings};
 use crate::service::last_start::{self, Failure};
+use crate::service::loss::own_files;
 use crate::store::lock::{Lock, LockError};
 
 /// The headline, which identifies the alert in a hook's history.
@@ -35,11 +36,14 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
         return;
     }
 
+    let databases = own_files::identity(state_dir);
     let now_ms = clock::wall_ms();
     let is_recent = |told_ms: i64| (now_ms - told_ms).abs() < clock::ms(REPEAT_EVERY);
-    if Failure::read(state_dir)
-        .is_some_and(|known| known.why == why && known.told_ms.is_some_and(is_recent))
-    {
+    if Failure::read(state_dir).is_some_and(|known| {
+        known.why == why
+            && !own_files::is_outdated(why, &known.databases, state_dir)
+            && known.told_ms.is_some_and(is_recent)
+    }) {
         return;
     }
 
@@ -47,6 +51,7 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
         let failure = Failure {
             why: why.to_owned(),
             told_ms,
+            databases: databases.clone(),
         };
         failure.write(state_dir)
     };
@@ -60,7 +65,8 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
         "{HEADLINE}, so nothing is sent: {}.",
         why.trim_end_matches('.')
     );
-    let news = Alert::for_administrator(english, korean::failed_start(), "onceward check");
+    let news = Alert::for_administrator(english, korean::failed_start(), "onceward check")
+        .with_recovery(&current);
     if systemd::extending_timeout("reporting a failed start", || tell(&alert, &news)) {
         let _ = record(Some(now_ms));
     }

@@ -241,7 +241,8 @@ impl Notifier {
                 format!("{UNREADABLE}: {error}."),
                 korean::unreadable(),
                 "onceward check",
-            ),
+            )
+            .with_recovery(&self.settings),
             resolved: UNREADABLE.into(),
             korean_resolved: korean::resolved(korean::UNREADABLE),
             after: Duration::ZERO,

@@ -8,7 +8,7 @@ use super::korean;
 use super::memory::{Lasting, REPEAT_EVERY};
 use super::words::Alert;
 use crate::base::clock;
-use crate::model::problem::{Problem, ProblemKind};
+use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::service::last_backup;
 use crate::service::last_crash::Crash;
 use crate::service::offsite::{Record, Step};
@@ -116,6 +116,10 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
 /// Whether a failed step of the off-site copy is not overdue yet, so that the next run can make up
 /// for it.
 fn may_be_an_outage(problem: &Problem, state_dir: &Path) -> bool {
+    if problem.severity == Severity::Critical {
+        return false;
+    }
+
     let step = match problem.subject.as_str() {
         "copy" => Step::Copy,
         "proof" => Step::Proof,

@@ -11,6 +11,7 @@ use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason::ReasonCode;
+use crate::service::loss::Loss;
 use crate::store::inbox::{Explained, NewTrouble};
 
 /// The text of one alert.
@@ -54,6 +55,16 @@ impl Alert {
             command: command.to_owned(),
             next: Next::Command,
         }
+    }
+
+    /// Adds the way back, if the alert reports a lost database.
+    pub(super) fn with_recovery(mut self, settings: &Settings) -> Self {
+        if let Some(loss) = Loss::shown_by(&self.text, settings) {
+            self.text += &format!(" {}.", loss.steps().join(". "));
+            self.korean += &format!(" {}", loss.korean());
+            self.command = loss.backups.first_command();
+        }
+        self
     }
 
     /// An alert ends with its one command, so sentences of the advice that have a command are left

@@ -19,6 +19,8 @@ use crate::base::clock::{self, HOUR_MS};
 use crate::store::inbox;
 
 pub(crate) const FILE: &str = "offsite.json";
+/// The file beside the settings that names the repository.
+pub(crate) const ENVIRONMENT_FILE: &str = "restic.env";
 /// Snapshots expire at this age.
 pub(crate) const KEPT_DAYS: i64 = 14;
 pub(crate) const TWO_SERVERS: &str = "If both are in use, they may send the same messages";
@@ -86,6 +88,21 @@ pub(crate) struct Record {
     pub(crate) proven: Option<String>,
     /// Whether snapshots may have been removed without their data.
     pub(crate) must_prune: bool,
+    /// Identifies the database files at the last failure.
+    pub(crate) databases: String,
+    /// While this is set, nothing is stored or expired.
+    pub(crate) ahead: Option<Ahead>,
+}
+
+/// A snapshot of this agent that had a later turn than its inbox. Either the machine was reverted,
+/// or a clone of it has run.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Ahead {
+    pub(crate) snapshot: String,
+    /// A digest of the repository's place.
+    pub(crate) location: String,
+    /// The argument with which `restore --offsite` chooses it, if it needs one.
+    pub(crate) argument: Option<String>,
 }
 
 impl Record {
@@ -122,6 +139,13 @@ impl Record {
 
     pub(crate) fn fail(&mut self, step: Step, why: &str) {
         self.failures.insert(step, why.to_owned());
+    }
+
+    /// Ends the problem of a snapshot that was ahead.
+    pub(crate) fn catch_up(&mut self) {
+        if self.ahead.take().is_some() {
+            self.postpone();
+        }
     }
 
     /// Restarts every step's deadline, because the repository works but this state must not be

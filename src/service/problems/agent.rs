@@ -13,6 +13,7 @@ use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_crash::Crash;
 use crate::service::last_start::Failure;
+use crate::service::loss::own_files;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, EventWebhookStatus};
 
@@ -43,7 +44,7 @@ impl Survey<'_> {
             let advice = if FinalMark::read(self.inbox)?.is_some() {
                 "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
             } else {
-                "First complete the steps under \"Before adopt\" in docs/administrators/backup.md, such as adding the opt-outs since the backup. Then run `onceward adopt`"
+                "First make sure that the old server stays off, and add the opt-outs since the backup. Then run `onceward adopt`, which on a terminal lists the steps under \"Before adopt\" in docs/administrators/backup.md, and asks"
             };
             self.add(NeedsAdopt, Critical, "", "Sending is suspended")
                 .because(why)
@@ -121,7 +122,10 @@ impl Survey<'_> {
                 format!("Start it with `{start}`"),
             )
         };
-        let why = match Failure::read(&self.settings.agent.state_dir) {
+        let state_dir = &self.settings.agent.state_dir;
+        let failure = Failure::read(state_dir)
+            .filter(|failure| !own_files::is_outdated(&failure.why, &failure.databases, state_dir));
+        let why = match failure {
             Some(failure) => format!("{why}. Its last start failed: {}", failure.why),
             None => why.to_owned(),
         };

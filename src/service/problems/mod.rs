@@ -23,6 +23,7 @@ mod data;
 mod destinations;
 mod host;
 mod jobs;
+mod losses;
 mod offsite;
 mod outages;
 mod recorder;
@@ -94,6 +95,7 @@ impl<'a> Survey<'a> {
         self.vendor_accounts()?;
         self.routes()?;
         self.sources(sources);
+        self.forgotten_sources()?;
         self.jobs()?;
         self.unused_input()?;
         self.messages()?;
@@ -122,6 +124,8 @@ impl<'a> Survey<'a> {
     /// Fills in unknown start times, and sorts the list. A problem whose start is not recorded
     /// elsewhere began when it was first stored, or else now.
     fn finish(mut self) -> rusqlite::Result<Vec<Problem>> {
+        losses::lead_to_backup(&mut self.found, self.settings);
+
         let stored = stored_problems(self.inbox)?;
         for problem in &mut self.found {
             if problem.since_ms != UNKNOWN_START {
@@ -161,6 +165,7 @@ fn add<'a>(
         fallback: None,
         difference_minutes: None,
         expires_ms: None,
+        korean_steps: None,
     })
 }
 

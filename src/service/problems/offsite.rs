@@ -4,6 +4,7 @@ use super::Survey;
 use crate::base::text::format;
 use crate::model::problem::ProblemKind::{OffsiteFailing, OffsiteOverdue};
 use crate::model::problem::Severity::{Critical, Warning};
+use crate::service::loss::{own_files, revert};
 use crate::service::offsite::{NOT_RESTORED, Record, Step, TWO_SERVERS};
 use crate::store::inbox;
 use crate::store::inbox::recovery::moving::Retirement;
@@ -16,9 +17,19 @@ impl Survey<'_> {
     /// Problems of the repository, and of the first step that is in trouble. Later steps wait for
     /// that one.
     pub(super) fn offsite(&mut self) -> rusqlite::Result<()> {
-        let Some(record) = Record::read(&self.settings.agent.state_dir) else {
+        let state_dir = &self.settings.agent.state_dir;
+        let Some(record) = Record::read(state_dir) else {
             return Ok(());
         };
+        if let Some(ahead) = &record.ahead {
+            let explanation = revert::explain(ahead, self.settings).join(". ");
+            self.add(OffsiteFailing, Critical, "revert", revert::HEADLINE)
+                .because(explanation)
+                .advise("Find out at once which of the two has happened")
+                .run("onceward check")
+                .korean_steps = Some(revert::KOREAN.into());
+            return Ok(());
+        }
         if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {
             return Ok(());
         }
@@ -71,7 +82,10 @@ impl Survey<'_> {
                 "Old off-site snapshots are not being removed",
             ),
         ] {
-            if let Some(((headline, action), why)) = failing.zip(record.failure(step)) {
+            let failure = record
+                .failure(step)
+                .filter(|why| !own_files::is_outdated(why, &record.databases, state_dir));
+            if let Some(((headline, action), why)) = failing.zip(failure) {
                 self.add(OffsiteFailing, Warning, subject, headline)
                     .because(why)
                     .advise(action);
@@ -84,7 +98,7 @@ impl Survey<'_> {
                     None => "it has never succeeded".into(),
                 };
                 self.add(OffsiteOverdue, Warning, subject, overdue)
-                    .because(record.failure(step).unwrap_or(&last))
+                    .because(failure.unwrap_or(&last))
                     .advise(LOOK);
                 break;
             }

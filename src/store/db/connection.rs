@@ -36,7 +36,7 @@ pub enum Use {
 /// Checks that the file exists and is not empty, without opening it.
 pub fn check_file(path: &Path) -> Result<(), DbError> {
     match std::fs::metadata(path) {
-        Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, "is empty. Restore a backup")),
+        Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, super::damage::EMPTY)),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             Err(DbError::Missing(path.to_owned()))
         }

@@ -4,12 +4,10 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::ErrorCode;
 
+use super::damage::DAMAGED;
 use super::{holder, is_writable};
 use crate::base::storage::{self, READ_ONLY_REMEDY};
 use crate::model::reason::ReasonCode;
-
-const DAMAGED: &str =
-    "is damaged or is not a SQLite database. If it is damaged, keep a copy, then restore a backup";
 
 /// A database error, classified by how an operator fixes it.
 #[derive(Debug, thiserror::Error)]

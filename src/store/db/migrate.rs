@@ -114,9 +114,7 @@ impl Migrations {
     pub(crate) fn supported(&self, stored: Option<&str>) -> Result<u32, String> {
         let latest = self.latest();
         match stored.and_then(|text| text.parse().ok()) {
-            None | Some(0) => {
-                Err("its format version is missing or unreadable. Restore a backup".into())
-            }
+            None | Some(0) => Err(super::damage::NO_VERSION.into()),
             Some(version) if version > latest => Err(format!(
                 "has format version {version}, but this program supports versions up to {latest}. Install a newer Onceward"
             )),

@@ -12,6 +12,7 @@
 
 pub(crate) mod boot;
 mod connection;
+pub(crate) mod damage;
 pub(crate) mod descriptors;
 mod error;
 mod file_place;
@@ -92,7 +93,8 @@ pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
     let verdict: String =
         connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
     if verdict != "ok" {
-        return Err(other(format!("is damaged: {}", verdict.replace('\n', " "))));
+        let findings = verdict.replace('\n', " ");
+        return Err(other(format!("{}{findings}", damage::FAILED_CHECK)));
     }
     Ok(())
 }

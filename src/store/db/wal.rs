@@ -49,9 +49,7 @@ impl From<rusqlite::Error> for RewriteError {
 impl From<RewriteError> for rusqlite::Error {
     fn from(error: RewriteError) -> Self {
         match error {
-            RewriteError::Damaged => super::other(
-                "its WAL has lost committed data. Check the disk, then restore a backup",
-            ),
+            RewriteError::Damaged => super::other(super::damage::LOST_COMMITS),
             RewriteError::Sqlite(error) => error,
         }
     }

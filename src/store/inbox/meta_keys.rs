@@ -66,6 +66,7 @@ keys! {
     MissingPeriod = "missing period" => Merged,
     AdoptedUpTo = "adopted up to" => Merged,
     Unadopted = "unadopted " => Union,
+    ForgottenSource = "surviving mirror " => Union,
     SettingsChanged = "settings changed" => Backup,
     Routes = "routes" => Backup,
     CurrentId = "id " => Union,

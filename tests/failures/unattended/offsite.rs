@@ -415,7 +415,8 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     other.lose_disk();
     other.skip(15 * DAY);
     assert!(store(&other).contains("Nothing was stored"));
-    other.configure("timeout = '9s'");
+    fs::remove_file(other.path("onceward.toml")).unwrap();
+    other.exits(0, &["init"]);
     let asked = other.exits(64, &["restore", "--offsite"]);
     let second = asked
         .split_whitespace()
@@ -429,7 +430,7 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     assert!(
         !fs::read_to_string(other.path("onceward.toml"))
             .unwrap()
-            .contains("timeout = '9s'")
+            .contains("bizppurio")
     );
     assert_eq!(sql(&other, "SELECT recipient FROM inbox"), "01000000002");
 
@@ -548,6 +549,7 @@ fn a_drill_on_the_same_server_leaves_the_branch_alone() {
     edit(&live, "'state'", &absolute);
     live.insert("a");
     stored(&live);
+    fs::remove_file(drill.path("onceward.toml")).unwrap();
     assert!(
         drill
             .exits(1, &["restore", "--offsite"])

@@ -139,6 +139,12 @@ impl Branch {
         }
         std::fs::remove_dir_all(self.world.path("state/inbox")).expect("deleted");
         self.world.exits(0, &["init"]);
+
+        // The restore that follows must end the block of the forgotten source.
+        if self.clinic.is_followed && std::env::var_os("ONCEWARD_UNDER_TEST").is_none() {
+            let status = self.world.exits(0, &["status"]);
+            assert!(status.contains("source add clinic FILE"), "{status}");
+        }
     }
 
     /// Nothing is sent during a review, whatever the backup says.

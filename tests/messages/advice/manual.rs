@@ -13,7 +13,12 @@ const OPERATING: &str = "docs/operators/operating.md";
 const JOBS: &str = "docs/administrators/other-software.md";
 
 /// The blocks that are not run here: a page, words that only this block has, and why.
-const EXCUSED: [(&str, &str, &str); 6] = [
+const EXCUSED: [(&str, &str, &str); 7] = [
+    (
+        "docs/administrators/backup.md",
+        "onceward settle --from",
+        "tests/failures/drills runs it after each loss",
+    ),
     (
         "docs/reference/commands.md",
         "onceward settle --from history.xlsx",
@@ -73,6 +78,7 @@ procedures! {
     clear_limits: OPERATING, "--over-limit";
     stop_a_list: "docs/operators/lists.md", "onceward hold --batch";
     release_a_first_run: JOBS, "onceward release --job";
+    release_after_a_restore: "docs/administrators/backup.md", "release --restored";
     preview_a_backlog: "docs/operators/offline.md", "--older-than";
 }
 
@@ -335,12 +341,10 @@ fn drop_a_first_run_and_replace_all_corrections() {
     branch.sends(&[&correction]);
 }
 
-#[test]
-fn release_after_a_restore() {
+fn release_after_a_restore(block: &str) {
     let mut branch = Branch::busy("ORDER_READY");
     let restored = branch.involve("by:restored");
 
-    let command = inline("docs/administrators/backup.md", "release --restored");
-    follow(&branch, &format!("{command} --yes"));
+    follow(&branch, &format!("{} --yes", block.trim()));
     branch.sends(&[&restored]);
 }

@@ -17,7 +17,7 @@ use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::actions::event_group::{Lineage, is_superseded};
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
-use crate::store::inbox::recovery::unadopted;
+use crate::store::inbox::recovery::{forgotten, unadopted};
 use crate::store::inbox::{Fact, Meta, Record, formats, records};
 
 /// Why the caller believes that the customer does not have the message.
@@ -116,9 +116,9 @@ pub(crate) fn objection(
     Ok(Some(objection))
 }
 
-/// Whether `adopt` has yet to read the message's outbox.
+/// Whether `adopt` has yet to read the message's outbox, or its source must be added again.
 pub(crate) fn awaits_its_outbox(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    unadopted::contains(inbox, &record.source)
+    Ok(unadopted::contains(inbox, &record.source)? || forgotten::contains(inbox, &record.source)?)
 }
 
 /// SQL: whether the history of the current `inbox` row has a request that may have reached a
@@ -197,7 +197,7 @@ impl fmt::Display for Objection {
             Self::Copied => "it was resent, and the customer may have the copy. See `onceward show`",
             Self::Superseded => "a correction with its key has been released. Use `onceward cancel` with this ID",
             Self::Cancelled => "it was cancelled, so it cannot be sent again. See `onceward show`",
-            Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available, and run `onceward adopt`",
+            Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available as `onceward status` says, and run `onceward adopt`",
             Self::CancelledInDoubt => CANCELLED_IN_DOUBT,
             Self::Unproven(Status::Pending | Status::Sending) => "it has not finished yet",
             Self::Unproven(Status::Held | Status::Parked) => "it has not finished yet. Use `onceward release`",

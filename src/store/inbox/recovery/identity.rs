@@ -139,6 +139,10 @@ impl Inbox {
             let mismatch = witness
                 .mismatch(&agent_id(&self.connection)?, self.last.turn)
                 .map_err(|error| db::other(format!("witness file: {error}")))?;
+            // A reverted machine runs as usual until somebody deletes its witness.
+            if mismatch == Some(super::witness::MISSING) {
+                missing::note_copy_of_unknown_age(&self.connection)?;
+            }
             if let Some(mismatch) = mismatch {
                 mark_as_copy(&self.connection, &witness.explain(mismatch))?;
             }

@@ -13,6 +13,9 @@ use crate::store::inbox::{
     Fact, Meta, Turn, Witnessed, agent_id, meta, needs_adopt, remove_meta, set_meta,
 };
 
+/// The advice for a period without `from_ms`.
+pub(crate) const UNKNOWN_START: &str = "The start of the missing period is not known. After a revert or a copy, it is the time when the machine's snapshot or the copy was made.";
+
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct MissingPeriod {
     /// The start of the period, or `None` if it is unknown.
@@ -78,6 +81,17 @@ pub(crate) fn note_copy(inbox: &Connection, at_ms: Option<i64>) -> Result<()> {
              SELECT ?1, ifnull(?2, ifnull(max(ms), '')) FROM (SELECT CAST(value AS INTEGER) AS ms FROM meta WHERE key = ?3
                                                               UNION ALL SELECT (SELECT taken_at_ms FROM inbox ORDER BY id DESC))",
             (Meta::CopiedAt, at_ms, Meta::Seen),
+        )
+        .map(drop)
+}
+
+/// Like [`note_copy`], for an inbox that may have run since it was copied, so that its last
+/// heartbeat says nothing.
+pub(super) fn note_copy_of_unknown_age(inbox: &Connection) -> Result<()> {
+    inbox
+        .execute(
+            "INSERT OR IGNORE INTO meta (key, value) VALUES (?1, '')",
+            [Meta::CopiedAt],
         )
         .map(drop)
 }

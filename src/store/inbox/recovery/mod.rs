@@ -16,9 +16,11 @@
 //! - **A copied or restored agent does not send.** If the witness records a later turn than
 //!   `inbox.db`, or a different agent or machine, sending is suspended until `onceward adopt`, and
 //!   the open messages are in doubt.
-//! - **Nothing of a source is released before `adopt` has read it** (`unadopted.rs`).
+//! - **Nothing of a source is released before `adopt` has read it** (`unadopted.rs`), or while a
+//!   rebuilt inbox does not know its table (`forgotten.rs`).
 
 pub(crate) mod adopt;
+pub(crate) mod forgotten;
 pub(super) mod identity;
 pub(super) mod lost_copies;
 pub(crate) mod merge;

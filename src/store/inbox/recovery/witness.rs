@@ -13,7 +13,8 @@ use std::path::{Path, PathBuf};
 use crate::base::storage;
 use crate::store::db;
 
-const MISSING: &str = "the state directory is a copy, or its witness directory was deleted";
+pub(super) const MISSING: &str =
+    "the state directory is a copy, or its witness directory was deleted";
 
 /// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of
 /// the state directory omits it.

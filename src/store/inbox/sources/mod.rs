@@ -7,6 +7,7 @@ pub(crate) mod followed_path;
 use rusqlite::{Connection, params};
 
 use crate::store::db::Lossy;
+use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::{Fact, Turn, formats, last_adoption_ms};
 
 /// The kinds of outbox. They differ in who may claim a row, not only in the database.
@@ -96,7 +97,10 @@ impl Turn<'_> {
     pub fn remove_source(&self, name: &str) -> rusqlite::Result<bool> {
         self.unblock(Some(name))?;
         self.mark_adopted(name)?;
-        Ok(self.execute("DELETE FROM source WHERE name = ?1", [name])? == 1)
+
+        let was_forgotten = forgotten::clear(self, name)?;
+        let was_registered = self.execute("DELETE FROM source WHERE name = ?1", [name])? == 1;
+        Ok(was_forgotten || was_registered)
     }
 
     /// Stores a source's state.

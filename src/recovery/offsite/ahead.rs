@@ -1,0 +1,56 @@
+//! Notices a snapshot that is ahead of the inbox that it was made from.
+//!
+//! A revert of the whole machine takes the witness back too, so only the repository remembers the
+//! later turns. Nothing else makes an agent's turn fall: a commit is synced before a snapshot can
+//! see it, `adopt` gives a restored inbox a new id, and a move continues from the last turn.
+//!
+//! The finding is stored, because the reverted inbox soon overtakes the snapshot.
+
+use std::path::Path;
+
+use super::snapshots::Snapshots;
+use super::state;
+use crate::operations::Refusal;
+use crate::service::offsite::Ahead;
+
+/// Compares the inbox with this agent's snapshots. Call it as the owner of the state.
+pub(super) fn find(
+    snapshots: &Snapshots,
+    location: &str,
+    state_dir: &Path,
+) -> Result<Option<Ahead>, Refusal> {
+    let agent = state::agent(state_dir)?;
+    let turn = state::last_turn(state_dir)?;
+
+    let furthest = snapshots
+        .all()
+        .filter(|snapshot| snapshot.label.agent == agent && snapshot.label.turn > turn)
+        .max_by_key(|snapshot| (snapshot.label.turn, snapshot.label.number));
+    let Some(snapshot) = furthest else {
+        return Ok(None);
+    };
+
+    // Its branch can go on under a later id of the agent, if a restore was reverted too.
+    let newest = &snapshots.of(&snapshot.branch)[0];
+    let best = if newest.label.agent == agent {
+        snapshot
+    } else {
+        newest
+    };
+    let is_default = snapshots
+        .newest_of_each()
+        .all(|newest| newest.id == best.id);
+
+    Ok(Some(Ahead {
+        snapshot: snapshot.id.clone(),
+        location: location.to_owned(),
+        argument: (!is_default).then(|| best.short_id().to_owned()),
+    }))
+}
+
+/// Whether this is still the repository of the finding. Its address can be spelled differently, a
+/// clone can expire the snapshot, and a new repository can be created in its place.
+pub(super) fn is_same_repository(ahead: &Ahead, snapshots: &Snapshots, location: &str) -> bool {
+    let is_empty = snapshots.all().next().is_none() && snapshots.unreadable.is_empty();
+    snapshots.find(&ahead.snapshot).is_some() || ahead.location == location && !is_empty
+}
