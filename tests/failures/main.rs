@@ -13,6 +13,7 @@ mod damage;
 mod destinations;
 mod disk;
 mod drain;
+mod drills;
 mod follow;
 mod handover;
 mod host;

@@ -181,23 +181,6 @@ fn a_lost_mirror_is_copied_again_without_sending_skipped_rows() {
 }
 
 #[test]
-fn a_lost_inbox_is_rebuilt_from_the_mirror() {
-    let shop = Shop::followed("WAL");
-    let agent = shop.start();
-    shop.order("a");
-    shop.expect("a=SENT");
-    agent.stop();
-    std::fs::remove_dir_all(shop.path("state/inbox")).unwrap();
-    shop.exits(0, &["init"]);
-    shop.order("b");
-    let _agent = shop.start();
-    assert!(shop.add(0, &[]).contains("onceward adopt"));
-    shop.exits(0, &["adopt"]);
-    shop.order("a c");
-    shop.expect("a=SENT b=HELD c=SENT");
-}
-
-#[test]
 fn a_source_that_is_added_again_keeps_its_mirror() {
     let shop = Shop::followed("WAL");
     let _agent = shop.start();

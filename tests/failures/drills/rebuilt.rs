@@ -1,0 +1,138 @@
+//! An inbox that `init` has rebuilt does not forget the application.
+
+use super::shop::{ADD, CUSTOMER, Shop};
+use super::{has, lacks};
+use crate::support::side_by_side;
+
+const COMMAND: &str = "onceward source add orders FILE --follow";
+const WRONG: &str = "onceward source add shop /srv/shop/shop.db --follow --existing hold";
+const WANTED: [&str; 3] = ["sent", "reminder", "unread"];
+
+/// While the inbox is lost, the application places an order and cancels a reminder.
+fn rebuilt() -> Shop {
+    let mut shop = Shop::new();
+    shop.sell("sent");
+    shop.remind("reminder", CUSTOMER);
+    shop.remind("cancelled", CUSTOMER);
+    shop.remind("erased", "01040000002");
+    shop.run("onceward erase --to 01040000002 --yes\nonceward backup /var/backups/monday");
+    shop.stop_agent();
+
+    shop.run("rm /var/lib/onceward/inbox/inbox.db");
+    shop.order("unread");
+    shop.cancel("cancelled");
+    has(
+        &shop.run("onceward init"),
+        &[COMMAND, "own outbox", "onceward restore"],
+    );
+    shop
+}
+
+#[test]
+fn its_messages_are_blocked_until_the_source_is_added_again() {
+    let mut shop = rebuilt();
+    shop.start_agent();
+    let adopted = shop.run("onceward adopt");
+    has(&adopted, &[COMMAND, "own outbox"]);
+    lacks(&adopted, "sent as usual");
+
+    shop.exits(1, &["release", "--restored", "--yes"]);
+    shop.exits(1, &["release", "cancelled", "--yes"]);
+    shop.run("onceward adopt --accounted");
+    assert_eq!(shop.count("HELD"), 2);
+
+    has(&shop.exits(0, &["status"]), &["Ready, but", COMMAND]);
+    has(&shop.exits(1, &["check"]), &[COMMAND]);
+    has(
+        &shop.exits(0, &["metrics"]),
+        &[r#"subject="orders",severity="critical""#],
+    );
+    shop.hurry("the alert", || shop.alerts().contains(COMMAND));
+
+    // Without `--follow`, the command would delete the mirror.
+    shop.answer(ADD.trim_end_matches("--follow"), "").exited(1);
+
+    shop.run(ADD);
+    shop.reaches("unread", "HELD");
+    shop.run("onceward release --restored");
+    shop.ends_with(&WANTED);
+}
+
+#[test]
+fn removing_the_source_ends_the_block_with_a_warning() {
+    let mut shop = rebuilt();
+    shop.run("onceward adopt");
+
+    has(
+        &shop.run("onceward source remove orders"),
+        &["unread cancellations"],
+    );
+    lacks(&shop.exits(0, &["status"]), COMMAND);
+    shop.run("onceward release reminder");
+}
+
+#[test]
+fn a_restore_clears_only_the_records_that_its_backup_explains() {
+    let mut shop = rebuilt();
+    shop.run("onceward restore /var/backups/monday");
+    lacks(&shop.exits(0, &["status"]), COMMAND);
+
+    shop.run("onceward adopt");
+    shop.sql(&format!(
+        "VACUUM INTO '{}'",
+        shop.path("shop/till.db").display()
+    ));
+    shop.run("onceward source add till /srv/shop/till.db --follow --existing skip");
+    shop.run("rm -r /var/lib/onceward/inbox\nonceward init");
+    let restored = shop.run("onceward restore /var/backups/monday");
+
+    for said in [
+        restored,
+        shop.run("onceward adopt"),
+        shop.exits(1, &["check"]),
+    ] {
+        has(&said, &["source add till FILE"]);
+        lacks(&said, COMMAND);
+    }
+}
+
+#[test]
+fn a_wrong_name_is_questioned_and_can_be_corrected_without_a_duplicate() {
+    let corrections = [
+        format!("onceward adopt\nonceward source remove shop\n{ADD}"),
+        format!("onceward source remove shop\n{ADD}\nonceward adopt"),
+        "onceward source remove shop\nsystemctl stop onceward\nonceward restore /var/backups/monday
+         systemctl start onceward\nonceward adopt"
+            .to_owned(),
+    ];
+    side_by_side(corrections, |correction| {
+        let mut shop = rebuilt();
+        shop.start_agent();
+        let declined = shop.answer(WRONG, "n");
+        declined.exited(1);
+        has(&declined.text(), &["as orders", "Continue?"]);
+
+        // A script is only warned.
+        let file = shop.path("shop/shop.db");
+        let add = [
+            "source",
+            "add",
+            "shop",
+            file.to_str().unwrap(),
+            "--follow",
+            "--existing=hold",
+        ];
+        has(&shop.exits(0, &add), &["as orders"]);
+        shop.sell("meanwhile");
+        shop.remind("meanwhile-reminder", CUSTOMER);
+        for said in [shop.exits(0, &["status"]), shop.answer(ADD, "").text()] {
+            has(&said, &["wrong name", "onceward source remove shop"]);
+        }
+
+        has(&shop.run(&correction), &["was also read as shop"]);
+        shop.run("onceward release --restored");
+        shop.ends_with(&[&WANTED[..], &["meanwhile", "meanwhile-reminder"]].concat());
+        let erased = "SELECT count(*) FROM inbox WHERE recipient = '01040000002'";
+        assert_eq!(shop.rows("inbox", erased), "0");
+    });
+}

@@ -1,0 +1,166 @@
+//! An off-site run notices a reverted machine or a clone, and nothing else.
+
+use std::time::Duration;
+
+use rusqlite::config::DbConfig;
+
+use super::shop::{CUSTOMER, Shop};
+use super::{has, lacks};
+use crate::support::World;
+use crate::support::restic::Repository;
+
+const PROBLEM: &str = "This machine was reverted, or a clone of it has run";
+const ADVICE: [&str; 4] = [
+    PROBLEM,
+    "state-witness/witness",
+    "onceward restore --offsite",
+    "never restore its snapshot",
+];
+const STORE: &str = "onceward backup --offsite";
+
+/// Stands for hours of commits, however many a slow test makes meanwhile.
+fn add_turns(shop: &mut Shop, count: u32) {
+    shop.stop_agent();
+    let inbox = shop.open("inbox");
+    inbox
+        .set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, false)
+        .unwrap();
+    inbox
+        .execute("UPDATE turn SET number = number + ?1", [count])
+        .unwrap();
+    shop.start_agent();
+}
+
+/// Only the repository has the opt-out, and knows that one reminder has gone.
+fn reverted() -> Shop {
+    let mut shop = Shop::with_offsite();
+    shop.remind("opted-out", "01040000001");
+    shop.remind("sent-ahead", CUSTOMER);
+    shop.run(STORE);
+    shop.take_image();
+
+    add_turns(&mut shop, 10_000);
+    shop.run("onceward suppress add 01040000001\nonceward release sent-ahead --now");
+    shop.reaches("sent-ahead", "SENT");
+    shop.run(STORE);
+
+    shop.revert();
+    shop.start_agent();
+    has(&shop.exits(1, &["backup", "--offsite"]), &ADVICE);
+    shop
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_revert_is_a_problem_until_the_off_site_copy_is_restored() {
+    let mut shop = reverted();
+    shop.hurry("the alert", || shop.alerts().contains(ADVICE[3]));
+    for report in [
+        shop.alerts(),
+        shop.exits(0, &["status"]),
+        shop.exits(1, &["check"]),
+    ] {
+        has(&report, &ADVICE);
+    }
+
+    shop.sell("meanwhile");
+    add_turns(&mut shop, 20_000);
+    has(&shop.exits(1, &["backup", "--offsite"]), &ADVICE);
+
+    // The administrator forgets the witness, and begins with a backup of the reverted state.
+    shop.run("onceward backup /var/backups/reverted\nsystemctl stop onceward");
+    lacks(
+        &shop.run("onceward restore /var/backups/reverted"),
+        "is complete",
+    );
+    has(&shop.exits(0, &["status"]), &[PROBLEM]);
+
+    has(
+        &shop.run("onceward restore --offsite"),
+        &["The period from"],
+    );
+    shop.start_agent();
+    shop.run("onceward adopt\nonceward release --restored");
+    lacks(&shop.exits(0, &["status"]), "off-site");
+    shop.run(STORE);
+    assert_eq!(shop.repository().branches(), [3]);
+    shop.ends_with(&["sent-ahead", "meanwhile"]);
+}
+
+/// To the original, a clone's snapshot looks like one from before a revert.
+#[test]
+#[ignore = "needs restic"]
+fn nothing_is_stored_or_pruned_until_there_is_another_repository() {
+    let mut shop = reverted();
+    add_turns(&mut shop, 20_000);
+    shop.stop_agent();
+    shop.skip(Duration::from_secs(20 * 86_400));
+    shop.exits(1, &["backup", "--offsite"]);
+    assert_eq!(shop.repository().branches(), [2]);
+
+    let other = Repository::new();
+    other.give_to(&shop);
+    has(&shop.run(STORE), &["Stored snapshot"]);
+    lacks(&shop.exits(0, &["status"]), PROBLEM);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_power_cut_an_interrupted_run_a_restore_a_move_and_a_drill_are_no_revert() {
+    let mut shop = Shop::with_offsite();
+    shop.sell("first");
+    shop.run("onceward backup /var/backups/monday");
+    add_turns(&mut shop, 10_000);
+    shop.run(STORE);
+
+    shop.cut_power();
+    shop.run(STORE);
+    shop.start_agent();
+
+    // One run dies before its upload, and another before it has recorded its upload.
+    shop.sell("second");
+    let mut killed = shop.program(&["backup", "--offsite"]);
+    killed.env("ONCEWARD_KILL_AT", "offsite-before-upload:1");
+    assert_eq!(killed.output().unwrap().status.code(), None);
+    shop.run(&format!(
+        "cp /var/lib/onceward/offsite.json .\n{STORE}\ncp offsite.json /var/lib/onceward\n{STORE}"
+    ));
+
+    shop.run("systemctl stop onceward\nrm -r /var/lib/onceward/inbox\nonceward restore /var/backups/monday");
+    shop.run(&format!("{STORE}\nonceward adopt\n{STORE}"));
+
+    shop.run("onceward backup --final /var/backups/move\nrm -r /var/lib/onceward /var/lib/onceward-witness");
+    shop.run(&format!(
+        "onceward restore /var/backups/move\nonceward adopt --moved\n{STORE}"
+    ));
+
+    let drill = World::new();
+    shop.repository().give_to(&drill);
+    drill.exits(0, &["restore", "--offsite"]);
+    drill.start().stop();
+    drill.exits(0, &["backup", "--offsite"]);
+    drill.exits(0, &["adopt"]);
+    drill.exits(0, &["backup", "--offsite"]);
+
+    shop.run(STORE);
+    lacks(&shop.exits(0, &["status"]), PROBLEM);
+}
+
+#[test]
+fn a_missing_witness_does_not_say_when_the_period_began() {
+    let mut shop = Shop::new();
+    shop.remind("reminder", CUSTOMER);
+    shop.run(
+        "systemctl stop onceward\nrm /var/lib/onceward-witness/witness\nsystemctl start onceward",
+    );
+
+    let adopted = shop.run("onceward adopt");
+    has(
+        &adopted,
+        &[
+            "The start of the missing period is not known",
+            "Check each match",
+        ],
+    );
+    lacks(&adopted, "(from ");
+}
