@@ -37,6 +37,10 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
         .query_map([], |row| Ok((row.get("name")?, row.get("sql")?)))?
         .map_while(Result::ok)
         .collect();
+    if tables.is_empty() {
+        return Err(crate::store::db::other("none of its tables is readable"));
+    }
+
     let mut select =
         from.prepare("SELECT sql FROM sqlite_schema WHERE type <> 'table' AND sql IS NOT NULL")?;
     let others: Vec<String> = select
