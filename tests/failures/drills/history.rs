@@ -42,6 +42,8 @@ fn a_confirmations_row_is_not_proposed_for_its_reminder() {
         shop.run("onceward backup /var/backups/monday");
         shop.sell("confirmation");
         shop.remind("reminder", CUSTOMER);
+        let soon_ms = shop.now_ms() + 9 * 60_000;
+        shop.sql(&format!("INSERT INTO onceward_log (dedup_key, action, not_before_ms) VALUES ('reminder', 'reschedule', {soon_ms})"));
         let time = Timestamp::from_second(shop.now_ms() / 1_000)
             .unwrap()
             .to_string();

@@ -27,7 +27,8 @@ pub(super) fn is_within(times: &[i64], period: RangeInclusive<i64>) -> bool {
 
 /// Whether a message was due at one of a row's times.
 pub(super) fn was_due(message: &Unsettled, times: &[i64]) -> bool {
-    is_within(times, message.send_at_ms..=i64::MAX)
+    // A list may omit the seconds.
+    times.iter().any(|ms| ms + 60_000 > message.send_at_ms)
 }
 
 /// The messages that already have a row.
@@ -40,21 +41,24 @@ pub(super) struct Taken {
 
 impl Taken {
     /// Gives a row to a message that has none yet, and returns whether one fits. `addressed` are
-    /// the unsettled messages to the row's number.
+    /// the unsettled messages to the row's number. Only a failure can be the row of a FAILED message.
     pub(super) fn explain(
         &mut self,
         inbox: &Connection,
         times: &[i64],
         addressed: &[&Unsettled],
+        is_failure: bool,
     ) -> rusqlite::Result<bool> {
         let mut periods = Vec::new();
         for message in addressed {
-            if !self.is_listed(&message.message_id, message.vendor_ref.as_deref()) {
+            if was_due(message, times)
+                && !self.is_listed(&message.message_id, message.vendor_ref.as_deref())
+            {
                 periods.push((message.id, message.send_at_ms..=message.latest_ms));
             }
         }
         if let Some(message) = addressed.first() {
-            for sent in vendor_list::sent_to_same_number(inbox, message.id)? {
+            for sent in vendor_list::sent_to_same_number(inbox, message.id, is_failure)? {
                 if !self.is_listed(&sent.message_id, sent.vendor_ref.as_deref()) {
                     periods.push((sent.id, sent.send_at_ms..=sent.send_at_ms));
                 }

@@ -120,7 +120,14 @@ impl<'a> Matcher<'a> {
         for row in rows {
             let addressed =
                 Vec::from_iter(row.addressed.iter().map(|index| &self.messages[*index]));
-            if self.taken.explain(self.inbox, &row.times, &addressed)? {
+            let is_failure = row
+                .early
+                .iter()
+                .any(|(_, one)| one.verdict == Verdict::Failed);
+            if self
+                .taken
+                .explain(self.inbox, &row.times, &addressed, is_failure)?
+            {
                 continue;
             }
             for (index, evidence) in row.early {

@@ -26,7 +26,7 @@ pub(crate) struct Unsettled {
     pub send_at_ms: i64,
 }
 
-/// A message that the vendor has accepted, so that its history has a row for it.
+/// A message that has reached the vendor, so that its history can have a row for it.
 pub(crate) struct Sent {
     pub id: i64,
     pub message_id: MessageId,
@@ -55,17 +55,21 @@ pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> 
         .collect()
 }
 
-/// The SENT messages to the same number as this message.
-pub(crate) fn sent_to_same_number(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Sent>> {
+/// The SENT messages to the same number as this message, and optionally the FAILED ones.
+pub(crate) fn sent_to_same_number(
+    inbox: &Connection,
+    id: i64,
+    with_failed: bool,
+) -> rusqlite::Result<Vec<Sent>> {
     let requested = requested_ms(inbox)?;
     let sql = format!(
         "SELECT id, message_id, vendor_ref, coalesce({requested}, {DUE_MS}) AS send_at_ms FROM inbox
-          WHERE phone = (SELECT phone FROM inbox WHERE id = ?1) AND +status = 'SENT'"
+          WHERE phone = (SELECT phone FROM inbox WHERE id = ?1) AND (+status = 'SENT' OR ?2 AND +status = 'FAILED')"
     );
     inbox
         .prepare_cached(&sql)?
         .query_map(
-            [id],
+            (id, with_failed),
             |row| from_row!(row => Sent { id, message_id, vendor_ref, send_at_ms }),
         )?
         .collect()
