@@ -12,7 +12,7 @@ use crate::base::storage;
 use crate::config::{DEFAULT_PATH, Preset, Settings};
 use crate::operations::health::volumes;
 pub use crate::operations::maintenance::init::make_folder;
-use crate::operations::maintenance::init::{self, Initialised, Owner, cannot};
+use crate::operations::maintenance::init::{self, Made, Owner, cannot};
 use crate::operations::{Kind, Refusal};
 use crate::service::loss::{Backups, LOST_OUTBOX, WRITTEN_OUTBOXES};
 use crate::store::inbox;
@@ -85,7 +85,12 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
             state_dir.display()
         );
     }
-    explain_loss(&initialised, &settings);
+
+    let has_survivor = !made.inbox || !made.outbox || !files::all(state_dir).is_empty();
+    let has_past = has_survivor || initialised.had_witness;
+    if has_past {
+        explain_loss(made, has_survivor, &settings);
+    }
 
     let start = if config != Path::new(DEFAULT_PATH) {
         format!("onceward --config {} run", config.display())
@@ -102,18 +107,16 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     } else {
         outln!("\nTo start the agent: {start}");
     }
+    if has_past && made.inbox {
+        let restore = Backups::of(&settings).first_command();
+        outln!("Do that only if there is no backup. Otherwise, run this now: {restore}");
+    }
     Ok(())
 }
 
 /// Says what to do if the new databases replace lost ones.
-fn explain_loss(initialised: &Initialised, settings: &Settings) {
+fn explain_loss(made: Made, has_survivor: bool, settings: &Settings) {
     let state_dir = &settings.agent.state_dir;
-    let made = initialised.made;
-    let mirrors = files::all(state_dir);
-    let has_survivor = !made.inbox || !made.outbox || !mirrors.is_empty();
-    if !has_survivor && !initialised.had_witness {
-        return;
-    }
 
     if made.inbox {
         let lost = if made.outbox {
@@ -132,7 +135,7 @@ fn explain_loss(initialised: &Initialised, settings: &Settings) {
         outln!(
             "\nWithout a backup, the applications must be added again, or nothing of theirs is sent."
         );
-        for mirror in &mirrors {
+        for mirror in files::all(state_dir) {
             outln!(
                 "Run `{}`, where FILE is that application's database.",
                 forgotten::command(&mirror.name)

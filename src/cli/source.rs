@@ -136,7 +136,7 @@ fn follow(context: &Context, mut request: FollowSource) -> Result<String, Refusa
     const CHOICES: &str =
         "skip (never send them), hold (review them) or send (nothing has sent them yet)";
 
-    confirm_name(context, &request.name)?;
+    confirm_name(context, &request)?;
     loop {
         let (question, last_id) = match context.ask(&request)? {
             Followed::Added(text) => return Ok(text),
@@ -160,10 +160,10 @@ fn follow(context: &Context, mut request: FollowSource) -> Result<String, Refusa
     }
 }
 
-/// Warns if the table may be a forgotten source with another name, and asks on a terminal.
-fn confirm_name(context: &Context, name: &str) -> Result<(), Refusal> {
-    let name = name.to_owned();
-    match context.ask(&CheckSourceName { name }) {
+/// Warns if the name or the file does not fit a forgotten source, and asks on a terminal.
+fn confirm_name(context: &Context, request: &FollowSource) -> Result<(), Refusal> {
+    let FollowSource { name, path, .. } = request.clone();
+    match context.ask(&CheckSourceName { name, path }) {
         Ok(Some(warning)) => input::confirm_on_terminal(&warning, false),
         // An older agent lacks this request. The next request reports any other error.
         Ok(None) | Err(_) => Ok(()),

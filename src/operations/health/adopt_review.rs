@@ -10,6 +10,7 @@ use crate::model::reason::ReasonCode;
 use crate::operations::messages::held::is_scheduled;
 use crate::operations::messages::skips::Bulk;
 use crate::operations::messages::vendor_check::can_be_verified;
+use crate::operations::sources::unreadable;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
@@ -28,6 +29,8 @@ pub(crate) struct Review {
     is_start_unknown: bool,
     /// The sources that must be added again.
     forgotten: Vec<Forgotten>,
+    /// A step for each source that is newer than the backup.
+    unknown_mirrors: Vec<String>,
     /// The outboxes that `adopt` has not read yet.
     unadopted: Vec<String>,
     /// Not all held messages were read.
@@ -87,6 +90,11 @@ impl Review {
             unadopted: unadopted::all(reader)?,
             ..Self::default()
         };
+
+        if period.is_some() {
+            let state_dir = &operator.settings.agent.state_dir;
+            review.unknown_mirrors = unreadable::unknown_mirrors(reader, state_dir)?;
+        }
 
         // A forgotten source that is registered again lacks only `adopt`.
         for name in forgotten::names(reader)? {
@@ -171,13 +179,8 @@ impl Review {
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
             format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released until then.")
         }));
-        for source in &self.forgotten {
-            steps.push(format!(
-                "Add the source {} again. {}.",
-                source.name,
-                source.advice()
-            ));
-        }
+        steps.extend(self.forgotten.iter().map(Forgotten::step));
+        steps.extend(self.unknown_mirrors.clone());
         if let Some(period) = &self.period {
             let start = if self.is_start_unknown {
                 format!(" {UNKNOWN_START}")
@@ -189,7 +192,7 @@ impl Review {
         }
         if self.unverifiable > 0 {
             steps.push(format!(
-                "A lookup cannot rule out a send for {} of the held messages. Compare with the vendor's history, using `onceward settle --from FILE`. Check each match that it proposes against its row, and settle only the right ones.",
+                "A lookup cannot rule out a send for {} of the held messages. Download the sending history from the vendor's site, and compare with it, using `onceward settle --from FILE`. Check each match that it proposes against its row, and settle only the right ones.",
                 many(self.unverifiable)
             ));
         }

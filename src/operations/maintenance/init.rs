@@ -220,8 +220,12 @@ fn make_top_folders(
     }
 
     let mut owner = user::owner_of(state_dir);
-    if owner.is_none() && new_owner == Owner::Service && !state_dir.join("inbox").exists() {
-        owner = user::service();
+    if owner.is_none() && !state_dir.join("inbox").exists() {
+        // The witness of a deleted state still belongs to its agent's user.
+        owner = user::owner_of(&witness_dir);
+        if owner.is_none() && new_owner == Owner::Service {
+            owner = user::service();
+        }
     }
     let Some(owner) = owner else { return Ok(()) };
 

@@ -2,40 +2,45 @@
 //!
 //! That takes `source add` and `adopt`, in either order. Whichever comes last calls [`unblock`].
 
+use std::path::{Path, PathBuf};
+
 use serde::{Deserialize, Serialize};
 
+use super::registration::real_path;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::recovery::{forgotten, twins};
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By};
-use crate::store::outbox::follow::files;
+use crate::store::outbox::follow::{Mirror, SqliteLog, files};
 use crate::store::outbox::sqlite::waiting;
 
 const TWINS_PER_TURN: usize = 256;
 /// How many of the relay's rounds may pass without an ingest.
 const IDLE_ROUNDS_MAX: u32 = 10;
 
-/// Asks whether a table that is about to be followed may be a forgotten source.
+/// Asks whether a table that is about to be followed may be a forgotten source under a wrong
+/// name, or another table under a forgotten name.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CheckSourceName {
     pub(crate) name: String,
+    pub(crate) path: PathBuf,
 }
 
 impl Request for CheckSourceName {
     const NAME: &'static str = "check_source_name";
-    /// A warning with the old names.
+    /// A warning.
     type Answer = Option<String>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Option<String>, Refusal> {
         let reader = operator.read()?;
         let all = forgotten::unregistered(&reader)?;
         let names = Vec::from_iter(all.into_iter().map(|source| source.name));
-        if names.is_empty()
-            || names.contains(&self.name)
-            || followed_file(&reader, &self.name)?.is_some()
-        {
+        if names.contains(&self.name) {
+            return self.compare_with_mirror(&operator.settings.agent.state_dir);
+        }
+        if names.is_empty() || followed_file(&reader, &self.name)?.is_some() {
             return Ok(None);
         }
 
@@ -43,6 +48,21 @@ impl Request for CheckSourceName {
             "Warning: before inbox.db was rebuilt, the agent followed a table as {}. If this is the same application, use its old name. Under the name {}, its messages can be sent twice.",
             names.join(", and another as "),
             self.name
+        )))
+    }
+}
+
+impl CheckSourceName {
+    fn compare_with_mirror(&self, state_dir: &Path) -> Result<Option<String>, Refusal> {
+        let name = &self.name;
+        let path = real_path(&self.path, state_dir, Refusal::from)?;
+        let mirror = files::of(state_dir, name);
+        if Mirror::resembles(&mirror.path, &mut SqliteLog::new(Path::new(&path)))? {
+            return Ok(None);
+        }
+
+        Ok(Some(format!(
+            "Warning: {path} lacks the rows that the agent last read from {name}, so it may be the wrong file. With a wrong file, the application's messages and cancellations are not read, and others can be sent twice."
         )))
     }
 }
@@ -72,7 +92,7 @@ pub(crate) fn unblock(operator: &Operator, name: &str, by: &By) -> Result<Vec<St
     Ok(lines)
 }
 
-/// Keys are deduplicated per source, so a table that was read under two names has each event twice.
+/// Cancels one of each pair of messages that the two names have. Returns how many.
 fn cancel_twins(
     operator: &Operator,
     name: &str,
@@ -87,7 +107,7 @@ fn cancel_twins(
     }
     await_ingest(operator, name, wrong_name)?;
 
-    let all = forgotten::twins(&*operator.read()?, name, wrong_name)?;
+    let all = twins::all(&*operator.read()?, name, wrong_name)?;
     let mut total = 0;
     for batch in all.chunks(TWINS_PER_TURN) {
         let batch = batch.to_vec();

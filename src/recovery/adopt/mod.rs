@@ -29,8 +29,10 @@ use crate::engine::dispatcher::Event;
 use crate::lists::with_two_secrets;
 use crate::operations::health::adopt_review::Review;
 use crate::operations::sources::forgotten::unblock;
+use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::service::loss::WRITTEN_OUTBOXES;
+use crate::service::loss::{WRITTEN_OUTBOXES, revert};
+use crate::service::offsite::Record;
 use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::{self, By, Did, OWN};
 use crate::store::outbox::sqlite::{adopt, own_path};
@@ -113,7 +115,15 @@ impl Request for Adopt {
         if is_copy {
             adopted.text += "If these databases come from another server, keep the old server off for good, or both send the same messages.\n";
         }
+        if (is_copy || is_rebuilt) && adopted.left.is_empty() {
+            adopted.text += "Start any application that you have stopped.\n";
+        }
         adopted.text += &outcome;
+
+        let record = Record::read(&operator.settings.agent.state_dir);
+        if let Some(ahead) = record.and_then(|record| record.ahead) {
+            adopted.text += &format!("\n{}", revert::in_lines(&ahead, &operator.settings));
+        }
 
         if is_copy {
             for source in &operator.settings.sources {
@@ -196,8 +206,7 @@ impl Adopted {
             format!("The outbox {name} could not be adopted: {why}. Run `onceward adopt` again when that is fixed. ")
         });
 
-        let mut missing =
-            crate::operations::sources::unreadable::steps_for_all(&*operator.read()?)?;
+        let mut missing = unreadable::steps_for_all(&*operator.read()?)?;
         for source in &operator.settings.sources {
             if let Err(why) = operator.batch_source(&source.name).has_all_keys() {
                 missing.push(format!(
@@ -215,7 +224,9 @@ impl Adopted {
             ));
         }
 
-        let has_all = self.left.is_empty() && missing.is_empty();
+        let state_dir = &operator.settings.agent.state_dir;
+        let unknown = unreadable::unknown_mirrors(&*operator.read()?, state_dir)?;
+        let has_all = self.left.is_empty() && missing.is_empty() && unknown.is_empty();
         let outcome = if has_all {
             "are sent as usual"
         } else {

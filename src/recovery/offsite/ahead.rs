@@ -8,10 +8,13 @@
 
 use std::path::Path;
 
-use super::snapshots::Snapshots;
+use super::snapshots::{Snapshot, Snapshots};
 use super::state;
 use crate::operations::Refusal;
-use crate::service::offsite::Ahead;
+use crate::service::offsite::{Ahead, Record};
+use crate::store::db::Use;
+use crate::store::db::migrate::INBOX;
+use crate::store::inbox;
 
 /// Compares the inbox with this agent's snapshots. Call it as the owner of the state.
 pub(super) fn find(
@@ -53,4 +56,26 @@ pub(super) fn find(
 pub(super) fn is_same_repository(ahead: &Ahead, snapshots: &Snapshots, location: &str) -> bool {
     let is_empty = snapshots.all().next().is_none() && snapshots.unreadable.is_empty();
     snapshots.find(&ahead.snapshot).is_some() || ahead.location == location && !is_empty
+}
+
+/// Whether the inbox waits for `adopt` in its own home without a restore, as it does when somebody
+/// has deleted the witness after a revert. Call it as the owner of the state.
+pub(super) fn may_be_reverted_copy(record: &Record, state_dir: &Path) -> Result<bool, Refusal> {
+    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    Ok(record.continues(state_dir).is_some()
+        && inbox::needs_adopt(&inbox)?.is_some()
+        && inbox::restore_token(&inbox)?.is_none())
+}
+
+/// Whether a restored snapshot lacks commits of the one that was ahead.
+pub(super) fn is_still_ahead(ahead: &Ahead, restored: &Snapshot, snapshots: &Snapshots) -> bool {
+    let Some(found) = snapshots.find(&ahead.snapshot) else {
+        return false;
+    };
+
+    if restored.label.agent == found.label.agent {
+        restored.label.turn < found.label.turn
+    } else {
+        restored.branch != found.branch || restored.label.number < found.label.number
+    }
 }

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use super::environment::Environment;
 use super::restic::{Cache, Locking, Restic};
 use super::snapshots::{Snapshot, Snapshots};
-use super::{state, store};
+use super::{ahead, state, store};
 use crate::base::{clock, user};
 use crate::config::{Settings, SettingsError};
 use crate::operations::maintenance::init;
@@ -113,7 +113,14 @@ impl Repository {
         let restored = restore::run(state_dir, &workspace.databases())?;
 
         let mut record = super::read_record(state_dir)?;
-        record.catch_up();
+        match &record.ahead {
+            Some(found) if ahead::is_still_ahead(found, snapshot, &self.snapshots) => say(format!(
+                "The snapshot {:.8} is still ahead, so nothing is stored or pruned. After a revert, restore it too. If it is a clone's, or cannot be read, name a new repository in restic.env.",
+                found.snapshot
+            )),
+            _ => record.catch_up(),
+        }
+
         let newest = &self.snapshots.of(&snapshot.branch)[0];
         if record.branch.as_ref() != Some(&newest.branch) {
             record.time = RunningTime::from_ms(newest.label.running_ms);

@@ -149,14 +149,19 @@ impl Run<'_> {
             self.record.catch_up();
         }
 
+        let is_in_service = objection.is_none_or(|why| why == state::FRESH);
+        user::as_owner_of(self.state_dir, || {
+            if is_in_service || ahead::may_be_reverted_copy(&self.record, self.state_dir)? {
+                self.refuse_if_behind(&snapshots, &location)?;
+            }
+            Ok::<_, Refusal>(())
+        })?;
+
         let host = rustix::system::uname()
             .nodename()
             .to_string_lossy()
             .into_owned();
-        if objection.is_none_or(|why| why == state::FRESH) {
-            user::as_owner_of(self.state_dir, || {
-                self.refuse_if_behind(&snapshots, &location)
-            })?;
+        if is_in_service {
             self.look_for_namesakes(&snapshots, &host)?;
         }
         if let Some(why) = objection {
@@ -232,8 +237,7 @@ impl Run<'_> {
             return Ok(());
         };
 
-        let explanation = revert::explain(found, self.settings).join(".\n");
-        let text = format!("{}: {explanation}.", revert::HEADLINE);
+        let text = revert::in_lines(found, self.settings);
         Err(Refusal::new(Kind::Conflict, text))
     }
 

@@ -7,9 +7,10 @@ use super::merge::{self, Replaced};
 use super::{Restored, copy_file, rules};
 use crate::operations::Refusal;
 use crate::operations::maintenance::init::make_folder;
+use crate::operations::sources::unreadable;
 use crate::recovery::backup::Database;
 use crate::store::db;
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::recovery::forgotten::{self, Forgotten};
 use crate::store::outbox::follow::files;
 
 /// Copies each mirror of the backup beside its place, in the current format.
@@ -53,15 +54,7 @@ pub(super) fn account_for_survivors(
     let inbox = db::open(inbox, db::Use::Application)?;
     forgotten::clear_explained(&inbox)?;
 
-    let mut lines = Vec::new();
-    for mirror in files::all(state_dir) {
-        if !forgotten::is_explained(&inbox, &mirror.name)? {
-            lines.push(format!(
-                "The backup does not know the source {}. If it is still in use, run `{}`, where FILE is the application's database.",
-                mirror.name,
-                forgotten::command(&mirror.name)
-            ));
-        }
-    }
+    let mut lines = unreadable::unknown_mirrors(&inbox, state_dir)?;
+    lines.extend(forgotten::unregistered(&inbox)?.iter().map(Forgotten::step));
     Ok(lines)
 }

@@ -7,6 +7,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use super::own_files::{self, LostFile};
+use crate::base::storage;
 use crate::base::text::format::shell_word;
 use crate::config::{DEFAULT_PATH, Settings};
 use crate::service::offsite::{ENVIRONMENT_FILE, Record, Step};
@@ -124,7 +125,7 @@ impl<'a> Backups<'a> {
     }
 
     pub(crate) fn how_to_stop(&self) -> &'static str {
-        if self.is_for_the_service() {
+        if self.is_for_the_service() && !storage::is_in_container() {
             "stop your applications, and run `sudo systemctl stop onceward`"
         } else {
             "stop your applications and the agent"
@@ -157,7 +158,12 @@ pub(crate) fn daily_command(settings_file: &Path) -> String {
 /// A whole command for this settings file.
 pub(crate) fn command(settings_file: &Path, arguments: &str) -> String {
     if settings_file == Path::new(DEFAULT_PATH) {
-        return format!("sudo onceward {arguments}");
+        let sudo = if storage::is_in_container() {
+            ""
+        } else {
+            "sudo "
+        };
+        return format!("{sudo}onceward {arguments}");
     }
 
     let file = shell_word(&settings_file.to_string_lossy());

@@ -23,7 +23,7 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
 
     [
         format!(
-            "the off-site snapshot {:.8} has commits that inbox.db lacks, so no snapshot is stored or pruned. Sending is not suspended, so messages may go twice or after an opt-out",
+            "the off-site snapshot {:.8} has commits that inbox.db lacks, so no snapshot is stored or pruned. Sending is not suspended, so messages may go twice or after an opt-out. While in doubt, run `onceward pause`",
             ahead.snapshot
         ),
         format!(
@@ -37,4 +37,9 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
             backups.command("backup --offsite")
         ),
     ]
+}
+
+/// The same with its headline, for a command's output.
+pub(crate) fn in_lines(ahead: &Ahead, settings: &Settings) -> String {
+    format!("{HEADLINE}: {}.", explain(ahead, settings).join(".\n"))
 }

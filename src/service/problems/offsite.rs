@@ -45,7 +45,7 @@ impl Survey<'_> {
             let headline = "Another server was restored from this one's off-site copy";
             self.add(OffsiteFailing, Warning, "branch", headline)
                 .because(format!(
-                    "it has continued the branch {branch}. {TWO_SERVERS}"
+                    "it has continued the branch {branch}. {TWO_SERVERS}. If instead this machine was reverted, that branch has its lost opt-outs: stop the agent, and run `sudo onceward restore --offsite {branch}`"
                 ))
                 .advise("Stop one of them. This is shown for a week")
                 .run("onceward check");
@@ -82,9 +82,9 @@ impl Survey<'_> {
                 "Old off-site snapshots are not being removed",
             ),
         ] {
-            let failure = record
-                .failure(step)
-                .filter(|why| !own_files::is_outdated(why, &record.databases, state_dir));
+            let failure = record.failure(step).filter(|why| {
+                step != Step::Copy || !own_files::is_outdated(why, &record.databases, state_dir)
+            });
             if let Some(((headline, action), why)) = failing.zip(failure) {
                 self.add(OffsiteFailing, Warning, subject, headline)
                     .because(why)

@@ -1,6 +1,7 @@
 //! Every report of a lost database names the backup to restore.
 
 use std::fs;
+use std::os::unix::fs::{MetadataExt, chown};
 
 use super::shop::Shop;
 use super::{has, lacks};
@@ -231,4 +232,50 @@ fn a_restore_replaces_the_samples_of_init_but_no_real_settings_or_secrets() {
     );
     shop.run("onceward init\nonceward restore --offsite");
     assert_eq!(files(&shop), stored);
+}
+
+#[test]
+fn a_file_without_a_readable_table_is_replaced() {
+    let mut shop = backed_up(Shop::new());
+    for name in ["inbox/inbox", "outbox/outbox", "mirrors/orders.mirror"] {
+        shop.run(&format!("rm -f /var/lib/onceward/{name}.db-wal"));
+        let file = fs::File::options()
+            .write(true)
+            .open(shop.path(&format!("state/{name}.db")));
+        file.unwrap().set_len(4_096).unwrap();
+    }
+
+    shop.run(
+        "onceward restore /var/backups/onceward/monday\nsystemctl start onceward\nonceward adopt",
+    );
+    shop.ends_with(&["sent"]);
+}
+
+#[test]
+fn a_source_that_is_newer_than_the_backup_is_among_the_steps() {
+    let mut shop = backed_up(Shop::new());
+    shop.sql(&format!(
+        "VACUUM INTO '{}'",
+        shop.path("shop/till.db").display()
+    ));
+    shop.run("onceward source add till /srv/shop/till.db --follow --existing skip\nrm -r /var/lib/onceward/inbox");
+
+    for command in ["restore /var/backups/onceward/monday", "adopt", "status"] {
+        let said = shop.run(&format!("onceward {command}"));
+        has(&said, &["onceward source add till FILE --follow"]);
+        lacks(&said, "sent as usual");
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_deleted_state_is_restored_for_the_owner_of_its_witness() {
+    let mut shop = backed_up(Shop::new());
+    shop.run("rm -r /var/lib/onceward");
+    for path in ["", "state-witness", "state-witness/witness"] {
+        chown(shop.path(path), Some(65_534), Some(65_534)).unwrap();
+    }
+
+    shop.run("onceward restore /var/backups/onceward/monday");
+    assert_eq!(shop.database("inbox").metadata().unwrap().uid(), 65_534);
 }

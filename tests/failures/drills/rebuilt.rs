@@ -136,3 +136,36 @@ fn a_wrong_name_is_questioned_and_can_be_corrected_without_a_duplicate() {
         assert_eq!(shop.rows("inbox", erased), "0");
     });
 }
+
+#[test]
+fn what_staff_stopped_under_a_wrong_name_stays_stopped() {
+    let mut shop = rebuilt();
+    shop.start_agent();
+    shop.run(&format!("{WRONG}\nonceward adopt"));
+    for (key, to) in [("a", CUSTOMER), ("b", CUSTOMER), ("c", "01040000003")] {
+        shop.remind(key, to);
+    }
+    shop.run("onceward cancel a\nonceward hold b\nonceward erase --to 01040000003 --yes");
+
+    shop.run(&format!(
+        "onceward source remove shop\n{ADD}\nonceward release --restored"
+    ));
+    let states = "SELECT status, recipient = '' FROM inbox WHERE source = 'orders' AND length(dedup_key) = 1 ORDER BY dedup_key";
+    assert_eq!(shop.rows("inbox", states), "HELD|0\nHELD|0\nCANCELLED|1");
+}
+
+#[test]
+fn another_file_under_the_old_name_is_questioned() {
+    let shop = rebuilt();
+    let schema = shop.exits(0, &["schema", "--follow"]);
+    rusqlite::Connection::open(shop.path("shop/till.db"))
+        .unwrap()
+        .execute_batch(&schema)
+        .unwrap();
+
+    let declined = shop.answer(&ADD.replace("shop.db", "till.db"), "n");
+    declined.exited(1);
+    has(&declined.text(), &["wrong file"]);
+
+    shop.answer(ADD, "n").exited(0);
+}

@@ -32,7 +32,7 @@ fn add_turns(shop: &mut Shop, count: u32) {
 }
 
 /// Only the repository has the opt-out, and knows that one reminder has gone.
-fn reverted() -> Shop {
+fn reverted(before_the_start: &str) -> Shop {
     let mut shop = Shop::with_offsite();
     shop.remind("opted-out", "01040000001");
     shop.remind("sent-ahead", CUSTOMER);
@@ -45,6 +45,7 @@ fn reverted() -> Shop {
     shop.run(STORE);
 
     shop.revert();
+    shop.run(before_the_start);
     shop.start_agent();
     has(&shop.exits(1, &["backup", "--offsite"]), &ADVICE);
     shop
@@ -53,7 +54,7 @@ fn reverted() -> Shop {
 #[test]
 #[ignore = "needs restic"]
 fn a_revert_is_a_problem_until_the_off_site_copy_is_restored() {
-    let mut shop = reverted();
+    let mut shop = reverted("");
     shop.hurry("the alert", || shop.alerts().contains(ADVICE[3]));
     for report in [
         shop.alerts(),
@@ -87,11 +88,32 @@ fn a_revert_is_a_problem_until_the_off_site_copy_is_restored() {
     shop.ends_with(&["sent-ahead", "meanwhile"]);
 }
 
+#[test]
+#[ignore = "needs restic"]
+fn neither_adopt_nor_an_older_snapshot_ends_the_problem() {
+    let mut shop = reverted("rm /var/lib/onceward-witness/witness");
+    has(&shop.run("onceward adopt"), &ADVICE);
+    shop.stop_agent();
+
+    let listed = shop
+        .repository()
+        .run(&["snapshots", "--json", "--tag=number:1"]);
+    let listed: serde_json::Value = serde_json::from_str(&listed).unwrap();
+    let first = listed[0]["id"].as_str().unwrap();
+    has(
+        &shop.run(&format!("onceward restore --offsite {first}")),
+        &["is still ahead"],
+    );
+
+    shop.run("onceward adopt");
+    has(&shop.exits(1, &["backup", "--offsite"]), &ADVICE);
+}
+
 /// To the original, a clone's snapshot looks like one from before a revert.
 #[test]
 #[ignore = "needs restic"]
 fn nothing_is_stored_or_pruned_until_there_is_another_repository() {
-    let mut shop = reverted();
+    let mut shop = reverted("");
     add_turns(&mut shop, 20_000);
     shop.stop_agent();
     shop.skip(Duration::from_secs(20 * 86_400));

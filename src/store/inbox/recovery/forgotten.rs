@@ -8,13 +8,9 @@
 
 use rusqlite::{Connection, Result};
 
-use crate::model::lifecycle::Status;
-use crate::model::reason::ReasonCode;
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::sources::former_names;
-use crate::store::inbox::{
-    By, Did, Fact, Meta, Move, Record, Turn, meta, records, remove_meta, set_meta, sources,
-};
+use crate::store::inbox::{Fact, Meta, meta, remove_meta, set_meta, sources};
 
 /// A forgotten source that nobody has added again.
 pub(crate) struct Forgotten {
@@ -30,6 +26,11 @@ impl Forgotten {
 
     pub(crate) fn cause(&self) -> &'static str {
         "inbox.db was rebuilt, so the application's new messages and cancellations are not read under this name, and its waiting messages are blocked"
+    }
+
+    /// The advice as one of the steps of a recovery.
+    pub(crate) fn step(&self) -> String {
+        format!("Add the source {} again. {}.", self.name, self.advice())
     }
 
     /// What to do, without a final full stop.
@@ -127,72 +128,4 @@ pub(crate) fn clear_explained(inbox: &Connection) -> Result<()> {
         }
     }
     Ok(())
-}
-
-/// The rows of one event that was read under both names.
-#[derive(Clone, Copy)]
-pub(crate) struct Twins {
-    right: i64,
-    wrong: i64,
-}
-
-pub(crate) fn twins(inbox: &Connection, name: &str, wrong_name: &str) -> Result<Vec<Twins>> {
-    inbox
-        .prepare(
-            "SELECT own.id, other.id FROM inbox AS other JOIN inbox AS own USING (dedup_key)
-              WHERE own.source = ?1 AND other.source = ?2",
-        )?
-        .query_map([name, wrong_name], |row| {
-            Ok(Twins {
-                right: row.get(0)?,
-                wrong: row.get(1)?,
-            })
-        })?
-        .collect()
-}
-
-impl Turn<'_> {
-    /// Cancels one of the two, so that the event is sent at most once. The message under the right
-    /// name stays, unless the other has been sent. Returns whether one was cancelled.
-    pub(crate) fn keep_one_twin(&self, twins: Twins, by: &By) -> Result<bool> {
-        let right = records(self, &[twins.right])?.pop();
-        let wrong = records(self, &[twins.wrong])?.pop();
-        let Some((right, wrong)) = right.zip(wrong) else {
-            return Ok(false);
-        };
-
-        let has_request = matches!(
-            wrong.status,
-            Status::Sending | Status::Sent | Status::Failed | Status::Error
-        );
-        let is_cancelled = if has_request {
-            self.cancel_twin(&right, &wrong, by)?
-        } else {
-            self.cancel_twin(&wrong, &right, by)?
-        };
-
-        // The table still has the text of an erased customer.
-        if right.wiped && !wrong.wiped {
-            self.erase(wrong.id, &by.doing(Did::Erase))?;
-        }
-        Ok(is_cancelled)
-    }
-
-    fn cancel_twin(&self, record: &Record, kept: &Record, by: &By) -> Result<bool> {
-        if !record.status.is_waiting() {
-            return Ok(false);
-        }
-
-        let why = format!("the source {} has the same message", kept.source);
-        let change = Move {
-            id: record.id,
-            message_id: record.message.message_id.clone(),
-            from: record.status,
-            to: Status::Cancelled,
-            reason: Some(ReasonCode::Cancel.with(why)),
-            at_once: false,
-            destination: None,
-        };
-        self.change(&change, &by.doing(Did::Cancel))
-    }
 }

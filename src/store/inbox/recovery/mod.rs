@@ -28,6 +28,7 @@ pub(crate) mod missing;
 pub(crate) mod moving;
 pub(crate) mod progress;
 pub(crate) mod revisions;
+pub(crate) mod twins;
 pub(crate) mod unadopted;
 mod witness;
 

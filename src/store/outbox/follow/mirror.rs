@@ -182,6 +182,19 @@ impl Mirror {
         Ok((count.try_into().unwrap_or(u32::MAX), created_ms))
     }
 
+    /// Whether this can be the log that the mirror at `path` has read, perhaps pruned or restored.
+    pub(crate) fn resembles(path: &Path, log: &mut dyn Log) -> Result<bool, DbError> {
+        let failed = |error| DbError::new(path, error);
+        let mirror = db::open(path, Use::Reading)?;
+        let last_id = Cursor::read(&mirror).map_err(failed)?.last_id;
+
+        let page = log.page(last_id, 1)?;
+        if page.anchors.is_empty() {
+            return Ok(page.last_assigned_id >= last_id);
+        }
+        super::copy::knows_all(&mirror, &page.anchors).map_err(failed)
+    }
+
     /// Those of these rows of the log that the mirror at `path` has not read.
     pub(crate) fn unread(
         path: &Path,
