@@ -2,6 +2,10 @@
 //!
 //! A link carries a random code. Opening it uses the code up, and gives the browser a new random
 //! cookie. The inbox stores only the SHA-256 digest of each.
+//!
+//! After a double tap, a browser drops the first response with its cookie. So each sign-in form has
+//! a random nonce, and the cookie is derived from the code and that nonce. The same form gets the
+//! same cookie again, while another browser has another nonce, and gets none.
 
 use jiff::Span;
 use jiff::tz::TimeZone;
@@ -27,6 +31,7 @@ pub(crate) const LOCAL_LINK: &str = "/login/";
 /// in takes a button.
 pub(crate) const PUBLIC_LINK: &str = "/sign-in/";
 const NAME_LENGTH_MAX: usize = 60;
+const NONCE_BYTES: usize = 16;
 
 /// A link that logs one browser in.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -166,13 +171,39 @@ impl Operator {
     /// Consumes a link and returns the session cookie. `None` if the link is used or expired.
     pub fn open_link(&self, code: &str) -> Result<Option<String>, Refusal> {
         let cookie = random::<16>();
+        Ok(self.use_link(code, &cookie)?.then_some(cookie))
+    }
+
+    /// Like [`Self::open_link`], but a form with a nonce can be repeated for as long as a link lasts.
+    pub(crate) fn sign_in(
+        &self,
+        code: &str,
+        nonce: Option<&str>,
+    ) -> Result<Option<String>, Refusal> {
+        let cookie = match nonce.filter(|nonce| nonce.len() == 2 * NONCE_BYTES) {
+            Some(nonce) => digest_of(&format!("session {code} {nonce}")),
+            None => random::<16>(),
+        };
+
+        // Reading first keeps strangers from causing commits.
+        if self.unused_link(code)?.is_some() && self.use_link(code, &cookie)? {
+            return Ok(Some(cookie));
+        }
+
+        let Some(session) = self.session(&cookie)? else {
+            return Ok(None);
+        };
+        let opened_ms = session.expires_at_ms - lifetime_ms(code);
+        Ok((clock::wall_ms() < opened_ms + LINK_LIFETIME_MS).then_some(cookie))
+    }
+
+    /// Turns a link into the session with this cookie. False if the link is used or expired.
+    fn use_link(&self, code: &str, cookie: &str) -> Result<bool, Refusal> {
         let link = digest_of(code);
-        let browser = digest_of(&cookie);
+        let browser = digest_of(cookie);
         let lifetime_ms = lifetime_ms(code);
 
-        let opened = self
-            .write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + lifetime_ms))?;
-        Ok(opened.then_some(cookie))
+        self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + lifetime_ms))
     }
 
     /// Looks a link up without using it.
@@ -192,6 +223,11 @@ impl Operator {
         let reader = self.read()?;
         Ok(inbox::login(&reader, &digest_of(cookie), clock::wall_ms())?)
     }
+}
+
+/// The secret of one sign-in form.
+pub(crate) fn new_nonce() -> String {
+    random::<NONCE_BYTES>()
 }
 
 /// The lifetime of the login that a link with this code creates.

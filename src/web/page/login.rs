@@ -8,8 +8,8 @@ use minijinja::{Value, context};
 use onceward_wire::{Answer, Head};
 
 use super::words::{Words, say};
-use super::{Visit, cookie, html, is_same_origin, notice, redirect, render};
-use crate::operations::access::page::{LOCAL_LINK, PUBLIC_LINK, lifetime_ms};
+use super::{Visit, cookie, html, is_same_origin, notice, redirect, render, upload};
+use crate::operations::access::page::{LOCAL_LINK, PUBLIC_LINK, lifetime_ms, new_nonce};
 use crate::operations::{ListLogins, Operator, Refusal, RevokeLogins};
 use crate::store::inbox::StoredLogin;
 use crate::web::proxy;
@@ -46,7 +46,7 @@ pub(super) fn cookie_attributes(operator: &Operator, head: &Head) -> String {
     } else {
         ""
     };
-    format!("Path=/; HttpOnly; SameSite=Strict{secure}")
+    format!("Path=/; HttpOnly; SameSite=Lax{secure}")
 }
 
 fn set_session(operator: &Operator, head: &Head, value: &str, lifetime_ms: i64) -> String {
@@ -58,30 +58,69 @@ fn set_session(operator: &Operator, head: &Head, value: &str, lifetime_ms: i64) 
     )
 }
 
+/// The browser's own session cookie, with its expiry unchanged. Releases up to 0.9.0 set
+/// `SameSite=Strict`, and a request does not show which attributes its cookie has.
+pub(super) fn reissued(
+    operator: &Operator,
+    head: &Head,
+    cookie: &str,
+    login: &StoredLogin,
+    now_ms: i64,
+) -> String {
+    set_session(operator, head, cookie, login.expires_at_ms - now_ms)
+}
+
 pub(super) fn open_link(
     operator: &Operator,
     head: &Head,
+    body: &[u8],
     code: &str,
     words: &Words,
 ) -> Result<Answer, Refusal> {
-    // Reading first keeps strangers from causing commits.
-    let Some(link) = operator.unused_link(code)? else {
-        return Ok(invalid_link(words));
-    };
-    if !is_deliberate(operator, head) {
-        let values = context! { step => "in", login => describe(&link, words) };
+    if is_deliberate(operator, head) {
+        let form = upload::form(head, body);
+        let nonce = form.iter().find(|(name, _)| name == "nonce");
+        if let Some(cookie) = operator.sign_in(code, nonce.map(|(_, value)| value.as_ref()))? {
+            // Not a redirect, because scripts expect the status 200.
+            let page = html(200, render("welcome.html", words, context! {}));
+            let session = set_session(operator, head, &cookie, lifetime_ms(code));
+            return Ok(page.header("Set-Cookie", &session));
+        }
+    } else if let Some(link) = operator.unused_link(code)? {
+        let values = context! {
+            step => "in",
+            login => describe(&link, words),
+            nonce => new_nonce(),
+            period => period(words, lifetime_ms(code)),
+        };
         return Ok(html(200, render("login.html", words, values)));
     }
 
-    let Some(cookie) = operator.open_link(code)? else {
-        return Ok(invalid_link(words));
-    };
+    if let Some(cookie) = session_cookie(operator, head)
+        && operator.session(cookie)?.is_some()
+    {
+        return Ok(redirect("/"));
+    }
+    Ok(invalid_link(words))
+}
 
-    // Not a redirect: if the navigation began on another site, the browser would withhold the
-    // cookie.
-    let page = html(200, render("welcome.html", words, context! {}));
-    let session = set_session(operator, head, &cookie, lifetime_ms(code));
-    Ok(page.header("Set-Cookie", &session))
+/// A login's lifetime to the minute: `365 days`, `1 hour 30 minutes`.
+fn period(words: &Words, ms: i64) -> String {
+    let minutes = ms / 60_000;
+    let units = [
+        (minutes / 1_440, words.say("day", "일")),
+        (minutes / 60 % 24, words.say("hour", "시간")),
+        (minutes % 60, words.say("minute", "분")),
+    ];
+
+    let mut parts = Vec::new();
+    for (count, unit) in units {
+        if count > 0 {
+            let plural = if count == 1 { "" } else { "s" };
+            parts.push(say!(words, "{count} {unit}{plural}", "{count}{unit}"));
+        }
+    }
+    parts.join(" ")
 }
 
 /// Whether this request may use up the link. Scripts rely on a plain GET of a loopback link.
@@ -105,24 +144,48 @@ fn invalid_link(words: &Words) -> Answer {
         "이미 사용했거나 만료된 링크입니다.",
     );
     let text = words.say(
-        "A link works once, within 10 minutes. If you have not used it, tell your administrator and ask for a new one.",
-        "링크는 10분 안에 한 번만 쓸 수 있습니다. 사용한 적이 없다면 서버 담당자에게 알리고 새 링크를 받아 주세요.",
+        "If you have signed in with it, open it in that browser, because chat apps have their own. A link works once, within 10 minutes. If you have not used it, tell your administrator and ask for a new one.",
+        "이미 로그인했다면 메신저 안이 아닌, 로그인했던 브라우저에서 열어 주세요. 링크는 10분 안에 한 번만 쓸 수 있습니다. 사용한 적이 없다면 서버 담당자에게 알리고 새 링크를 받아 주세요.",
     );
     unauthorized(words, title, text)
 }
 
+/// The notice for a browser without a cookie, such as the one inside a chat app.
 pub(super) fn required(words: &Words) -> Answer {
-    let title = words.say("You need a sign-in link.", "접속 링크가 필요합니다.");
-    let text = words.say(
-        "Your sign-in may have ended. Ask your administrator for a new link: `onceward page` on the server prints one, and `onceward page --send-lists` one that can also send. Each link works once.",
-        "로그인이 만료되었을 수 있습니다. 서버 담당자에게 새 링크를 요청해 주세요. 서버에서 `onceward page`로 만들며, 메시지도 보내려면 `onceward page --send-lists`로 만들어야 합니다. 링크는 한 번만 쓸 수 있습니다.",
+    let title = words.say(
+        "Open this link in the browser where you signed in.",
+        "로그인했던 브라우저에서 이 링크를 열어 주세요.",
     );
-    // A browser that followed a link from another site has withheld its cookie, and sends it on the
-    // next click.
-    unauthorized(words, title, text)
+    let ask = ask_for_link(words);
+    let text = say!(
+        words,
+        "Chat apps have their own browser, so choose “Open in browser” in the app’s menu. If you have never signed in, or your sign-in has ended, you need a sign-in link. {ask}",
+        "메신저는 자체 브라우저를 쓰므로 메뉴에서 ‘다른 브라우저로 열기’를 선택하세요. 로그인한 적이 없거나 로그인이 만료되었다면 접속 링크가 필요합니다. {ask}"
+    );
+    unauthorized(words, title, &text)
 }
 
-/// A notice with the status 401, and a link to the home page.
+/// The notice for a cookie whose login has expired or was revoked.
+pub(super) fn ended(words: &Words) -> Answer {
+    let title = words.say("You need a sign-in link.", "접속 링크가 필요합니다.");
+    let ask = ask_for_link(words);
+    let text = say!(
+        words,
+        "Your sign-in has ended. {ask}",
+        "로그인이 만료되었습니다. {ask}"
+    );
+    unauthorized(words, title, &text)
+}
+
+fn ask_for_link(words: &Words) -> &'static str {
+    words.say(
+        "Ask your administrator to run `onceward page --name NAME`, with `--send-lists` if you also send messages.",
+        "서버 담당자에게 요청해 주세요. `onceward page --name 이름`으로 만들며, 메시지도 보내려면 `--send-lists`를 붙입니다.",
+    )
+}
+
+/// A notice with the status 401, and a link to the home page. A browser that comes from another site
+/// withholds a cookie that is not [`reissued`] yet, and sends it on that click.
 fn unauthorized(words: &Words, title: &str, text: &str) -> Answer {
     let values = context! { title, text, offers_home => true };
     html(401, render("said.html", words, values))

@@ -10,6 +10,8 @@
 //! - Every change by a logged-in user is a POST from a same-origin form with a CSRF token.
 //!   `Visit::answer` checks that before any handler runs and, except for logging out, also the
 //!   login's right to act.
+//! - A GET from another site changes nothing and calls no vendor (`other_site.rs`). Sign-in links
+//!   and the choice of language are exempt.
 //! - A form that sends or cancels acts only on what its question showed (`confirm.rs`).
 
 mod account_failures;
@@ -31,6 +33,7 @@ mod login;
 mod many;
 mod offers;
 mod office;
+mod other_site;
 mod problems;
 mod reasons;
 mod refusals;
@@ -47,6 +50,8 @@ mod unused;
 mod upload;
 mod visit;
 mod words;
+
+use std::borrow::Cow;
 
 use minijinja::context;
 use minijinja::value::Value;
@@ -228,7 +233,8 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
         notice(&words, status, words.not_done(), &text, back)
     });
 
-    match head.parameter("lang") {
+    // An earlier choice is set again, for the reason that `login::reissued` gives.
+    match chosen_language(head) {
         Some(lang) if lang == "ko" || lang == "en" => {
             let attributes = login::cookie_attributes(operator, head);
             let cookie = format!("lang={lang}; {attributes}; Max-Age=31536000");
@@ -241,25 +247,32 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
 /// Opens a login link, or else answers the request if it has a valid session.
 fn route(operator: &Operator, head: &Head, body: &[u8], words: &Words) -> Result<Answer, Refusal> {
     if let Some(code) = login::link_code(head.path()) {
-        return login::open_link(operator, head, code, words);
+        return login::open_link(operator, head, body, code, words);
     }
 
     let Some(cookie) = login::session_cookie(operator, head) else {
         return Ok(login::required(words));
     };
     let Some(login) = operator.session(cookie)? else {
-        return Ok(login::required(words));
+        return Ok(login::ended(words));
     };
 
-    Visit::new(operator, head, body, words, login, cookie)?.answer()
+    let reissued = login::reissued(operator, head, cookie, &login, words.now_ms);
+    let visit = || Visit::new(operator, head, body, words, login, cookie)?.answer();
+    if head.method == "POST" {
+        visit()
+    } else if !other_site::has_begun(operator, head) {
+        Ok(visit()?.header("Set-Cookie", &reissued))
+    } else if other_site::may_open(head.path()) {
+        visit()
+    } else {
+        Ok(other_site::ask_to_continue(head, words))
+    }
 }
 
 /// Whether to answer in Korean. The language switch overrides `Accept-Language`.
 fn speaks_korean(head: &Head) -> bool {
-    let chosen = head
-        .parameter("lang")
-        .or_else(|| cookie(head, "lang").map(Into::into));
-    if let Some(chosen) = chosen {
+    if let Some(chosen) = chosen_language(head) {
         return chosen == "ko";
     }
 
@@ -268,6 +281,11 @@ fn speaks_korean(head: &Head) -> bool {
         first("ko") < first("en")
     };
     head.header("Accept-Language").is_some_and(prefers_korean)
+}
+
+fn chosen_language(head: &Head) -> Option<Cow<'_, str>> {
+    head.parameter("lang")
+        .or_else(|| cookie(head, "lang").map(Into::into))
 }
 
 fn cookie<'a>(head: &'a Head, name: &str) -> Option<&'a str> {

@@ -94,7 +94,7 @@ fn a_link_opens_once_and_only_forms_of_this_page_act() {
     let link = format!("GET {}", page.link(&[]));
     let opened = page.ask(&link, "", "");
     assert!(
-        opened.head.contains("HttpOnly; SameSite=Strict"),
+        opened.head.contains("HttpOnly; SameSite=Lax"),
         "{}",
         opened.head
     );

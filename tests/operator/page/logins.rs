@@ -1,5 +1,8 @@
 //! Rights, logout and revocation.
 
+mod other_site;
+mod sign_in;
+
 use std::time::Duration;
 
 use serde_json::Value;

@@ -74,7 +74,7 @@ fn a_phone_scans_the_code_signs_in_acts_and_signs_out() {
     });
     assert_eq!(faults(&browser, "signed out"), [""; 0]);
     browser.open(&proxied.url);
-    assert!(browser.is("document.title.includes('sign-in link')"));
+    assert!(browser.is("document.title.includes('where you signed in')"));
 }
 
 #[test]
@@ -90,10 +90,10 @@ fn cookies_origins_uploads_and_webhooks_work_through_the_proxy() {
     }
     let head = proxied.curl(&link, &["-d", ""]).head;
     assert!(
-        head.contains("Set-Cookie: __Host-") && head.contains("HttpOnly; SameSite=Strict; Secure"),
+        head.contains("Set-Cookie: __Host-") && head.contains("HttpOnly; SameSite=Lax; Secure"),
         "{head}"
     );
-    assert_eq!(proxied.curl(&link, &["-d", ""]).status, 401);
+    assert_eq!(proxied.curl(&link, &["-d", ""]).status, 303);
 
     let form = proxied.curl("/stop", &[]).body;
     let token = format!(

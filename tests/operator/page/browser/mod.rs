@@ -171,6 +171,14 @@ impl Browser {
         );
     }
 
+    /// Calls a method of the devtools.
+    pub fn devtools(&self, method: &str, values: Value) -> Value {
+        self.command(
+            "/goog/cdp/execute",
+            json!({ "cmd": method, "params": values }),
+        )
+    }
+
     /// The whole page as a PNG file.
     pub fn screenshot(&self) -> Vec<u8> {
         let request =
