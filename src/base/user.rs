@@ -170,6 +170,11 @@ pub(crate) fn name(uid: u32) -> Option<String> {
     })
 }
 
+/// The ids of a user's groups. Empty if the user is unknown.
+pub(crate) fn groups(uid: u32) -> Vec<u32> {
+    run_id("-G", &uid.to_string())
+}
+
 /// The service's user and group ids, if the package has created them.
 pub fn service() -> Option<(u32, u32)> {
     let user = *run_id("-u", SERVICE_USER).first()?;

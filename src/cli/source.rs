@@ -89,6 +89,9 @@ pub fn run(context: &Context, what: Source) -> Result<(), Refusal> {
             };
             let text = added.map_err(|refusal| explain_private_tmp(refusal, &path))?;
             outln!("{text}");
+            if let Some(note) = resolved_path_note(&file, is_followed) {
+                errln!("Note: {note}.");
+            }
 
             // An agent whose own state is temporary is not the service.
             if is_temporary(&path) && !is_temporary(&context.settings.agent.state_dir) {
@@ -104,6 +107,29 @@ pub fn run(context: &Context, what: Source) -> Result<(), Refusal> {
         Source::List { json } => list(context, json)?,
     }
     Ok(())
+}
+
+/// A note if the registered path may have lost a link that a deployment moves. The working directory
+/// has its links resolved, and `sudo` drops `PWD`, so every relative path gets one.
+fn resolved_path_note(given: &Path, is_followed: bool) -> Option<String> {
+    if !is_followed {
+        let real = given.canonicalize().ok().filter(|real| real != given)?;
+        return Some(format!(
+            "the resolved path {} will not follow a link such as `current`. If the file moves, add it again",
+            real.display()
+        ));
+    }
+
+    let folder = match given.ancestors().find(|start| start.ends_with("..")) {
+        Some(start) => start.canonicalize().ok()?,
+        None if given.is_relative() => std::env::current_dir().ok()?,
+        None => return None,
+    };
+    Some(format!(
+        "the resolved path begins with {}, and will not follow a link to that folder, such as `current`. \
+         If your application uses such a link, repeat this command with the application's own full path",
+        folder.display()
+    ))
 }
 
 const PRIVATE_TMP: &str = "onceward.service has its own /tmp and /var/tmp, so it cannot see an \

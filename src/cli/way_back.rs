@@ -3,7 +3,7 @@
 use jiff::tz::TimeZone;
 
 use crate::base::clock;
-use crate::base::text::format::shell_word;
+use crate::base::text::shell::quoted;
 use crate::config::Settings;
 use crate::model::reason::legacy;
 use crate::operations::Selection;
@@ -20,16 +20,16 @@ pub(super) fn command(
 ) -> String {
     let mut command = "onceward".to_owned();
     if std::env::args_os().any(|word| word.as_encoded_bytes().starts_with(b"--config")) {
-        command += &format!(" --config {}", shell_word(&settings.file.to_string_lossy()));
+        command += &format!(" --config {}", quoted(&settings.file.to_string_lossy()));
     }
 
-    let note = shell_word(note.unwrap_or(legacy::NO_NOTE));
+    let note = quoted(note.unwrap_or(legacy::NO_NOTE));
     command += &format!(" release --operator-hold={note}");
 
     for (flag, value) in filters(selection, &settings.agent.timezone) {
         let Some(value) = value else { continue };
         let separator = if value.starts_with('-') { '=' } else { ' ' };
-        command += &format!(" --{flag}{separator}{}", shell_word(&value));
+        command += &format!(" --{flag}{separator}{}", quoted(&value));
     }
     if selection.refinement.no_lists {
         command += " --no-lists";
@@ -42,7 +42,7 @@ pub(super) fn command(
         command += " --";
     }
     for name in names {
-        command += &format!(" {}", shell_word(name));
+        command += &format!(" {}", quoted(name));
     }
     command
 }

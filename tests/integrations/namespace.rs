@@ -45,7 +45,7 @@ pub fn run(script: &str) {
         .current_dir(&folder)
         .env_clear()
         .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("PROGRAM", env!("CARGO_BIN_EXE_onceward"))
+        .env("PROGRAM", crate::support::programs::onceward())
         .env("VENDOR", vendor.address().to_string())
         .output()
         .expect("unshare is installed");

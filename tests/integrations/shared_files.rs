@@ -96,3 +96,45 @@ fn a_file_system_without_shared_locks_gets_a_warning() {
         onceward check | grep 'warning .* is on FUSE'"#
     ));
 }
+
+#[test]
+#[ignore = "needs root, mount namespaces and sqlite3"]
+fn a_second_users_side_files_are_named_and_the_advice_ends_the_lockout() {
+    // The script leaves its side files as it does when the agent reads while it closes.
+    namespace::run(&format!(
+        r#"{SETUP}
+        script() {{ setpriv --reuid 54323 --regid 54323 --groups shop sqlite3 -bail -cmd '.timeout 30000' $db '.dbconfig no_ckpt_on_close on' 'INSERT INTO orders VALUES (1)'; }}
+        obey() {{ grep 'warning  source' said | cut -d '`' -f 2 | sed 's/sudo //g' | sh -e; }}
+        is_quiet() {{ onceward check > said && ! grep 'warning  source' said; }}
+        onceward schema --follow | as_shop sqlite3 $db
+        chmod g-s /var/lib/shop
+        ln -s $db /var/lib/link.db
+        onceward source add shop /var/lib/link.db --follow | grep 'Warning: .*`sudo chmod g+s /var/lib/shop`'
+        start
+        test "$(stat -c %U /run/onceward/onceward.sock)" = onceward
+
+        script
+        if order onceward_log 1; then false; fi
+        onceward check > said
+        grep 'chmod g+s' said
+        for side in wal shm; do grep "shop.db-$side .*owner cannot write.*Never delete" said; done
+        obey
+        order onceward_log 1
+        script
+        is_quiet
+        order onceward_log 2
+        sent 2
+        stop
+        test "$(as_shop sqlite3 $db 'SELECT count(*) FROM orders')" = 2
+
+        chgrp root /var/lib/shop
+        onceward check > said
+        grep chgrp said
+        obey
+        is_quiet
+
+        chmod g-s /var/lib/shop
+        chmod 640 $db
+        is_quiet"#
+    ));
+}

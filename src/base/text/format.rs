@@ -46,15 +46,6 @@ pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
     }
 }
 
-/// Quotes a text as one word for a shell, if it needs that.
-pub(crate) fn shell_word(text: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-:./+".contains(c);
-    if !text.is_empty() && text.chars().all(is_plain) {
-        return text.to_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

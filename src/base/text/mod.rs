@@ -13,5 +13,6 @@ pub(crate) mod lines;
 pub(crate) mod normalize;
 pub(crate) mod pattern;
 pub(crate) mod remark;
+pub(crate) mod shell;
 pub(crate) mod spreadsheet;
 pub(crate) mod time;

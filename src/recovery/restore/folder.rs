@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::Restored;
-use crate::base::text::format::shell_word;
+use crate::base::text::shell;
 use crate::base::user;
 use crate::config::Settings;
 use crate::operations::Refusal;
@@ -48,7 +48,7 @@ fn require_backup(folder: &Path, settings_file: &Path) -> Result<(), Refusal> {
         folder.display()
     );
     for backup in dated.iter().rev().take(SHOWN) {
-        let arguments = format!("restore {}", shell_word(&backup.to_string_lossy()));
+        let arguments = format!("restore {}", shell::quoted(&backup.to_string_lossy()));
         text += &format!("\n  {}", loss::command(settings_file, &arguments));
     }
     Err(Refusal::not_found(text))

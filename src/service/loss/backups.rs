@@ -8,7 +8,7 @@ use std::path::Path;
 
 use super::own_files::{self, LostFile};
 use crate::base::storage;
-use crate::base::text::format::shell_word;
+use crate::base::text::shell;
 use crate::config::{DEFAULT_PATH, Settings};
 use crate::service::offsite::{ENVIRONMENT_FILE, Record, Step};
 use crate::store::inbox;
@@ -166,6 +166,6 @@ pub(crate) fn command(settings_file: &Path, arguments: &str) -> String {
         return format!("{sudo}onceward {arguments}");
     }
 
-    let file = shell_word(&settings_file.to_string_lossy());
+    let file = shell::quoted(&settings_file.to_string_lossy());
     format!("onceward {arguments} --config {file}")
 }

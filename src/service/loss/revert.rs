@@ -4,7 +4,7 @@
 //! and a person decides between the two causes.
 
 use super::Backups;
-use crate::base::text::format::shell_word;
+use crate::base::text::shell;
 use crate::config::Settings;
 use crate::service::offsite::Ahead;
 use crate::store::inbox;
@@ -29,7 +29,7 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
         format!(
             "After a revert, {}. Then delete the witness with `sudo rm -f {}`, and run `{}`",
             backups.how_to_stop(),
-            shell_word(&witness.to_string_lossy()),
+            shell::quoted(&witness.to_string_lossy()),
             backups.command(&restore)
         ),
         format!(

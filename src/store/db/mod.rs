@@ -20,6 +20,7 @@ pub(crate) mod guard;
 pub mod holder;
 pub(crate) mod location;
 mod lock_list;
+pub(crate) mod lockout;
 mod lossy;
 pub(crate) mod migrate;
 mod named_row;

@@ -74,3 +74,48 @@ fn a_link_to_a_missing_file_does_not_lead_to_the_former_one() {
     shop.reports("SOURCE_MISSING");
     assert_eq!(shop.arrived(), 0);
 }
+
+#[test]
+fn a_relative_path_gets_a_note_whose_advice_follows_the_next_release() {
+    let shop = Shop::new(World::new(), "WAL");
+    symlink("app", shop.path("current")).unwrap();
+    let mut add = shop.program(&["source", "add", "shop", "shop.db", "--follow"]);
+    let output = add.current_dir(shop.path("current")).output().unwrap();
+    assert!(output.status.success());
+    assert!(String::from_utf8_lossy(&output.stderr).contains("will not follow a link"));
+
+    let full = shop.path("current/shop.db").display().to_string();
+    let said = shop.exits(0, &["source", "add", "shop", &full, "--follow"]);
+    assert!(!said.contains("will not follow"), "{said}");
+
+    std::fs::create_dir(shop.path("next")).unwrap();
+    shop.save("next/shop.db");
+    std::fs::remove_file(shop.path("current")).unwrap();
+    symlink("next", shop.path("current")).unwrap();
+    let next = rusqlite::Connection::open(full).unwrap();
+    next.execute_batch(&super::insert("a", &[])).unwrap();
+    let _agent = shop.start();
+    shop.expect("a=SENT");
+}
+
+#[test]
+fn check_says_when_the_table_last_had_a_row_and_does_not_warn() {
+    let shop = Shop::followed("WAL");
+    let says = |text: &str| {
+        let all = shop.exits(0, &["check"]);
+        let lines = Vec::from_iter(all.lines().filter(|line| line.contains("source shop")));
+        assert!(lines.iter().all(|line| line.starts_with("ok")), "{all}");
+        assert!(lines[0].contains(text), "{all}");
+    };
+    says("no new row yet");
+
+    let agent = shop.start();
+    shop.order("a");
+    shop.expect("a=SENT");
+    agent.stop();
+    shop.skip(std::time::Duration::from_secs(3 * 86_400));
+    says("last new row 3 d");
+
+    shop.sql("DELETE FROM onceward_log");
+    says("last new row 3 d");
+}

@@ -6,13 +6,15 @@ use std::path::{Path, PathBuf};
 use rusqlite::Connection;
 
 use super::{SourceStore, Unreadable};
+use crate::base::clock;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::operations::sources::follow::NO_AUTOINCREMENT;
+use crate::operations::text::words;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::{Migrations, OUTBOX};
-use crate::store::db::{DbError, Use, location, side_files};
+use crate::store::db::{DbError, Use, location, lockout, side_files};
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::{self, Load, Record, SourceState};
@@ -66,6 +68,9 @@ impl<'a> FileSource<'a> {
             None if self.state.name != OWN => warnings.extend(location::group_warning(path)),
             _ => {}
         }
+        if self.state.name != OWN {
+            warnings.extend(lockout::leftover_warnings(path));
+        }
 
         for warning in &warnings {
             let text = format!("{} {warning}", path.display());
@@ -75,6 +80,23 @@ impl<'a> FileSource<'a> {
             let text = format!("{}: {}", path.display(), side_files::NOT_SHARED);
             verdicts.add(Grade::Bad, what, text);
         }
+    }
+
+    /// What is followed, and since when it has been quiet. A file that the application has left
+    /// behind looks like a quiet day, so that is for the reader to judge.
+    fn describe_followed(&self, log: &mut SqliteLog) -> String {
+        let last_row = match Mirror::last_row_ms(self.path(), log) {
+            Ok(Some(at_ms)) => {
+                format!("last new row {} ago", words::span(clock::wall_ms() - at_ms))
+            }
+            Ok(None) => "no new row yet".to_owned(),
+            Err(error) => format!("last new row unknown: {error}"),
+        };
+        format!(
+            "follows {} into {}; {last_row}",
+            log.path().display(),
+            self.state.path
+        )
     }
 
     /// Warns if the link through which a source was added is gone. The application may since use
@@ -197,7 +219,7 @@ impl SourceStore for FileSource<'_> {
     fn check(&mut self, verdicts: &mut Verdicts) {
         let source = &self.state;
         let what = format!("source {}", source.name);
-        let log = self.operator.read().ok().and_then(|inbox| self.log(&inbox));
+        let mut log = self.operator.read().ok().and_then(|inbox| self.log(&inbox));
         let followed = match &log {
             Some(log) => log.describe().map(drop),
             None => Ok(()),
@@ -218,9 +240,7 @@ impl SourceStore for FileSource<'_> {
             }
             Ok(drift) => {
                 if source.name != OWN {
-                    let text = log.as_ref().map(|log| {
-                        format!("follows {} into {}", log.path().display(), source.path)
-                    });
+                    let text = log.as_mut().map(|log| self.describe_followed(log));
                     verdicts.add(Grade::Ok, &what, text.as_ref().unwrap_or(&source.path));
                 }
                 verdicts.add_schema(&source.name, &drift, &OUTBOX.migrations);

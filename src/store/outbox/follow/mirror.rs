@@ -195,6 +195,29 @@ impl Mirror {
         super::copy::knows_all(&mirror, &page.anchors).map_err(failed)
     }
 
+    /// When the log last got a row. If that row is deleted or has no usable time, this is when the
+    /// mirror at `path` read it.
+    pub(crate) fn last_row_ms(path: &Path, log: &mut dyn Log) -> Result<Option<i64>, DbError> {
+        let end = log.page(i64::MAX, 1)?;
+        let newest = end
+            .anchors
+            .iter()
+            .find(|row| row.id == end.last_assigned_id);
+        if let Some(created_ms) = newest.and_then(LogRow::plausible_created_ms)
+            && created_ms <= clock::wall_ms()
+        {
+            return Ok(Some(created_ms));
+        }
+
+        let failed = |error| DbError::new(path, error);
+        let mirror = db::open(path, Use::Reading)?;
+        let last_id = Cursor::read(&mirror).map_err(failed)?.last_id;
+        let sql = "SELECT max(read_at_ms) FROM log_row WHERE log_id = (SELECT max(log_id) FROM log_row WHERE log_id <= ?1)";
+        mirror
+            .query_row(sql, [last_id], |row| row.get(0))
+            .map_err(failed)
+    }
+
     /// Those of these rows of the log that the mirror at `path` has not read.
     pub(crate) fn unread(
         path: &Path,

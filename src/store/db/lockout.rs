@@ -1,0 +1,114 @@
+//! Warns when side files can lock an application out of its own database.
+//!
+//! SQLite gives `-wal` and `-shm` the mode of the database, but the user and group of whoever
+//! creates them, unless the folder has `g+s`. The last program deletes them when it closes the
+//! database, but not if the agent is reading at that moment. So a second user's files can stay
+//! behind, and every write of the application then fails.
+//!
+//! Each text is meant to follow the database's path.
+
+use std::fs::{self, Metadata};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use super::beside;
+use crate::base::text::shell;
+use crate::base::user;
+
+const SET_GROUP_ID: u32 = 0o2000;
+const OWNER_WRITES: u32 = 0o200;
+const GROUP_WRITES: u32 = 0o020;
+const OTHERS_WRITE: u32 = 0o002;
+
+/// A warning if users share the database through its group, and its side files can get another.
+pub(crate) fn folder_warning(path: &Path) -> Option<String> {
+    // SQLite puts the side files beside a link's target.
+    let path = path.canonicalize().ok()?;
+    let file = fs::metadata(&path).ok()?;
+    if file.mode() & (GROUP_WRITES | OTHERS_WRITE) != GROUP_WRITES {
+        return None;
+    }
+
+    let command = folder_remedy(&path, &file)?;
+    Some(format!(
+        "is writable by its group, but new files in its folder do not inherit that group. The agent's read can leave \
+         another user's -wal and -shm behind, which lock the application out. Run `{command}`"
+    ))
+}
+
+/// The command that gives new side files the database's group. `None` if they get it already.
+fn folder_remedy(path: &Path, file: &Metadata) -> Option<String> {
+    let parent = path.parent()?;
+    let folder = fs::metadata(parent).ok()?;
+    let name = word(parent);
+    let chmod = format!("sudo chmod g+s {name}");
+
+    if folder.gid() != file.gid() {
+        return Some(format!(
+            "sudo chgrp --reference={} {name} && {chmod}",
+            word(path)
+        ));
+    }
+    (folder.mode() & SET_GROUP_ID == 0).then_some(chmod)
+}
+
+/// A warning for each side file that the database's writers cannot write.
+pub(crate) fn leftover_warnings(path: &Path) -> Vec<String> {
+    ["-wal", "-shm"]
+        .into_iter()
+        .filter_map(|suffix| leftover_warning(path, suffix))
+        .collect()
+}
+
+fn leftover_warning(path: &Path, suffix: &str) -> Option<String> {
+    let path = path.canonicalize().ok()?;
+    let file = fs::metadata(&path).ok()?;
+    let side_path = beside(&path, suffix);
+    let side = fs::symlink_metadata(&side_path)
+        .ok()
+        .filter(Metadata::is_file)?;
+
+    let who = if !owner_can_write(&file, &side) {
+        "owner"
+    } else if file.mode() & GROUP_WRITES != 0 && !members_can_write(&[file.gid()], &side) {
+        "group"
+    } else {
+        return None;
+    };
+
+    let name = word(&side_path);
+    let arguments = format!("--reference={} {name}", word(&path));
+    Some(format!(
+        "has {name} beside it, which the database's {who} cannot write, so the application's writes can fail. \
+         Never delete it, because that can lose commits. Run `sudo chown {arguments} && sudo chmod {arguments}`"
+    ))
+}
+
+fn owner_can_write(file: &Metadata, side: &Metadata) -> bool {
+    if file.uid() == 0 {
+        return true;
+    }
+    if side.uid() == file.uid() {
+        return side.mode() & OWNER_WRITES != 0;
+    }
+
+    // A container's user is unknown here, but is most likely in the group of its own file.
+    let mut groups = user::groups(file.uid());
+    if groups.is_empty() {
+        groups.push(file.gid());
+    }
+    members_can_write(&groups, side)
+}
+
+fn members_can_write(groups: &[u32], side: &Metadata) -> bool {
+    let permission = if groups.contains(&side.gid()) {
+        GROUP_WRITES
+    } else {
+        OTHERS_WRITE
+    };
+    side.mode() & permission != 0
+}
+
+fn word(path: &Path) -> String {
+    shell::quoted(&path.to_string_lossy())
+}
