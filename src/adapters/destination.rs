@@ -11,6 +11,7 @@ use super::bizppurio::settings::BizPpurioSettings;
 use super::{Capabilities, destination_type};
 use crate::adapters::contract::Adapter;
 use crate::adapters::http::{self, HttpSettings};
+use crate::base::name_lookup;
 use crate::model::recipient::Region;
 use crate::net::client::date::server_of;
 use crate::net::sandbox_mark;
@@ -128,9 +129,10 @@ impl DestinationSettings {
         let timeout = section.get("timeout", "'15s'", duration("1s", "5m"));
         let connect_timeout = section.optional(
             "connect_timeout",
-            "a third of timeout, at most 5s",
+            "three quarters of timeout, at most 8s",
             duration("100ms", "5m"),
         );
+        let third = (timeout / 3).min(Duration::from_secs(5));
         let threads_here = section.optional("threads", "as in [worker]", whole(1, 256));
         let (proxy, proxy_password) = proxy::read(&section, secrets);
         let takes_neutral = adapter
@@ -150,7 +152,8 @@ impl DestinationSettings {
             },
             region,
             timeout,
-            connect_timeout: connect_timeout.unwrap_or((timeout / 3).min(Duration::from_secs(5))),
+            connect_timeout: connect_timeout
+                .unwrap_or(name_lookup::connect_timeout(timeout, third)),
             threads: threads_here.unwrap_or(threads) as usize,
             rate: section.get(
                 "rate",

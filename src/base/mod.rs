@@ -8,6 +8,7 @@ pub(crate) mod health;
 pub mod json;
 pub mod kill;
 pub(crate) mod memory;
+pub(crate) mod name_lookup;
 pub(crate) mod named;
 pub(crate) mod standard_webhooks;
 pub(crate) mod storage;

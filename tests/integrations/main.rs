@@ -12,6 +12,7 @@ mod bridge;
 mod certificates;
 mod frameworks;
 mod jobs;
+mod name_servers;
 mod namespace;
 mod producers;
 mod root;

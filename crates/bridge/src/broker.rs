@@ -21,6 +21,8 @@ use crate::tls::Tls;
 /// Timeout of one operation. Connecting and publishing together stay below the agent's timeout of
 /// 15 s.
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// Includes the 5 s after which the system's resolver gives up on a dead name server.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The broker's connection settings.
 pub struct Broker {
@@ -81,7 +83,7 @@ impl Broker {
     pub fn connect(&self) -> Result<Link> {
         let properties =
             ConnectionProperties::default().with_connection_name("onceward-bridge".into());
-        self.wait(async {
+        self.wait_up_to(CONNECT_TIMEOUT, async {
             let address = self.address.clone();
             let connection = match self.tls.clone() {
                 None => Connection::connect_uri(address, properties).await?,
@@ -136,9 +138,17 @@ impl Broker {
 
     /// Runs an operation with a timeout.
     pub fn wait<T>(&self, operation: impl Future<Output = lapin::Result<T>>) -> Result<T> {
+        self.wait_up_to(TIMEOUT, operation)
+    }
+
+    fn wait_up_to<T>(
+        &self,
+        limit: Duration,
+        operation: impl Future<Output = lapin::Result<T>>,
+    ) -> Result<T> {
         let result = self
-            .block_on(async { timeout(TIMEOUT, operation).await })
-            .map_err(|_| format!("RabbitMQ did not respond within {} s", TIMEOUT.as_secs()))?;
+            .block_on(async { timeout(limit, operation).await })
+            .map_err(|_| format!("RabbitMQ did not respond within {} s", limit.as_secs()))?;
         Ok(result?)
     }
 

@@ -10,8 +10,8 @@ use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::refusal;
 use super::words::{self, Alert};
-use crate::base::clock;
 use crate::base::text::language::Language;
+use crate::base::{clock, name_lookup};
 use crate::config::{AlertSettings, Secret};
 use crate::model::reason;
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
@@ -165,7 +165,7 @@ impl Hook {
 pub(super) fn client(alert: &AlertSettings) -> Result<Client, String> {
     Client::new(&ClientSettings {
         timeout: WEBHOOK_TIMEOUT,
-        connect_timeout: WEBHOOK_TIMEOUT / 2,
+        connect_timeout: name_lookup::connect_timeout(WEBHOOK_TIMEOUT, WEBHOOK_TIMEOUT / 2),
         keep_alive: Duration::ZERO,
         idle_max: 0,
         ca_file: alert.ca_file.clone(),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::base::clock;
+use crate::base::name_lookup;
 use crate::base::standard_webhooks::SigningKey;
 use crate::config::EventWebhookSettings;
 use crate::model::reason;
@@ -39,7 +40,7 @@ impl Endpoint {
     pub(crate) fn new(settings: &EventWebhookSettings) -> Result<Self, String> {
         let client = Client::new(&ClientSettings {
             timeout: settings.timeout,
-            connect_timeout: settings.timeout / 2,
+            connect_timeout: name_lookup::connect_timeout(settings.timeout, settings.timeout / 2),
             keep_alive: KEEP_ALIVE,
             idle_max: 1,
             ca_file: settings.ca_file.clone(),

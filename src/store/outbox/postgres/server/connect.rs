@@ -11,8 +11,10 @@ use tokio_postgres::{AsyncMessage, Client, Config, Connection, NoTls, Socket, co
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::errors::{describe, may_depend_on_tls, no_response};
+use super::resolve::resolve;
 use super::stagger::first_success;
 use super::{TIMEOUT, statement, tls};
+use crate::base::name_lookup;
 use crate::config::SourceSettings;
 use crate::settings::postgres_url::{ChannelBinding, Host, PostgresUrl, SslMode, Target};
 
@@ -24,6 +26,8 @@ pub(super) struct Session {
     pub(super) client: Client,
     /// The address of the server or of its pooler. `None` for a Unix socket.
     pub(super) peer: Option<IpAddr>,
+    /// The deadline of the call that has connected.
+    pub(super) first_deadline: Instant,
 }
 
 pub(super) async fn connect(
@@ -104,7 +108,32 @@ impl Connector<'_> {
     }
 
     async fn try_host(&self, host: &Host) -> Result<Session, String> {
-        let mut peers = self.within_timeout(resolve(host)).await?;
+        if self.timeout >= name_lookup::WITH_RETRY {
+            let peers = self.within_timeout(resolve(host, false)).await?;
+            return self.try_addresses(host, peers).await;
+        }
+
+        // So short a timeout cannot include a retry of the resolver, so the lookup has its own.
+        let begun = Instant::now();
+        let lookup = Self {
+            timeout: name_lookup::WITH_RETRY,
+            deadline: begun + name_lookup::WITH_RETRY,
+            ..*self
+        };
+        let peers = lookup.within_timeout(resolve(host, true)).await?;
+
+        let rest = Self {
+            deadline: self.deadline + begun.elapsed(),
+            ..*self
+        };
+        rest.try_addresses(host, peers).await
+    }
+
+    async fn try_addresses(
+        &self,
+        host: &Host,
+        mut peers: Vec<Option<IpAddr>>,
+    ) -> Result<Session, String> {
         if self.url.shuffles_hosts {
             shuffle(&mut peers);
         }
@@ -127,7 +156,11 @@ impl Connector<'_> {
         };
 
         check_target(&client, self.url.target).await?;
-        Ok(Session { client, peer })
+        Ok(Session {
+            client,
+            peer,
+            first_deadline: self.deadline,
+        })
     }
 
     /// Connects as `mode` says. With `allow` and `prefer`, a failure that may depend on TLS is
@@ -178,17 +211,6 @@ impl Connector<'_> {
         tokio::spawn(drive(connection));
         Ok(client)
     }
-}
-
-/// The addresses to try for a host. A Unix socket has the single address `None`.
-async fn resolve(host: &Host) -> Result<Vec<Option<IpAddr>>, String> {
-    if host.address.is_some() || host.name.starts_with('/') {
-        return Ok(vec![host.address]);
-    }
-
-    let found = tokio::net::lookup_host((host.name.as_str(), host.port)).await;
-    let found = found.map_err(|error| format!("error connecting to server: {error}"))?;
-    Ok(found.map(|address| Some(address.ip())).collect())
 }
 
 /// Fails if the server is not of the kind that the URL asks for.

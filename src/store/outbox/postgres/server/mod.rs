@@ -2,6 +2,7 @@
 
 mod connect;
 mod errors;
+mod resolve;
 mod stagger;
 mod tls;
 mod verifier;
@@ -140,7 +141,7 @@ impl Server {
         work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
     ) -> Result<T, String> {
         let timeout = self.timeout;
-        let deadline = tokio::time::Instant::now() + timeout;
+        let mut deadline = tokio::time::Instant::now() + timeout;
 
         let open = self
             .session
@@ -149,7 +150,11 @@ impl Server {
         let is_check_due = open.is_none() || self.next_version_check <= clock::mono();
         let session = match open {
             Some(session) => session,
-            None => connect(&self.settings, timeout).await?,
+            None => {
+                let session = connect(&self.settings, timeout).await?;
+                deadline = session.first_deadline;
+                session
+            }
         };
 
         let work = async {
