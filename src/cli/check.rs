@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use super::{input, payload, signals};
+use super::{boot, input, payload, signals};
 use crate::config::Settings;
 use crate::model::transcript::Transcript;
 use crate::operations::health::check::Check;
@@ -108,6 +108,10 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
 
     if !context.has_agent() {
         all.add(Grade::Warning, "agent", "not running; messages stay queued");
+    } else if args.destination.is_none()
+        && let Some(warning) = boot::warning(&context.settings)
+    {
+        all.add(Grade::Warning, "service", warning);
     }
     match context.ask(&Check {
         destination: args.destination.clone(),

@@ -8,6 +8,7 @@
 
 mod adopt;
 mod agent_stream;
+mod boot;
 mod change;
 mod check;
 mod data;

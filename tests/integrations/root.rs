@@ -117,3 +117,22 @@ fn root_can_import_files_that_only_root_can_read() {
            onceward enqueue lines"#,
     );
 }
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn a_service_that_would_not_start_at_boot_is_told_to_enable_it() {
+    // packaging/test-branch has the real systemctl.
+    namespace::run(
+        r#"systemd_says() { printf '#!/bin/sh\n[ $1 = is-active ] && echo %s || echo %s' $1 $2 > bin/systemctl; chmod 755 bin/systemctl; }
+           warnings() { onceward check | grep -c 'warning .*sudo systemctl enable onceward`'; }
+           onceward init
+           install -d -o onceward /run/onceward
+           start
+           systemd_says active disabled; test $(warnings) = 1
+           systemd_says active enabled-runtime; test $(warnings) = 1
+           systemd_says active enabled; test $(warnings) = 0
+           systemd_says inactive disabled; test $(warnings) = 0
+           stop
+           onceward status --json | grep 'systemctl enable --now onceward'"#,
+    );
+}

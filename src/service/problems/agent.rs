@@ -107,7 +107,9 @@ impl Survey<'_> {
 
     fn not_running(&mut self) -> rusqlite::Result<()> {
         let start = match self.settings.file.as_path() {
-            file if file == Path::new(DEFAULT_PATH) => "sudo systemctl start onceward".to_owned(),
+            file if file == Path::new(DEFAULT_PATH) => {
+                "sudo systemctl enable --now onceward".to_owned()
+            }
             file => format!("onceward --config {} run", file.display()),
         };
         let is_retired = Retirement::exists(self.inbox)?;

@@ -28,7 +28,7 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
 
         Paused => "onceward resume",
         CertificateExpiring => "onceward reload",
-        NotRunning => "sudo systemctl start onceward",
+        NotRunning => "sudo systemctl enable --now onceward",
         SourceUnusable => "onceward source list",
         AlertHookFailing => "onceward check --alerts",
         ErasureIncomplete => "onceward purge",
