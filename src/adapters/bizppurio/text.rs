@@ -27,7 +27,7 @@ pub(super) fn normalize(payload: &mut Value) {
         for (channel, part) in parts {
             let is_euc_kr = is_domestic && matches!(channel.as_str(), "sms" | "lms" | "mms");
             let convert = if is_euc_kr {
-                normalize::for_euc_kr
+                normalize::for_korean_sms
             } else {
                 normalize::for_unicode
             };

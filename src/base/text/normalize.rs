@@ -41,6 +41,27 @@ pub(crate) fn for_euc_kr(text: &str) -> String {
     for_unicode(&text.chars().filter_map(replace).collect::<String>())
 }
 
+/// The outgoing text of a Korean SMS: [`for_euc_kr`], with `·` for the dots and bullets that EUC-KR
+/// lacks. That function cannot replace them, because names, keys and digests depend on it.
+pub(crate) fn for_korean_sms(text: &str) -> String {
+    for_euc_kr(text).replace(is_dot, "·")
+}
+
+fn is_dot(character: char) -> bool {
+    matches!(
+        character,
+        // Middle dots, and what Korean documents use as one.
+        '\u{387}' | '\u{119e}' | '\u{1427}' | '\u{16eb}' | '\u{2024}' | '\u{2027}' | '\u{22c5}'
+        | '\u{2e31}' | '\u{2e33}' | '\u{30fb}' | '\u{a78f}' | '\u{ff65}'
+        // Bullets.
+        | '\u{2022}' | '\u{2023}' | '\u{2043}' | '\u{204c}' | '\u{204d}' | '\u{2219}' | '\u{25aa}'
+        | '\u{25ab}' | '\u{25d8}' | '\u{25e6}' | '\u{2981}' | '\u{29be}' | '\u{29bf}' | '\u{2b1d}'
+        | '\u{1f784}'
+        // The bullet of the Symbol font, as it is pasted from a word processor.
+        | '\u{f0b7}'
+    )
+}
+
 /// Normalises text that is parsed rather than sent. Full-width digits and punctuation become ASCII
 /// too.
 pub(crate) fn for_parsing(text: &str) -> String {
@@ -73,6 +94,15 @@ mod tests {
     }
 
     #[test]
+    fn dots_change_only_in_an_outgoing_korean_text() {
+        let text = "가\u{30fb}나\u{2022}";
+        assert_eq!(for_korean_sms(text), "가·나·");
+        for keep in [for_euc_kr, for_parsing, for_unicode] {
+            assert_eq!(keep(text), text);
+        }
+    }
+
+    #[test]
     fn visible_text_that_a_channel_carries_is_unchanged() {
         let is_encodable =
             |c: &char| *c != '\u{ad}' && !encoding_rs::EUC_KR.encode(&c.to_string()).2;
@@ -80,7 +110,7 @@ mod tests {
             .chain('\u{f900}'..='\u{ffff}')
             .filter(is_encodable)
             .collect();
-        assert_eq!(for_euc_kr(&all), all);
+        assert_eq!(for_korean_sms(&all), all);
         let emoji = "👩\u{200d}⚕\u{fe0f}";
         assert_eq!(for_unicode(emoji), emoji);
     }

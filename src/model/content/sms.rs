@@ -59,7 +59,7 @@ impl Sms {
             (limits.sms_abroad, limits.lms_abroad)
         };
         let normalize = if to.is_korean() {
-            normalize::for_euc_kr
+            normalize::for_korean_sms
         } else {
             normalize::for_unicode
         };

@@ -127,3 +127,29 @@ fn a_misspelled_text_field_points_to_the_neutral_payload() {
         .text();
     assert!(refusal.contains(r#""text""#), "{refusal}");
 }
+
+#[test]
+fn dots_and_bullets_change_only_where_the_channel_lacks_them() {
+    let shop = Shop::new("alimtalk_templates = { order = 'biz_7' }");
+    let _agent = shop.world.start();
+    let text = "가람・누리 •･‧∙⋅◦․ ●ㆍ";
+    let sent = "가람·누리 ······· ●ㆍ";
+
+    let native = json!({"type": "lms", "content": {"lms": {"message": text, "subject": text}}});
+    for (key, payload) in [
+        ("neutral", json!({"text": text, "subject": text})),
+        ("native", native),
+    ] {
+        let id = shop.insert(key, &payload, &[]);
+        assert_eq!(
+            shop.sent(&id)["content"]["lms"],
+            json!({"message": sent, "subject": sent})
+        );
+        assert!(shop.column(&id, "payload").contains(text));
+    }
+
+    let kakao = json!({"text": text, "alimtalk": {"template": "order", "text": text}});
+    let request = shop.sent(&shop.insert("kakao", &kakao, &[]));
+    assert_eq!(request["content"]["at"]["message"], text);
+    assert_eq!(request["recontent"]["sms"]["message"], sent);
+}
