@@ -87,8 +87,8 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "업체에 발송 여부를 확인해 주세요.",
         ),
         (Held, Some(OtherContent)) => (
-            "Decide which version is right.",
-            "어느 쪽이 맞는지 확인해 주세요.",
+            "Compare the two messages, and decide whether to send this one.",
+            "두 메시지를 비교한 뒤 보낼지 결정해 주세요.",
         ),
         (Held, Some(Adopted | Reassigned | MayBeSent)) => (
             "Ask your administrator before you send it.",

@@ -70,7 +70,7 @@ pub const CODES: &[Code] = &[
     row(
         3001,
         Class::Denied,
-        "invalid credentials; check account and password",
+        "invalid credentials; check account and password, which must be the module password",
     ),
     row(3002, Class::TokenInvalid, "invalid token"),
     row(
@@ -81,7 +81,11 @@ pub const CODES: &[Code] = &[
     row(3004, Class::Denied, "invalid account"),
     row(3005, Class::TokenInvalid, "bearer token missing or invalid"),
     row(3006, Class::Denied, "account does not exist; check account"),
-    row(3007, Class::Denied, "wrong password; check password"),
+    row(
+        3007,
+        Class::Denied,
+        "wrong password; check password, which must be the module password, not that of the web site",
+    ),
     row(
         3008,
         Class::Throttled,

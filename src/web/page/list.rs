@@ -7,6 +7,7 @@ use minijinja::{Value, context};
 use onceward_wire::Answer;
 
 use super::filters::states_of;
+use super::reasons::names_replacement;
 use super::words::{full_stop, key_of, say};
 use super::{Visit, redirect, url_encode};
 use crate::model::condition::DestinationCondition;
@@ -283,6 +284,9 @@ impl Visit<'_> {
         let may_be_corrected = has_failed || one.status == Status::Cancelled;
         if may_be_corrected && let Some(Successor { message, .. }) = correction(&reader, one)? {
             let (_, result) = words.state(message.status, message.delivery());
+            if names_replacement(Reason::parse(one.reason.as_deref().unwrap_or_default())) {
+                happened.clear();
+            }
             happened = say!(
                 words,
                 "Corrected since: {result}. {happened}",

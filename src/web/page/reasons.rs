@@ -7,6 +7,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
+use crate::store::inbox::actions::versions::REPLACED_BY;
 use crate::wording::{reasons, rejections};
 
 /// Whether a message was parked for something that the settings have since supplied. Whether it
@@ -20,6 +21,12 @@ pub(super) fn is_fixed(message: &Summary, can_go: bool) -> bool {
         Some(NoTemplate | NoRoute | NoDestination | MissingVariable | AdvertisingMarks | TooLong)
     );
     can_go && is_tested_again && message.status == Status::Parked && message.attempts == 0
+}
+
+/// Whether this is the note that a replacement leaves, which is English and ends with an id.
+pub(super) fn names_replacement(reason: Reason<'_>) -> bool {
+    let rest = reason.detail.strip_prefix(REPLACED_BY);
+    reason.code == ReasonCode::Cancel && rest.is_some_and(|id| id.split_whitespace().count() == 1)
 }
 
 impl Words {
@@ -48,6 +55,9 @@ impl Words {
 
     pub fn explain(&self, reason: Reason<'_>) -> String {
         use ReasonCode::{InvalidJson, InvalidPayload, MissingField, Other};
+        if self.ko && names_replacement(reason) {
+            return "고친 메시지로 대체했습니다".to_owned();
+        }
         if let Some(note) = reason.note() {
             return note.trim_end_matches('.').to_owned();
         }

@@ -344,3 +344,20 @@ fn a_third_version_is_compared_with_the_one_that_will_go() {
             .contains("can get both")
     );
 }
+
+#[test]
+fn korean_screens_are_neutral_about_a_conflict_and_omit_the_note_of_its_replacement() {
+    let page = Page::with(|world| drop(world.exits(0, &["pause"])));
+    let original = page.world.insert("ORDER:7");
+    let correction = page.conflict_with("ORDER:7");
+    let browser = page.log_in(&[]);
+    let home = browser.get("/?lang=ko");
+
+    browser.post("/replace", &format!("id={correction}"));
+    assert_eq!(page.world.status(&original), "CANCELLED");
+    assert!(!browser.get("/list?lang=ko").contains("replaced by"));
+    assert!(
+        home.contains("두 메시지를 비교") && !home.contains("맞는지"),
+        "{home}"
+    );
+}

@@ -286,3 +286,22 @@ fn a_post_ends_with_the_link_unless_the_page_cannot_help() {
     assert!(alerts(&world).ends_with(": https://messages.example/\n"));
     assert!(!alerts(&world).contains('`'));
 }
+
+#[test]
+fn a_refused_address_and_a_wrong_password_are_named() {
+    let page = branch();
+    let world = &page.world;
+    world.write("works", "");
+    world.faults(&["code=3010"]);
+    queue(world, "A", "0001", TEXT);
+    alert(world, "인증에 실패");
+
+    world.faults(&["code=3007"]);
+    world.hurry("the module password is named", || {
+        world.skip(MINUTE);
+        world
+            .command(&["status"])
+            .unwrapped()
+            .contains("module password")
+    });
+}
