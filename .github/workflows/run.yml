@@ -20,11 +20,11 @@ jobs:
       # For loop devices, mount namespaces and systemd-nspawn. Without an init, killed servers would stay as zombies.
       options: --privileged --init --volume /dev:/dev
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the release check builds earlier releases
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: git config --global --add safe.directory '*' && rustup component add clippy rustfmt
@@ -36,7 +36,7 @@ jobs:
         if: inputs.keep-packages
         run: install -D -m 644 target/package/SHA256SUMS target/package/{.,arm64,kafka}/*.{deb,rpm} -t target/downloads
         shell: bash
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: inputs.keep-packages
         with:
           name: packages
