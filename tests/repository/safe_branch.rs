@@ -61,7 +61,8 @@ fn either_proxy_takes_at_most_twenty_commands_and_edits() {
     let english = read(ENGLISH);
 
     for other_proxy in ["caddy", "tailscale"] {
-        let commands = commands(&english, &[other_proxy, "--offsite", "ansible"]);
+        let skipped = [other_proxy, "--offsite", "ansible", ".backup", "cancel"];
+        let commands = commands(&english, &skipped);
         let count = commands.len();
         assert!(count <= 20, "{commands:#?}");
         assert!(english.contains(&format!("takes {count} commands and edits")));

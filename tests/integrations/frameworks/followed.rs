@@ -3,7 +3,7 @@
 //! none by default.
 
 use super::app::App;
-use crate::support::World;
+use crate::support::{World, manual};
 
 /// How a framework uses its recipe. The commands are shell lines, and the programs are
 /// `scripts/followed*`.
@@ -157,4 +157,20 @@ fn knex() {
 #[ignore = "needs PHP with pdo_sqlite"]
 fn pdo() {
     PDO.assert_works();
+}
+
+#[test]
+#[ignore = "needs Django, SQLAlchemy and Alembic"]
+fn the_first_message_of_a_safe_branch_fits_tables_without_defaults() {
+    let page = std::fs::read_to_string(manual::path("docs/administrators/safe-branch.md")).unwrap();
+    let (_, rest) = page.split_once("<<'SQL'").expect("the statement");
+    let (insert, _) = rest.split_once("\nSQL").expect("its end");
+
+    for recipe in [DJANGO, SQLALCHEMY] {
+        let app = recipe.install();
+        app.onceward("source add shop app.db --follow");
+        let _agent = app.start();
+        app.sql(insert);
+        app.expect("HELLO:1=SENT");
+    }
 }

@@ -13,11 +13,16 @@ const OPERATING: &str = "docs/operators/operating.md";
 const JOBS: &str = "docs/administrators/other-software.md";
 
 /// The blocks that are not run here: a page, words that only this block has, and why.
-const EXCUSED: [(&str, &str, &str); 7] = [
+const EXCUSED: [(&str, &str, &str); 8] = [
     (
         "docs/administrators/backup.md",
         "onceward settle --from",
         "tests/failures/drills runs it after each loss",
+    ),
+    (
+        "docs/administrators/safe-branch.md",
+        "onceward cancel HELLO:2",
+        "packaging/test-page runs it, and it names its messages",
     ),
     (
         "docs/reference/commands.md",
