@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use super::{boot, input, payload, signals};
+use super::{boot, input, lockout, payload, signals};
 use crate::config::Settings;
 use crate::model::transcript::Transcript;
 use crate::operations::health::check::Check;
@@ -113,6 +113,10 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     {
         all.add(Grade::Warning, "service", warning);
     }
+    if args.destination.is_none() {
+        lockout::check(&context, &mut all);
+    }
+
     match context.ask(&Check {
         destination: args.destination.clone(),
         file: Some(file),

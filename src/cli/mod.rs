@@ -26,6 +26,7 @@ mod init;
 mod input;
 mod job;
 mod lists;
+mod lockout;
 mod logging;
 mod logins;
 mod manual;

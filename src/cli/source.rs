@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
-use super::input;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::status::source_row;
+use super::{input, lockout};
 use crate::base::clock;
 use crate::jobs::RemoveJob;
 use crate::operations::sources::follow::Followed;
@@ -89,6 +89,9 @@ pub fn run(context: &Context, what: Source) -> Result<(), Refusal> {
             };
             let text = added.map_err(|refusal| explain_private_tmp(refusal, &path))?;
             outln!("{text}");
+            if is_followed {
+                lockout::warn_of_followed(&path);
+            }
             if let Some(note) = resolved_path_note(&file, is_followed) {
                 errln!("Note: {note}.");
             }
@@ -115,7 +118,7 @@ fn resolved_path_note(given: &Path, is_followed: bool) -> Option<String> {
     if !is_followed {
         let real = given.canonicalize().ok().filter(|real| real != given)?;
         return Some(format!(
-            "the resolved path {} will not follow a link such as `current`. If the file moves, add it again",
+            "the resolved path {} will not follow a link such as `current`. If the file moves, run `onceward source remove`, and add it again under the same name",
             real.display()
         ));
     }
@@ -127,7 +130,7 @@ fn resolved_path_note(given: &Path, is_followed: bool) -> Option<String> {
     };
     Some(format!(
         "the resolved path begins with {}, and will not follow a link to that folder, such as `current`. \
-         If your application uses such a link, repeat this command with the application's own full path",
+         If your application uses such a link, repeat this command now with the application's own full path",
         folder.display()
     ))
 }

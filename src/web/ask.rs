@@ -12,6 +12,7 @@ use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
 use crate::operations::messages::enqueue::PreviewEnqueue;
 use crate::operations::messages::other_sources::FindInOtherSources;
+use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{
     AddOptOuts, AddSourceTable, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check,
@@ -51,7 +52,7 @@ requests! {
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers FollowSource
-    CheckSourceName
+    ApplicationFiles CheckSourceName
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused Replace WhyStopped FindInOtherSources

@@ -133,6 +133,11 @@ fn a_second_users_side_files_are_named_and_the_advice_ends_the_lockout() {
         obey
         is_quiet
 
+        owner=$(stat -c %u $db)
+        chown nobody $db
+        onceward check | grep 'owner is not in that group.*usermod -aG'
+        chown $owner $db
+
         chmod g-s /var/lib/shop
         chmod 640 $db
         is_quiet"#

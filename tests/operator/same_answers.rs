@@ -122,7 +122,7 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 28] = [
+const COMMANDS_ALONE: [&str; 29] = [
     "why_stopped",
     "note_unused",
     "enqueue_job",
@@ -136,6 +136,7 @@ const COMMANDS_ALONE: [&str; 28] = [
     "account_for_period",
     "steps_before_adopt",
     "check_source_name",
+    "application_files",
     "begin_contact",
     "follow_contact",
     "reload",

@@ -44,7 +44,19 @@ pub(crate) fn for_euc_kr(text: &str) -> String {
 /// The outgoing text of a Korean SMS: [`for_euc_kr`], with `·` for the dots and bullets that EUC-KR
 /// lacks. That function cannot replace them, because names, keys and digests depend on it.
 pub(crate) fn for_korean_sms(text: &str) -> String {
-    for_euc_kr(text).replace(is_dot, "·")
+    let text = for_euc_kr(text);
+    if !text.contains(is_dot) {
+        return text;
+    }
+
+    let mut outgoing = String::new();
+    for word in text.split_inclusive(char::is_whitespace) {
+        // A link with another character would lead elsewhere, so its message stays invalid.
+        let (plain, link) = word.split_at(word.find("://").unwrap_or(word.len()));
+        outgoing += &plain.replace(is_dot, "·");
+        outgoing += link;
+    }
+    outgoing
 }
 
 fn is_dot(character: char) -> bool {
@@ -56,9 +68,9 @@ fn is_dot(character: char) -> bool {
         // Bullets.
         | '\u{2022}' | '\u{2023}' | '\u{2043}' | '\u{204c}' | '\u{204d}' | '\u{2219}' | '\u{25aa}'
         | '\u{25ab}' | '\u{25d8}' | '\u{25e6}' | '\u{2981}' | '\u{29be}' | '\u{29bf}' | '\u{2b1d}'
-        | '\u{1f784}'
-        // The bullet of the Symbol font, as it is pasted from a word processor.
-        | '\u{f0b7}'
+        | '\u{25fd}' | '\u{25fe}' | '\u{2b1e}' | '\u{1f784}'
+        // The bullets of the fonts Symbol and Wingdings, as they are pasted from a word processor.
+        | '\u{f06c}' | '\u{f09f}' | '\u{f0a7}' | '\u{f0b7}'
     )
 }
 
@@ -97,6 +109,10 @@ mod tests {
     fn dots_change_only_in_an_outgoing_korean_text() {
         let text = "가\u{30fb}나\u{2022}";
         assert_eq!(for_korean_sms(text), "가·나·");
+        assert_eq!(
+            for_korean_sms("•https://a.example/가・나 \u{f0a7}"),
+            "·https://a.example/가・나 ·"
+        );
         for keep in [for_euc_kr, for_parsing, for_unicode] {
             assert_eq!(keep(text), text);
         }

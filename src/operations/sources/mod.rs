@@ -2,6 +2,7 @@
 //! second.
 
 mod add;
+pub(crate) mod application_files;
 mod connection;
 pub(crate) mod follow;
 pub(crate) mod forgotten;

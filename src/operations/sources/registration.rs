@@ -80,7 +80,7 @@ pub(super) fn check_not_registered(
         }
         if (other.name == name) != is_same_file {
             let text = format!(
-                "the source {0} is already registered as {file}. To change its path, run `onceward source remove {0}` first",
+                "the source {0} is already registered as {file}. To change its path, run `onceward source remove {0}` first, and add it again under the same name",
                 other.name
             );
             return Err(Refusal::new(Kind::Conflict, text));

@@ -20,36 +20,60 @@ const OWNER_WRITES: u32 = 0o200;
 const GROUP_WRITES: u32 = 0o020;
 const OTHERS_WRITE: u32 = 0o002;
 
-/// A warning if users share the database through its group, and its side files can get another.
-pub(crate) fn folder_warning(path: &Path) -> Option<String> {
+const RISK: &str = "The agent's read can leave another user's -wal and -shm behind, which lock the application out";
+
+/// Warnings for a database that users share through its group, if one may not be able to write
+/// another's side files.
+pub(crate) fn sharing_warnings(path: &Path) -> Vec<String> {
     // SQLite puts the side files beside a link's target.
-    let path = path.canonicalize().ok()?;
-    let file = fs::metadata(&path).ok()?;
+    let (Ok(path), Ok(file)) = (path.canonicalize(), fs::metadata(path)) else {
+        return Vec::new();
+    };
     if file.mode() & (GROUP_WRITES | OTHERS_WRITE) != GROUP_WRITES {
-        return None;
+        return Vec::new();
     }
 
-    let command = folder_remedy(&path, &file)?;
-    Some(format!(
-        "is writable by its group, but new files in its folder do not inherit that group. The agent's read can leave \
-         another user's -wal and -shm behind, which lock the application out. Run `{command}`"
-    ))
+    let warnings = [folder_warning(&path, &file), owner_warning(&file)];
+    warnings.into_iter().flatten().collect()
 }
 
-/// The command that gives new side files the database's group. `None` if they get it already.
-fn folder_remedy(path: &Path, file: &Metadata) -> Option<String> {
+/// `None` if new side files get the database's group.
+fn folder_warning(path: &Path, file: &Metadata) -> Option<String> {
     let parent = path.parent()?;
     let folder = fs::metadata(parent).ok()?;
     let name = word(parent);
     let chmod = format!("sudo chmod g+s {name}");
 
-    if folder.gid() != file.gid() {
-        return Some(format!(
-            "sudo chgrp --reference={} {name} && {chmod}",
+    let remedy = if folder.gid() != file.gid() {
+        format!(
+            "If others use that folder, move the database to a folder of its own, because its present group would lose access. \
+             Otherwise, run `sudo chgrp --reference={} {name} && {chmod}`",
             word(path)
-        ));
+        )
+    } else if folder.mode() & SET_GROUP_ID == 0 {
+        format!("Run `{chmod}`")
+    } else {
+        return None;
+    };
+    Some(format!(
+        "is writable by its group, but new files in its folder do not inherit that group. {RISK}. {remedy}"
+    ))
+}
+
+/// `None` if the owner can write the files of the database's group, or is unknown.
+fn owner_warning(file: &Metadata) -> Option<String> {
+    let owner = user::name(file.uid()).filter(|_| file.uid() != 0)?;
+    let groups = user::groups(file.uid());
+    if groups.is_empty() || groups.contains(&file.gid()) {
+        return None;
     }
-    (folder.mode() & SET_GROUP_ID == 0).then_some(chmod)
+
+    Some(format!(
+        "is writable by its group, but its owner is not in that group. {RISK}. If that group is your application's own, \
+         run `sudo usermod -aG {} {}`, and restart the application",
+        file.gid(),
+        shell::quoted(&owner)
+    ))
 }
 
 /// A warning for each side file that the database's writers cannot write.

@@ -14,7 +14,7 @@ use crate::operations::text::words;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::{Migrations, OUTBOX};
-use crate::store::db::{DbError, Use, location, lockout, side_files};
+use crate::store::db::{DbError, Use, location, side_files};
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::{self, Load, Record, SourceState};
@@ -67,9 +67,6 @@ impl<'a> FileSource<'a> {
             }
             None if self.state.name != OWN => warnings.extend(location::group_warning(path)),
             _ => {}
-        }
-        if self.state.name != OWN {
-            warnings.extend(lockout::leftover_warnings(path));
         }
 
         for warning in &warnings {

@@ -12,7 +12,7 @@ use rusqlite::{Connection, ErrorCode, OptionalExtension, Params, Result};
 
 use super::values::{COLUMNS, REQUIRED};
 use super::{ANCHORS, ColumnChoice, Log, LogRow, Page, pitfalls};
-use crate::store::db::{self, DbError, Lossy, lockout, read_only};
+use crate::store::db::{self, DbError, Lossy, read_only};
 
 pub(crate) const TABLE: &str = "onceward_log";
 
@@ -75,10 +75,6 @@ impl SqliteLog {
                 Description::ROWS_MAX
             );
 
-            // Advice must not make a table unusable.
-            let mut warnings = pitfalls::of(&table).unwrap_or_default();
-            warnings.extend(lockout::folder_warning(&self.path));
-
             Ok(Description {
                 rows: file.query_row(&count, [], |row| row.get(0))?,
                 last_assigned_id: table.last_assigned_id()?,
@@ -90,7 +86,8 @@ impl SqliteLog {
                     .filter(|name| !is_known(name))
                     .cloned()
                     .collect(),
-                warnings,
+                // Advice must not make a table unusable.
+                warnings: pitfalls::of(&table).unwrap_or_default(),
                 former_source: outbox.as_ref().and_then(name_of),
                 abandoned_outbox: abandoned_outbox(file)?,
             })
