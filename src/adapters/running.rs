@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use super::DestinationSettings;
 use super::contract::{Queries, TokenLogin};
+use super::token::Tokens;
 
 /// The adapters that an agent sends with.
 #[derive(Default)]
@@ -44,7 +45,11 @@ impl Running {
         log_in: impl FnOnce() -> T,
     ) -> T {
         let affected = self.affected_by(name, own);
-        let _suspended = Vec::from_iter(affected.iter().map(|one| one.login.tokens.suspend()));
+
+        // A poll can hang, so no adapter stops sending until the polls of all have ended.
+        let tokens = affected.iter().map(|one| one.login.tokens);
+        let _no_queries = Vec::from_iter(tokens.clone().map(Tokens::wait_for_queries));
+        let _suspended = Vec::from_iter(tokens.map(Tokens::suspend));
 
         let result = log_in();
         let Some(token) = own.tokens.at_hand() else {

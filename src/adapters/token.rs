@@ -1,10 +1,17 @@
 //! Caches a vendor's access token for all workers. Logins run one at a time, before messages are
 //! claimed. Expiry uses the monotonic clock.
+//!
+//! A login that may revoke the token first waits for the polls and lookups in flight, while messages
+//! keep going. Only then does it stop new messages, and wait for those in flight.
 
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{
+    Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, TryLockError,
+};
 use std::time::{Duration, Instant};
 
-use crate::model::message::Reply;
+use super::not_sent;
+use crate::model::message::{NotSentKind, Reply};
+use crate::model::reason::ReasonCode;
 use crate::settings::secret::Secret;
 
 /// How long before its expiry a token is renewed. The vendor advises about a minute, and a request
@@ -30,14 +37,16 @@ pub struct Tokens {
     /// Serialises logins. It is separate from `held`, so that a login does not block requests with
     /// a valid token.
     login_lock: Mutex<()>,
-    /// Each request holds this shared. A login that must not revoke the token of a request holds it
-    /// alone, and takes it before `login_lock`.
+    /// Each poll and lookup holds this shared. A login that must not revoke their token holds it
+    /// alone, and takes it before `in_flight`.
+    queries: RwLock<()>,
+    /// The same for the requests that carry a message. A login takes it before `login_lock`.
     pub(super) in_flight: RwLock<()>,
 }
 
-/// No request and no login uses the tokens until this is dropped.
+/// No message and no login uses the tokens until this is dropped.
 pub(super) struct Suspended<'a> {
-    _requests: RwLockWriteGuard<'a, ()>,
+    _messages: RwLockWriteGuard<'a, ()>,
     _logins: MutexGuard<'a, ()>,
 }
 
@@ -83,24 +92,52 @@ impl Tokens {
         self.held().take_if(|(held, _)| held == token);
     }
 
-    /// Counts a request as in flight until the result is dropped. Read the token afterwards.
-    pub(super) fn begin_request(&self) -> RwLockReadGuard<'_, ()> {
-        self.in_flight
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
+    /// Counts a poll or a lookup as in flight until the result is dropped. Read the token afterwards.
+    pub(super) fn begin_query(&self) -> RwLockReadGuard<'_, ()> {
+        self.queries.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// No request starts until the result is dropped.
-    pub(super) fn wait_for_requests(&self) -> RwLockWriteGuard<'_, ()> {
+    /// Like [`Self::begin_query`], for a claimed message. That must not wait, so this returns `None`
+    /// while a login runs, or waits for other messages.
+    pub(super) fn begin_message(&self) -> Option<RwLockReadGuard<'_, ()>> {
+        match self.in_flight.try_read() {
+            Ok(guard) => Some(guard),
+            Err(TryLockError::Poisoned(poisoned)) => Some(poisoned.into_inner()),
+            Err(TryLockError::WouldBlock) => None,
+        }
+    }
+
+    /// Whether a message could start now.
+    pub(super) fn is_ready(&self) -> bool {
+        self.is_fresh() && self.begin_message().is_some()
+    }
+
+    /// Waits for the end of a login that keeps messages from starting.
+    pub(super) fn wait_until_resumed(&self) {
+        drop(self.in_flight.read());
+    }
+
+    /// No poll or lookup starts until the result is dropped.
+    pub(super) fn wait_for_queries(&self) -> RwLockWriteGuard<'_, ()> {
+        self.queries.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn wait_for_messages(&self) -> RwLockWriteGuard<'_, ()> {
         self.in_flight
             .write()
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits for the requests in flight, and for a login that has begun.
+    /// No request of any kind starts until the result is dropped.
+    pub(super) fn wait_for_requests(&self) -> [RwLockWriteGuard<'_, ()>; 2] {
+        [self.wait_for_queries(), self.wait_for_messages()]
+    }
+
+    /// Waits for the messages in flight, and for a login that has begun. Call
+    /// [`Self::wait_for_queries`] first.
     pub(super) fn suspend(&self) -> Suspended<'_> {
         Suspended {
-            _requests: self.wait_for_requests(),
+            _messages: self.wait_for_messages(),
             _logins: self.wait_for_login(),
         }
     }
@@ -125,6 +162,14 @@ impl Tokens {
     fn held(&self) -> MutexGuard<'_, Option<(Secret, Instant)>> {
         self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The reply for a message that was claimed just before a login began. The message keeps its place in
+/// the queue, and uses no attempt.
+pub(super) fn overtaken_by_login() -> Reply {
+    let reason = ReasonCode::AccessDenied.with("the access token is being renewed");
+    let kind = NotSentKind::Throttled(Some(Duration::ZERO));
+    Reply::without_answer(not_sent(kind, None, reason))
 }
 
 /// Whether a response with this status and without a token is a refusal of the login, rather than an

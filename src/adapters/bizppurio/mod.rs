@@ -22,7 +22,7 @@ use std::time::Duration;
 use self::settings::BizPpurioSettings;
 pub(crate) use self::settings::TYPE;
 use super::link::Link;
-use super::token::Tokens;
+use super::token::{Tokens, overtaken_by_login};
 use super::{DestinationSettings, Prepared, ReportSource, Unfit, Vendor, is_denial, not_sent};
 use crate::adapters::code_tables::CodeTable;
 use crate::model::message::{Message, NotSentKind, Outcome, Reply, Sending, Timing};
@@ -91,6 +91,8 @@ impl Vendor for BizPpurio {
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
+        self.tokens.wait_until_resumed();
+
         // A successful login also shows that a suspect link works.
         self.tokens.renew_or_force(self.link.is_suspect(), || {
             let issued = self.login()?;
@@ -100,13 +102,15 @@ impl Vendor for BizPpurio {
     }
 
     fn is_ready(&self) -> bool {
-        self.tokens.is_fresh() && !self.link.is_suspect()
+        self.tokens.is_ready() && !self.link.is_suspect()
     }
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
 
-        let _in_flight = self.tokens.begin_request();
+        let Some(_in_flight) = self.tokens.begin_message() else {
+            return overtaken_by_login();
+        };
         let Some(token) = self.tokens.at_hand() else {
             return Reply {
                 outcome: not_sent(

@@ -110,7 +110,7 @@ impl BizPpurio {
             _ => refused("login failed", reply.pause),
         })?;
 
-        let _in_flight = self.tokens.begin_request();
+        let _in_flight = self.tokens.begin_query();
         let Some(token) = self.tokens.at_hand() else {
             return Err(refused(
                 "the access token became invalid just before the request",

@@ -50,6 +50,7 @@ use self::template::ENCODED;
 pub(crate) use self::template::url::origin;
 use super::contract::Found;
 use super::link::Link;
+use super::token::overtaken_by_login;
 use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, is_denial};
 use crate::base::clock;
 use crate::model::message::{Message, MessageId, Outcome, Reply, Sending};
@@ -100,8 +101,9 @@ impl Http {
         })
     }
 
-    fn use_token(&self) -> Option<TokenInUse<'_>> {
-        self.session.as_ref()?.use_token()
+    fn token_for_lookup(&self) -> Option<TokenInUse<'_>> {
+        let session = self.session.as_ref()?;
+        session.use_token(session.tokens.begin_query())
     }
 
     fn encoder(&self) -> Encoder<'_> {
@@ -243,7 +245,7 @@ impl Http {
         self.ready()
             .map_err(|reply| failed(login_failure(reply.outcome)))?;
 
-        let in_use = self.use_token();
+        let in_use = self.token_for_lookup();
         let token = in_use.as_ref().map(|in_use| &in_use.token);
         let exchange = self
             .get(lookup, message_id.as_str(), token)
@@ -292,7 +294,14 @@ impl Vendor for Http {
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
 
-        let in_use = self.use_token();
+        let mut in_use = None;
+        if let Some(session) = &self.session {
+            let Some(in_flight) = session.tokens.begin_message() else {
+                return overtaken_by_login();
+            };
+            in_use = session.use_token(in_flight);
+        }
+
         let token = in_use.as_ref().map(|in_use| &in_use.token);
         let encoder = self.encoder().now(token);
         let request = match encoder.outgoing(message, prepared, token) {

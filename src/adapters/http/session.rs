@@ -229,11 +229,13 @@ impl Session {
 
     /// Whether a request may start without a login.
     pub(super) fn is_ready(&self) -> bool {
-        self.tokens.is_fresh() && !self.needs_precaution()
+        self.tokens.is_ready() && !self.needs_precaution()
     }
 
     /// Logs in unless the token is fresh. With `force`, it does so anyway.
     pub(super) fn renew(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
+        self.tokens.wait_until_resumed();
+
         let is_due = force || !self.tokens.is_fresh();
         // Without a token, the requests in flight have nothing to lose.
         let _alone =
@@ -277,9 +279,11 @@ impl Session {
         Some(result)
     }
 
-    /// The token for a request that is about to start.
-    pub(super) fn use_token(&self) -> Option<TokenInUse<'_>> {
-        let in_flight = self.tokens.begin_request();
+    /// The token for a request that [`Tokens`] has just counted as `in_flight`.
+    pub(super) fn use_token<'a>(
+        &'a self,
+        in_flight: RwLockReadGuard<'a, ()>,
+    ) -> Option<TokenInUse<'a>> {
         let token = self.tokens.at_hand()?;
         self.record().note_use();
 

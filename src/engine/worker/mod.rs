@@ -3,6 +3,14 @@
 //!
 //! A worker has no state of its own, and never retries. It reports each outcome to the dispatcher,
 //! which decides what follows.
+//!
+//! # Invariant
+//!
+//! **No wait for another thread's login or poll lies between the last check of the rules and the
+//! request.** An opt-out or a pause would miss a message that waited there, and a crash would make
+//! its outcome unknown. During a login, an adapter is not ready, so messages stay unclaimed and a
+//! probe waits in their place. If a login begins after a claim, [`Vendor::send`] returns the message
+//! unsent at once.
 
 mod lookup;
 mod own_vendor;

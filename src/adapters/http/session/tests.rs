@@ -28,7 +28,11 @@ fn logged_in() -> (Session, Client, TcpListener) {
     let first = issued(&json!({"token": "t1"}), "/token", 0).unwrap();
     session.record().note_login(&first.token);
     session.tokens.renew(|| Ok(first)).unwrap();
-    assert!(session.use_token().is_some());
+    assert!(
+        session
+            .use_token(session.tokens.begin_message().unwrap())
+            .is_some()
+    );
 
     (session, client.unwrap(), server)
 }
@@ -69,7 +73,9 @@ fn a_precaution_is_called_off_if_the_token_is_dropped_while_it_waits() {
     session.distrust();
 
     thread::scope(|scope| {
-        let in_use = session.use_token().unwrap();
+        let in_use = session
+            .use_token(session.tokens.begin_message().unwrap())
+            .unwrap();
         let precaution = scope.spawn(|| session.take_precaution(&client));
         // A writer that waits keeps new readers out.
         while session.tokens.in_flight.try_read().is_ok() && !precaution.is_finished() {
