@@ -89,3 +89,21 @@ impl Running {
         if equal.is_empty() { similar } else { equal }
     }
 }
+
+/// Lets `adapter` continue with the token of `earlier`, if their credentials are equal. Returns
+/// whether it has got one.
+pub(crate) fn pass_token(earlier: &dyn Queries, adapter: &dyn Queries) -> bool {
+    let (Some(from), Some(to)) = (earlier.token_login(), adapter.token_login()) else {
+        return false;
+    };
+    let Some(token) = from.tokens.at_hand() else {
+        return false;
+    };
+    if from.credentials != to.credentials {
+        return false;
+    }
+
+    adapter.note_login(&token);
+    to.tokens.copy_from(from.tokens);
+    true
+}

@@ -1,8 +1,11 @@
 //! How commands, the API and the page reach a vendor. None of them builds an adapter itself, because
 //! its login could revoke the token of the running agent (`src/adapters/running.rs`).
 
+mod logins;
+
 use std::sync::Arc;
 
+pub(super) use self::logins::Logins;
 use super::Operator;
 use crate::adapters;
 use crate::adapters::contract::Queries;
@@ -49,23 +52,39 @@ impl Operator {
     }
 
     /// Like [`Operator::vendor`], for queries that decide whether a message goes again. The agent's
-    /// token may be stale, and its refusal could pass for "no record", so a login comes first.
+    /// token may be stale, and its refusal could pass for "no record", so a login comes first,
+    /// unless the action or its plan has just made one.
     pub(super) fn vendor_with_new_token(
         &self,
         destination: &DestinationSettings,
+        logins: &Logins,
     ) -> Result<Arc<dyn Queries>, String> {
         let own = adapters::build(destination)?;
-        let (Some(agent), Some(login)) = (&self.reloader, own.token_login()) else {
+        let Some(login) = own.token_login() else {
             return Ok(own.clone());
         };
 
-        agent.with_adapters(|running| {
-            let result = running.log_in_beside(&destination.name, &login, || own.ready());
+        if !logins.reuse_for(own.as_ref()) {
+            let result = match &self.reloader {
+                Some(agent) => agent.with_adapters(|running| {
+                    running.log_in_beside(&destination.name, &login, || own.ready())
+                }),
+                None => own.ready(),
+            };
             match result.map_err(|reply| reply.outcome) {
-                Ok(()) => Ok(running.adapter(destination).unwrap_or_else(|| own.clone())),
-                Err(Outcome::NotSent { reason, .. }) => Err(reason::detail(&reason).to_owned()),
-                Err(_) => Err("the login failed".to_owned()),
+                Ok(()) => logins.add(own.clone()),
+                Err(Outcome::NotSent { reason, .. }) => {
+                    return Err(reason::detail(&reason).to_owned());
+                }
+                Err(_) => return Err("the login failed".to_owned()),
             }
-        })
+        }
+
+        // The agent's adapter has that token, or a newer one.
+        let shared = match &self.reloader {
+            Some(agent) => agent.with_adapters(|running| running.adapter(destination)),
+            None => None,
+        };
+        Ok(shared.unwrap_or_else(|| own.clone()))
     }
 }

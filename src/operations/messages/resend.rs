@@ -86,11 +86,12 @@ impl Resend {
     }
 
     fn run<'a>(&self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
+        let by = By::new(who, Did::Resend, self.note.clone());
         let mut run = Run {
             operator,
-            vendors: VendorCheck::new(operator),
+            vendors: VendorCheck::of_action(operator, &by, self.dry_run),
             edits: EditCheck::default(),
-            by: By::new(who, Did::Resend, self.note.clone()),
+            by,
             dry_run: self.dry_run,
             is_bulk: self.all.is_some(),
             changed: Changed::default(),

@@ -57,7 +57,7 @@ pub(super) struct Run<'a> {
 impl<'a> Run<'a> {
     pub(super) fn new(change: &'a Change, operator: &'a Operator, who: &str, lift: Lift) -> Self {
         let by = By::new(who, change.action.did(), change.note.clone());
-        let vendors = VendorCheck::new(operator);
+        let vendors = VendorCheck::of_action(operator, &by, change.dry_run);
         let edits = EditCheck::default();
         let rule = match lift {
             Lift::All => VersionRule::Independent,

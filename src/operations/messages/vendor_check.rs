@@ -33,12 +33,13 @@ use crate::base::text::remark::{Remark, remark};
 use crate::config::{DestinationSettings, Settings};
 use crate::engine::worker::Fetcher;
 use crate::model::reason;
+use crate::operations::vendors::Logins;
 use crate::operations::{Operator, Refusal};
 use crate::policy::route;
 use crate::store::inbox::actions::event_group::{Lineage, later_versions};
 use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
 use crate::store::inbox::doubt::{Grounds, objection, trace};
-use crate::store::inbox::{LookupFindings, Record};
+use crate::store::inbox::{By, LookupFindings, Record};
 use crate::store::outbox::shared::ReportExchange;
 
 /// The maximum number of pages of reports per account. A vendor that never stops offering more must
@@ -48,6 +49,7 @@ const PAGES_MAX: u32 = 200;
 /// Fetches the reports of each account at most once per command.
 pub(super) struct VendorCheck<'a> {
     operator: &'a Operator,
+    logins: Logins,
     /// By destination: the result of fetching its reports.
     fetched: RefCell<HashMap<String, Result<(), String>>>,
     /// By destination. After a lookup has failed, the command tries no further ones.
@@ -80,11 +82,20 @@ impl<'a> VendorCheck<'a> {
     pub(super) fn new(operator: &'a Operator) -> Self {
         Self {
             operator,
+            logins: Logins::default(),
             fetched: RefCell::default(),
             lookups: RefCell::default(),
             inconclusive: RefCell::default(),
             exchange: OnceCell::new(),
             exchange_failure: OnceCell::new(),
+        }
+    }
+
+    /// For an action that a dry run may have planned.
+    pub(super) fn of_action(operator: &'a Operator, by: &By, dry_run: bool) -> Self {
+        Self {
+            logins: Logins::of_action(by, dry_run),
+            ..Self::new(operator)
         }
     }
 
@@ -333,7 +344,7 @@ impl<'a> VendorCheck<'a> {
             .ok_or_else(|| self.operator.no_destination(name))?;
         let queries = self
             .operator
-            .vendor_with_new_token(destination)
+            .vendor_with_new_token(destination, &self.logins)
             .map_err(Refusal::unavailable)?;
         Ok(Client {
             fetcher: Fetcher::with_queries(destination, queries.clone(), self.exchange()?),

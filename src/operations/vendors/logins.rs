@@ -1,0 +1,99 @@
+//! The logins of one action, so that it logs in once for each account. Some vendors refuse a second
+//! login within moments.
+//!
+//! An action's plan is a request of its own, and without a running agent, the two share only their
+//! process. So a plan leaves its logins in a static list, from which the same user's next action of
+//! that kind takes them.
+//!
+//! # Invariant
+//!
+//! **Only a token passes from the plan to the action,** once, and only while it is recent. The action
+//! polls and looks up again.
+
+use std::cell::RefCell;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::adapters::contract::Queries;
+use crate::adapters::running::pass_token;
+use crate::base::clock;
+use crate::store::inbox::By;
+
+/// How long after its login a token is reused. A question can stay open for hours, and the refusal
+/// of a stale token could pass for "no record".
+const REUSED_FOR: Duration = Duration::from_secs(120);
+
+static OF_PLANS: Mutex<Vec<(By, Login)>> = Mutex::new(Vec::new());
+
+#[derive(Clone)]
+struct Login {
+    /// The adapter that holds the token.
+    adapter: Arc<dyn Queries>,
+    at: Instant,
+}
+
+#[derive(Default)]
+pub(in crate::operations) struct Logins {
+    made: RefCell<Vec<Login>>,
+    /// For a plan: the action that may reuse its logins.
+    plan_of: Option<By>,
+}
+
+impl Logins {
+    pub(in crate::operations) fn of_action(by: &By, dry_run: bool) -> Self {
+        if dry_run {
+            return Self {
+                plan_of: Some(by.clone()),
+                ..Self::default()
+            };
+        }
+
+        let mut of_plans = of_plans();
+        let own = of_plans.extract_if(.., |(plan, _)| plan.who == by.who && plan.did == by.did);
+        Self {
+            made: RefCell::new(own.map(|(_, login)| login).collect()),
+            plan_of: None,
+        }
+    }
+
+    /// Gives a new adapter the token of a recent login. Returns whether there was one.
+    pub(super) fn reuse_for(&self, adapter: &dyn Queries) -> bool {
+        self.made
+            .borrow()
+            .iter()
+            .any(|login| login.is_recent() && pass_token(login.adapter.as_ref(), adapter))
+    }
+
+    /// Records a new login, and forgets the tokens that it may have revoked.
+    pub(super) fn add(&self, adapter: Arc<dyn Queries>) {
+        let login = Login {
+            adapter,
+            at: clock::mono(),
+        };
+
+        let mut of_plans = of_plans();
+        of_plans.retain(|(_, other)| other.is_recent() && !login.may_revoke(other));
+        if let Some(by) = &self.plan_of {
+            of_plans.push((by.clone(), login.clone()));
+        }
+
+        let mut made = self.made.borrow_mut();
+        made.retain(|other| !login.may_revoke(other));
+        made.push(login);
+    }
+}
+
+impl Login {
+    fn is_recent(&self) -> bool {
+        clock::mono() < self.at + REUSED_FOR
+    }
+
+    fn may_revoke(&self, other: &Self) -> bool {
+        let both = self.adapter.token_login().zip(other.adapter.token_login());
+        both.is_some_and(|(own, other)| own.account == other.account)
+    }
+}
+
+fn of_plans() -> MutexGuard<'static, Vec<(By, Login)>> {
+    OF_PLANS.lock().unwrap_or_else(PoisonError::into_inner)
+}
