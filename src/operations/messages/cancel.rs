@@ -120,15 +120,22 @@ impl<'a> Canceller<'a> {
             done.text += &format!(" {warning}.");
         }
 
-        for_each_match(self.operator, filter, |records| {
-            let target = |record: Record| Target {
-                name: record.message.message_id.to_string(),
-                is_by_key: false,
-                is_optional: !record.status.is_waiting(),
-                record,
-            };
-            self.apply(records.into_iter().map(target).collect(), done)
-        })
+        for_each_match(self.operator, filter, |records| self.matches(records, done))
+    }
+
+    /// Like [`Self::all`], for matches that the caller has found.
+    pub(super) fn matches(
+        &mut self,
+        records: Vec<Record>,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        let target = |record: Record| Target {
+            name: record.message.message_id.to_string(),
+            is_by_key: false,
+            is_optional: !record.status.is_waiting(),
+            record,
+        };
+        self.apply(records.into_iter().map(target).collect(), done)
     }
 
     /// Keeps the matching rows that an update has removed from their list from returning. They are
@@ -264,6 +271,7 @@ impl<'a> Canceller<'a> {
             let is_target = record.id == target.record.id;
             let id = record.message.message_id.as_str();
             match effect {
+                None if self.conflicts.iter().any(|known| known == id) => {}
                 None => self.conflicts.push(id.to_owned()),
                 Some(_) if !self.seen.insert(record.id) => {}
                 Some(Cancellation::Stops) => done.changed += 1,

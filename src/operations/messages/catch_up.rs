@@ -2,6 +2,7 @@
 //!
 //! Every wait ends after about three seconds. The action then answers from what the inbox has.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use crate::base::clock;
@@ -40,31 +41,62 @@ impl Operator {
         names: &[String],
         source: Option<&str>,
     ) -> Result<(), Refusal> {
-        let missing = self.take_missing(&mut names.to_vec(), source)?;
-        if missing.is_empty() {
-            return Ok(());
-        }
-        self.await_followed_tables(source)?;
+        self.act_once_ingested(names.to_vec(), source, |_| Ok(()))
+            .map(drop)
+    }
 
-        let mut expected = Vec::new();
-        for file in self.served_files(source)? {
-            self.running()?.requests.wake(&file.name);
-            // The action itself reports a file that cannot be read.
-            expected.extend(waiting::among(file.path.as_ref(), &missing).unwrap_or_default());
+    /// Like [`Self::await_ingest`], but passes each name to `act` as soon as the inbox has it, because
+    /// its message could be sent during the wait for the others. Returns the remaining names.
+    pub(super) fn act_once_ingested(
+        &self,
+        names: Vec<String>,
+        source: Option<&str>,
+        mut act: impl FnMut(&[String]) -> Result<(), Refusal>,
+    ) -> Result<Vec<String>, Refusal> {
+        let missing = self.await_outboxes(names, source, &mut act)?;
+        if missing.is_empty() || !self.await_followed_tables(source)? {
+            return Ok(missing);
+        }
+        self.await_outboxes(missing, source, act)
+    }
+
+    /// Like [`Self::act_once_ingested`], without a wait for the followed tables.
+    pub(super) fn await_outboxes(
+        &self,
+        mut names: Vec<String>,
+        source: Option<&str>,
+        mut act: impl FnMut(&[String]) -> Result<(), Refusal>,
+    ) -> Result<Vec<String>, Refusal> {
+        let missing = self.take_missing(&mut names.clone(), source)?;
+
+        let mut expected = HashSet::new();
+        if !missing.is_empty() {
+            for file in self.served_files(source)? {
+                self.running()?.requests.wake(&file.name);
+                // The action itself reports a file that cannot be read.
+                expected.extend(waiting::among(file.path.as_ref(), &missing).unwrap_or_default());
+            }
         }
 
         wait_briefly(|| {
-            expected = self.take_missing(&mut expected, source)?;
-            Ok(expected.is_empty())
-        })
+            let mut arrived = std::mem::take(&mut names);
+            names = self.take_missing(&mut arrived, source)?;
+            if !arrived.is_empty() {
+                act(&arrived)?;
+            }
+            Ok(!names.iter().any(|name| expected.contains(name)))
+        })?;
+        Ok(names)
     }
 
     /// Waits until the new rows of the followed tables are in their mirrors, where a search finds
-    /// them.
-    pub(super) fn await_followed_tables(&self, source: Option<&str>) -> Result<(), Refusal> {
+    /// them. Returns false if there is no such table to wait for.
+    pub(super) fn await_followed_tables(&self, source: Option<&str>) -> Result<bool, Refusal> {
         let mut followed = self.served_files(source)?;
         followed.retain(|file| files::is_mirror(file.path.as_ref()) && !self.is_unreadable(file));
-        self.await_rounds(&followed)
+
+        self.await_rounds(&followed)?;
+        Ok(!followed.is_empty())
     }
 
     /// Waits until the relay has applied the cancellations and new times that its source has now.

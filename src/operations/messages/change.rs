@@ -169,7 +169,8 @@ impl Change {
                 run.named(&names, source)?;
 
                 // These come last, because the others could be sent during the wait.
-                operator.await_ingest(&missing, source)?;
+                let missing = operator
+                    .act_once_ingested(missing, source, |arrived| run.named(arrived, source))?;
                 run.named(&missing, source)?;
             }
             _ => {

@@ -7,7 +7,13 @@
 //! 2. A hold or a cancellation fetches its matches from the shared outboxes (`fetch.rs`).
 //! 3. The matches in the inbox are changed, up to the status change that the response returns as
 //!    `as_of`.
-//! 4. A hold or a cancellation waits briefly for the noted matches (`catch_up.rs`), and stops them.
+//! 4. A hold or a cancellation waits briefly for the noted matches (`catch_up.rs`), and stops those
+//!    that still match once they are ingested.
+//!
+//! A hold or a cancellation then waits for the followed tables, whose files can be locked for seconds,
+//! and repeats these steps.
+
+use std::collections::HashSet;
 
 use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
@@ -127,22 +133,42 @@ impl<'a> Run<'a> {
             self.earlier_holds = EarlierHolds::among(operator, filter, change.note.as_deref())?;
         }
 
-        let awaits_ingest = change.stops() && !change.dry_run;
-        if awaits_ingest {
-            operator.await_followed_tables(filter.source.as_deref())?;
+        self.pass(filter, &narrower)?;
+        if !self.awaits_ingest() {
+            return Ok(());
         }
+
+        if operator.await_followed_tables(filter.source.as_deref())? {
+            // The second pass finds again whatever still deserves a warning.
+            self.changed.text.clear();
+            self.changed.in_outboxes = 0;
+            self.pass(filter, &narrower)?;
+        }
+        self.drop_outdated_refusals()
+    }
+
+    fn awaits_ingest(&self) -> bool {
+        self.change.stops() && !self.change.dry_run
+    }
+
+    /// Steps 1 to 4. `narrower` is `filter` with only the states that the action changes.
+    fn pass(&mut self, filter: &Selection, narrower: &Selection) -> Result<(), Refusal> {
+        let operator = self.operator;
 
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         let mut in_outboxes = Vec::new();
-        match stop_in_outbox(operator, change, &narrower, &self.by)? {
-            Some(stopped) => self.changed.changed = stopped,
-            None => in_outboxes = find_in_outboxes(&narrower, operator, &self.by.who)?,
+        match stop_in_outbox(operator, self.change, narrower, &self.by)? {
+            Some(stopped) => self.changed.changed += stopped,
+            None => in_outboxes = find_in_outboxes(narrower, operator, &self.by.who)?,
         }
 
-        self.change_matches(filter, narrower)?;
+        self.change_matches(filter, narrower.clone())?;
 
-        if awaits_ingest && in_outboxes.len() <= AWAITED_MAX {
-            in_outboxes = self.stop_once_ingested(in_outboxes)?;
+        if self.awaits_ingest() && in_outboxes.len() <= AWAITED_MAX {
+            let mut affected = narrower.clone();
+            affected.filter.states.extend(self.further_states(filter));
+            in_outboxes = operator
+                .await_outboxes(in_outboxes, None, |ids| self.stop_matches(&affected, ids))?;
         }
         if !in_outboxes.is_empty() {
             let count = in_outboxes.len() as u32;
@@ -156,27 +182,55 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Holds or cancels messages that were in an outbox. Returns the ids of those that still are.
-    fn stop_once_ingested(&mut self, mut ids: Vec<String>) -> Result<Vec<String>, Refusal> {
-        let operator = self.operator;
-        operator.await_ingest(&ids, None)?;
-        let missing = operator.take_missing(&mut ids, None)?;
-
-        let mut unstopped = Vec::new();
+    /// Holds or cancels those of these newly ingested messages that match.
+    fn stop_matches(&mut self, filter: &Selection, ids: &[String]) -> Result<(), Refusal> {
+        let reader = self.operator.read()?;
+        let mut rows = Vec::new();
         for id in ids {
-            // The filter has already reached one that was ingested early enough.
-            let record = operator.find_event(&*operator.read()?, &id, None)?;
-            if self.change.action == Action::Cancel || !record.holds().has(ReasonCode::Hold) {
-                unstopped.push(id);
-            }
+            rows.extend(inbox::named(&reader, id, None)?);
+        }
+        let rows = filter.among(self.operator.settings.agent.region, &reader, &rows)?;
+        let mut records = inbox::records(&reader, &rows)?;
+        drop(reader);
+
+        if self.change.action == Action::Cancel {
+            return self.canceller.matches(records, &mut self.changed);
         }
 
-        self.named(&unstopped, None)?;
-        Ok(missing)
+        // The filter has already reached one that was ingested early enough.
+        records.retain(|record| !record.holds().has(ReasonCode::Hold));
+        let unheld = records
+            .iter()
+            .map(|record| record.message.message_id.to_string());
+        self.named(&Vec::from_iter(unheld), None)
     }
 
-    /// Applies the action to the matches in shared outboxes and in the inbox. `narrower` is
-    /// `filter` with only the states that the action changes.
+    /// A hold can miss a message whose state is changing, and reach it again in a later step. Only
+    /// its last result counts. [`Canceller`] counts each message once by itself.
+    fn drop_outdated_refusals(&mut self) -> Result<(), Refusal> {
+        if self.change.action != Action::Hold {
+            return Ok(());
+        }
+
+        let reader = self.operator.read()?;
+        let mut seen = HashSet::new();
+        for refused in std::mem::take(&mut self.changed.refused).into_iter().rev() {
+            let rows = inbox::named(&reader, &refused.message, None)?;
+            let record = inbox::records(&reader, &rows)?.pop();
+            let is_held = record.is_some_and(|record| {
+                record.status == Status::Held && record.holds().has(ReasonCode::Hold)
+            });
+
+            if is_held || !seen.insert(refused.message.clone()) {
+                self.changed.left -= 1;
+            } else {
+                self.changed.refused.insert(0, refused);
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies the action to the matches in shared outboxes and in the inbox.
     fn change_matches(
         &mut self,
         filter: &Selection,
@@ -204,13 +258,7 @@ impl<'a> Run<'a> {
             self.canceller.removed_rows(&narrower)?;
         }
 
-        // Further states that the action affects, although it does not change the status.
-        let further_states = match change.action {
-            Action::Hold => wanted(filter, &[Status::Held]),
-            Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],
-            _ => Vec::new(),
-        };
-        narrower.filter.states.extend(further_states);
+        narrower.filter.states.extend(self.further_states(filter));
         if narrower.states.is_empty() {
             return Ok(());
         }
@@ -233,6 +281,15 @@ impl<'a> Run<'a> {
                 };
                 changes.all_where(versions, &narrower, is_meant, changed)
             }),
+        }
+    }
+
+    /// Further states that the action affects, although it does not change the status.
+    fn further_states(&self, filter: &Selection) -> Vec<Status> {
+        match self.change.action {
+            Action::Hold => wanted(filter, &[Status::Held]),
+            Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],
+            _ => Vec::new(),
         }
     }
 
