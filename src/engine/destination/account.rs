@@ -243,6 +243,16 @@ impl Account {
         }
     }
 
+    /// Sets the wait after the current trial back to its first value.
+    pub(crate) fn reset_backoff(&mut self, now: Instant) {
+        let backoff = if self.is_reported {
+            REPORTED
+        } else {
+            self.refusal_backoff
+        };
+        self.breaker.reset_backoff(backoff.first, now);
+    }
+
     /// Allows a trial at once, because the account was topped up.
     pub(crate) fn balance_rose(&mut self, now: Instant) {
         self.breaker.try_now(now);

@@ -124,6 +124,19 @@ impl CircuitBreaker {
         self.pause = Duration::ZERO;
     }
 
+    /// Makes `first` the pause that is running or, if none is, the next pause.
+    pub(super) fn reset_backoff(&mut self, first: Duration, now: Instant) {
+        self.pause = Duration::ZERO;
+
+        if let Some(trip) = &mut self.trip
+            && let Some(next_trial) = &mut trip.next_trial
+            && now < *next_trial
+        {
+            self.pause = first;
+            *next_trial = (now + first).min(*next_trial);
+        }
+    }
+
     /// Lets requests pass, and resets the backoff.
     pub(super) fn succeed(&mut self) {
         self.trip = None;

@@ -2,6 +2,9 @@
 //!
 //! A trial can cost a real message, so staff get one only in the state [`NextTrial::OnRequest`].
 //! Unlike an administrator's `check`, their request ends no wait but that for the account.
+//!
+//! Their trial also starts the backoff again. It may go to a phone that is switched off, and the
+//! next one must then not be an hour away.
 
 use std::time::{Duration, Instant};
 
@@ -89,8 +92,8 @@ impl Destination {
 
     /// Allows a trial at once. The state must be [`NextTrial::OnRequest`].
     pub(crate) fn grant_trial(&mut self, now: Instant) {
-        self.link.try_now(now);
-        self.account.breaker.try_now(now);
+        self.link.start_over(now);
+        self.account.breaker.start_over(now);
 
         self.trials.is_granted = self.account.trouble().is_some();
         self.trials.begin_interval(now);

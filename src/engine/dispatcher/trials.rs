@@ -47,6 +47,11 @@ impl Planner<'_> {
             self.follow_last_trial(&mut plan.destinations[at])?;
 
             for request in std::mem::take(&mut plan.destinations[at].trials.requests) {
+                if request.occasion == Occasion::ResendWhileDue {
+                    plan.destinations[at].account.reset_backoff(self.mono);
+                    continue;
+                }
+
                 let next = plan.destinations[at].next_trial(plan.suspension.is_some(), self.mono);
                 if !matches!(next, Some(NextTrial::OnRequest(_))) {
                     continue;

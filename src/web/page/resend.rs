@@ -99,8 +99,9 @@ impl Visit<'_> {
         if self.field("id").is_none()
             && let Some(as_of) = self.field("as_of").and_then(|as_of| as_of.parse().ok())
         {
+            let were_due = self.due_trials();
             let resent = self.run(&self.resend_all(as_of)?)?;
-            let trials = self.start_trials_for(&resent);
+            let trials = self.start_trials_for(&resent, &were_due);
             let values = context! { trials, is_done => true, ..self.resend_facts(&resent) };
             return Ok(self.render("resend.html", values));
         }

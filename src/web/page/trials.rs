@@ -68,15 +68,29 @@ impl Visit<'_> {
         Ok(redirect("/"))
     }
 
+    /// The closed accounts whose next message will be a trial.
+    pub(super) fn due_trials(&self) -> Vec<&str> {
+        let destinations = &self.operator.settings.destinations;
+        let names = destinations.iter().map(|one| one.name.as_str());
+        names
+            .filter(|name| self.next_trial(name) == Some(NextTrial::Due))
+            .collect()
+    }
+
     /// Asks for a trial of each closed account for which "Send all again" has queued copies.
-    /// Returns what became of each request.
-    pub(super) fn start_trials_for(&self, resent: &Resent) -> Vec<String> {
+    /// `were_due` is [`Self::due_trials`] before that. Returns what became of each request.
+    pub(super) fn start_trials_for(&self, resent: &Resent, were_due: &[&str]) -> Vec<String> {
         let mut results = Vec::new();
         for name in resent.destinations.keys() {
             let could_start = matches!(self.next_trial(name), Some(NextTrial::OnRequest(_)));
+            let occasion = if were_due.contains(&name.as_str()) {
+                Occasion::ResendWhileDue
+            } else {
+                Occasion::Resend
+            };
 
             // The copies are queued all the same, so the action must not seem to have failed.
-            if let Err(refusal) = self.request_trial(name, Occasion::Resend) {
+            if let Err(refusal) = self.request_trial(name, occasion) {
                 log::warn!("cannot start a trial of {name}: {}", refusal.text);
             }
 

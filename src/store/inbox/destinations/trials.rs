@@ -17,6 +17,8 @@ pub(crate) enum Occasion {
     Confirmed,
     /// "Send all again" has queued copies.
     Resend,
+    /// The same, while a trial was due and lacked only a message. A copy has become that trial.
+    ResendWhileDue,
 }
 
 impl Turn<'_> {
