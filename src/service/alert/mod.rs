@@ -1,17 +1,9 @@
 //! Alerts operators to failed or stuck messages, grouped by cause, and to ongoing problems. Alerts
 //! contain no recipient or message text.
 //!
-//! Each hook has its own thread and history, so one that hangs blocks no other, and undelivered
-//! alerts are retried. An alert that a webhook rejects permanently is logged instead, and the hook
-//! is reported as failing.
-//!
-//! In each round, a thread counts the messages whose status has changed since its last round, and
-//! surveys the problems. `ongoing.rs` decides which of those become alerts, and `memory.rs` which
-//! alerts are due. The thread delivers them together, and then stores its history in `inbox.db`. An
-//! alert can therefore be repeated after a crash.
-//!
-//! Retries back off from 5 seconds to 2 minutes, and `Retry-After` is honoured up to an hour. If an
-//! alert had to wait, its messages are counted again, and it is dropped if none is left.
+//! Each hook has its own thread (`notifier.rs`) and history, so one that hangs blocks no other, and
+//! undelivered alerts are retried. An alert that a webhook rejects permanently is logged instead, and
+//! the hook is reported as failing.
 
 mod advice;
 mod failed_start;
@@ -19,6 +11,7 @@ mod heartbeat;
 mod hook;
 mod korean;
 mod memory;
+mod notifier;
 mod ongoing;
 mod refusal;
 mod words;
@@ -26,34 +19,23 @@ mod words;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use crossbeam_channel::{Receiver, Sender, bounded};
-use rusqlite::Connection;
+use crossbeam_channel::{Sender, bounded};
 
-use self::advice::Adviser;
 pub(crate) use self::failed_start::report_failed_start;
 use self::heartbeat::{Heartbeat, Monitor};
+use self::hook::Hook;
 pub(crate) use self::hook::Receipt;
-use self::hook::{DeliveryError, Hook};
-use self::memory::{FirstSeen, Lasting, Memory, News};
+use self::memory::FirstSeen;
+use self::notifier::Notifier;
 use self::words::Alert;
-use crate::base::health::Thread;
-use crate::base::{channel, clock};
 use crate::config::{AlertSettings, Settings};
 use crate::engine::dispatcher::ToDispatcher;
-use crate::model::lifecycle::Status;
-use crate::model::problem::{Problem, ProblemKind};
-use crate::service::last_start::Failure;
-use crate::service::problems::{OutageTracker, Recorder, Survey};
-use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
-use crate::store::inbox::problems::outages::Summary;
-use crate::store::inbox::{self, Explained};
+use crate::store::inbox;
 
 const POLL_EVERY: Duration = Duration::from_secs(5);
-const UNREADABLE: &str = "inbox.db cannot be read";
-const BACKOFF_MAX: Duration = Duration::from_secs(120);
 
 /// The alert threads.
 pub struct Alerts {
@@ -82,29 +64,13 @@ impl Alerts {
         let settings = Arc::new(settings.clone());
         let (stop, stopped) = bounded(0);
         let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
-        let follows_failed_start = Failure::read(&settings.agent.state_dir).is_some();
 
         let mut notifiers = Vec::new();
         for hook in Hook::all(&settings.alert)? {
-            let mut memory = Memory::default();
-            memory.differs = delays.0.remove(hook.name()).unwrap_or_default();
-
-            notifiers.push(Notifier {
-                settings: settings.clone(),
-                dispatcher: dispatcher.clone(),
-                stop: stopped.clone(),
-                inbox: inbox.clone(),
-                memory,
-                stored: None,
-                problems: Vec::new(),
-                recorder: matches!(hook, Hook::Log).then(Recorder::new),
-                outages: matches!(hook, Hook::Log).then(OutageTracker::new),
-                backoff: Duration::ZERO,
-                next_try: clock::mono(),
-                was_rejected: false,
-                follows_failed_start,
-                hook,
-            });
+            let first_seen = delays.0.remove(hook.name()).unwrap_or_default();
+            notifiers.push(Notifier::new(
+                hook, first_seen, &settings, dispatcher, &inbox, &stopped,
+            ));
         }
 
         // Load all histories before any thread starts, or a new hook would skip what the log has
@@ -178,335 +144,6 @@ impl Alerts {
 impl Drop for Alerts {
     fn drop(&mut self) {
         self.finish();
-    }
-}
-
-/// The state of one hook's thread.
-struct Notifier {
-    settings: Arc<Settings>,
-    dispatcher: ToDispatcher,
-    stop: Receiver<()>,
-    hook: Hook,
-    inbox: Arc<Pool>,
-    memory: Memory,
-    /// `memory` as stored in `inbox.db`. `None` until it is loaded.
-    stored: Option<String>,
-    problems: Vec<Lasting>,
-    /// Stores the list of problems for SQL. Only the log's thread, which every agent has, has this
-    /// and `outages`.
-    recorder: Option<Recorder>,
-    outages: Option<OutageTracker>,
-    backoff: Duration,
-    next_try: Instant,
-    /// Whether the last request of this run failed permanently. Only a new alert then causes
-    /// another.
-    was_rejected: bool,
-    follows_failed_start: bool,
-}
-
-impl Notifier {
-    fn run(mut self) -> FirstSeen {
-        loop {
-            let health = self.dispatcher.health.clone();
-            health.guard(Thread::Alert, || self.round());
-
-            if channel::stops_within(&self.stop, POLL_EVERY) {
-                return self.memory.differs;
-            }
-        }
-    }
-
-    fn round(&mut self) {
-        let _ = crate::base::kill::point("alert-before-round");
-        if let Err(error) = self.find_problems() {
-            self.note_unreadable_inbox(&error);
-        }
-
-        self.deliver();
-        self.store_memory();
-    }
-
-    /// Updates the problems that are known without `inbox.db`, and assumes that the others persist.
-    fn note_unreadable_inbox(&mut self, error: &DbError) {
-        let known = Survey::without_inbox(&self.dispatcher);
-        let state_dir = &self.settings.agent.state_dir;
-        let mut current = Vec::from_iter(
-            known
-                .iter()
-                .filter_map(|one| ongoing::alert(one, state_dir)),
-        );
-        current.push(Lasting {
-            name: UNREADABLE.into(),
-            alert: Alert::for_administrator(
-                format!("{UNREADABLE}: {error}."),
-                korean::unreadable(),
-                "onceward check",
-            )
-            .with_recovery(&self.settings),
-            resolved: UNREADABLE.into(),
-            korean_resolved: korean::resolved(korean::UNREADABLE),
-            after: Duration::ZERO,
-        });
-
-        self.problems
-            .retain(|old| current.iter().all(|new| new.name != old.name));
-        self.problems.extend(current);
-    }
-
-    /// Loads the hook's history. A new hook starts from the log's history, so that it skips old
-    /// alerts.
-    fn load_memory(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
-        let of_log = inbox::heard(inbox, Hook::Log.name())?.unwrap_or_default();
-        let own = inbox::heard(inbox, self.hook.name())?;
-        let first_seen = std::mem::take(&mut self.memory.differs);
-        self.memory = serde_json::from_str(own.as_ref().unwrap_or(&of_log)).unwrap_or_default();
-        self.memory.differs = first_seen;
-
-        // A new hook's history is stored at once, so that it is not new again after a restart.
-        let is_new = own.is_none() && !matches!(self.hook, Hook::Log);
-        self.stored = Some(if is_new {
-            String::new()
-        } else {
-            serde_json::to_string(&self.memory).unwrap_or_default()
-        });
-
-        if self.follows_failed_start {
-            self.memory
-                .add_reported(failed_start::HEADLINE, korean::FAILED_START);
-        }
-        Ok(())
-    }
-
-    fn find_problems(&mut self) -> Result<(), DbError> {
-        let path = inbox::path(&self.settings.agent.state_dir);
-        let pool = self.inbox.clone();
-        let inbox = pool.get()?;
-
-        self.survey(&inbox)
-            .map_err(|error| DbError::new(&path, error))
-    }
-
-    fn survey(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
-        if self.stored.is_none() {
-            self.load_memory(inbox)?;
-        }
-        self.note_troubled_messages(inbox)?;
-        if let Some(outages) = &mut self.outages {
-            outages.follow(&self.settings, inbox, &self.dispatcher)?;
-        }
-
-        let problems = Survey::new(&self.settings, inbox, Some(&self.dispatcher))
-            .all(&inbox::sources(inbox)?)?;
-        if let Some(ended) = problems
-            .iter()
-            .find(|one| one.kind == ProblemKind::OutageEnded)
-            && let Some(summary) = Summary::recent(inbox, clock::wall_ms())?
-        {
-            let alert = Alert {
-                korean: korean::outage(&summary, &self.settings.agent.timezone),
-                ..Alert::of_problem(ended)
-            };
-            self.memory.add_summary(ended.since_ms, alert);
-        }
-
-        // A hook is not told of its own failure.
-        let is_this_hook = |one: &&Problem| {
-            one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name()
-        };
-        let settings = &*self.settings;
-        let adviser = Adviser { inbox, settings };
-        let alert = |one| {
-            let mut lasting = ongoing::alert(one, &settings.agent.state_dir)?;
-            let advice = adviser.on_problem(one).unwrap_or_default();
-            lasting.alert.text += &advice.english;
-            lasting.alert.korean += &advice.korean;
-            Some(lasting)
-        };
-        self.problems = problems
-            .iter()
-            .filter(|one| !is_this_hook(one))
-            .filter_map(alert)
-            .collect();
-
-        if let Some(recorder) = &mut self.recorder {
-            recorder.record(&problems, inbox, &self.dispatcher)?;
-        }
-        Ok(())
-    }
-
-    /// Notes the groups of messages that have got into trouble since the last round.
-    fn note_troubled_messages(&mut self, inbox: &Connection) -> rusqlite::Result<()> {
-        let after = self.memory.seen;
-        let (groups, seen) = inbox::explained_trouble(inbox, after)?;
-        self.memory.seen = seen;
-
-        for group in groups {
-            if group.trouble.status != Status::Failed || self.settings.alert.failed {
-                let name = words::group_name(&self.settings, &group.trouble);
-                self.memory.add(name, group.trouble.count, after);
-            }
-        }
-        Ok(())
-    }
-
-    /// The due alerts about messages, counted now. An alert that has waited for its interval or for
-    /// the hook is dropped if its messages have been dealt with since. If `inbox.db` cannot be
-    /// read, the alerts stay pending.
-    fn news_of_messages(&mut self, now_ms: i64) -> Vec<News> {
-        let mut news = Vec::new();
-        for due in self.memory.due_groups(self.settings.alert.interval, now_ms) {
-            let Some(after) = due.after else {
-                let alert = Alert::of_old_group(&due.name, due.count);
-                news.push(News::event(due.name, alert));
-                continue;
-            };
-
-            let Ok(inbox) = self.inbox.get() else { break };
-            let Ok(groups) = inbox::trouble_between(&inbox, after, self.memory.seen) else {
-                break;
-            };
-
-            let matches = self.groups_named(&due.name, &groups);
-            if matches.is_empty() {
-                self.memory.withdraw(&due.name);
-            }
-
-            let adviser = Adviser {
-                inbox: &inbox,
-                settings: &self.settings,
-            };
-            for group in matches {
-                let advice = adviser.on_group(group).unwrap_or_default();
-                let alert = Alert::of_messages(&self.settings, group, &advice);
-                news.push(News::event(due.name.clone(), alert));
-            }
-        }
-        news
-    }
-
-    /// The groups that a pending alert is about. A reload may have added, removed or renamed their
-    /// destination, so without an exact match, it takes those with its cause that no other alert
-    /// has.
-    fn groups_named<'a>(&self, name: &str, groups: &'a [Explained]) -> Vec<&'a Explained> {
-        let name_of = |group: &Explained| words::group_name(&self.settings, &group.trouble);
-        let exact = Vec::from_iter(groups.iter().filter(|group| name_of(group) == name));
-        if !exact.is_empty() {
-            return exact;
-        }
-
-        groups
-            .iter()
-            .filter(|group| words::has_same_cause(name, &group.trouble))
-            .filter(|group| !self.memory.knows(&name_of(group)))
-            .collect()
-    }
-
-    fn deliver(&mut self) {
-        let now = clock::mono();
-        let now_ms = clock::wall_ms();
-        let interval = self.settings.alert.interval;
-
-        let mut news = self.memory.news(&self.problems, interval, now, now_ms);
-        let is_backing_off = now < self.next_try;
-        if is_backing_off && !self.memory.due_groups(interval, now_ms).is_empty() {
-            return; // the messages are counted just before the next attempt
-        }
-        news.extend(self.news_of_messages(now_ms));
-
-        let rejected = self.memory.rejected;
-        if news.is_empty() && rejected == 0 {
-            self.memory.failure = None; // nothing is left to deliver
-            return;
-        }
-        if is_backing_off || (news.is_empty() && self.was_rejected) {
-            return;
-        }
-
-        // The rest stays pending for the next round.
-        let language = self.settings.alert.language;
-        let fitting = self
-            .hook
-            .how_many_fit(news.iter().map(|one| &one.alert), language);
-        news.truncate(fitting);
-
-        let missed = Alert::for_administrator(
-            format!("Earlier alerts that this webhook rejected: {rejected}. They are in the log."),
-            korean::missed(rejected),
-            "journalctl -u onceward",
-        );
-        let mut alerts = Vec::from_iter(news.iter().map(|one| &one.alert));
-        if rejected > 0 {
-            alerts.push(&missed);
-        }
-
-        let page = self
-            .settings
-            .listen
-            .public_url
-            .as_ref()
-            .map(ToString::to_string);
-        match self
-            .hook
-            .tell(&alerts, page.as_deref(), language, &self.stop)
-        {
-            Ok(_) => {
-                self.memory.heard(&news, interval, now_ms);
-                self.memory.failure = None;
-                self.memory.rejected = 0;
-                self.was_rejected = false;
-                self.backoff = Duration::ZERO;
-            }
-            Err(error) => self.record_failure(&error, &news, now_ms),
-        }
-    }
-
-    /// Backs off, and gives up on `news` if the error is permanent.
-    fn record_failure(&mut self, error: &DeliveryError, news: &[News], now_ms: i64) {
-        let name = self.hook.name();
-        let reason = &error.reason;
-        let next_step = if error.is_permanent {
-            for one in news {
-                log::error!(
-                    "[alert] {name}: {reason}. Not delivered, and not retried: {}",
-                    one.alert.line()
-                );
-            }
-            self.memory
-                .heard(news, self.settings.alert.interval, now_ms);
-            self.memory.rejected += news.len();
-            "Rejected alerts are in the log. Fix the webhook, then run `onceward reload`"
-        } else {
-            if self.backoff.is_zero() || self.was_rejected {
-                log::warn!("[alert] {name}: {reason}. Delivery will be retried");
-            }
-            "Delivery will be retried"
-        };
-
-        self.memory.failure = Some(format!("{reason}. {next_step}"));
-        self.was_rejected = error.is_permanent;
-        self.backoff = (self.backoff * 2).clamp(POLL_EVERY, BACKOFF_MAX);
-        // Retry-After counts from the response, not from the request.
-        self.next_try = clock::mono() + self.backoff.max(error.retry_after.unwrap_or_default());
-    }
-
-    /// Stores the history if it has changed. After a failure, the next round retries.
-    fn store_memory(&mut self) {
-        let Some(stored) = &mut self.stored else {
-            return;
-        };
-        let memory = serde_json::to_string(&self.memory).unwrap_or_default();
-        if memory == *stored {
-            return;
-        }
-
-        let name = self.hook.name();
-        let text = memory.clone();
-        let written = self
-            .dispatcher
-            .write(move |turn| turn.note_heard(name, &text));
-        if written.is_ok() {
-            *stored = memory;
-        }
     }
 }
 
