@@ -19,7 +19,7 @@ use crate::store::inbox::actions::versions;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::{self, Explained, Record};
 use crate::wording::buttons::{Button, point_to};
-use crate::wording::corrections;
+use crate::wording::corrections::{self, Uncorrected};
 use crate::wording::messages::{self, Trouble};
 
 /// The most messages to examine for an alert that is composed in every round.
@@ -98,6 +98,24 @@ impl Adviser<'_> {
         self.with_originals(advice, &group.rows)
     }
 
+    /// Whether the group has a correction whose original can go by this time.
+    pub(super) fn has_original_due_by(&self, group: &Explained, time_ms: i64) -> Result<bool> {
+        let versions = self.originals(&group.rows)?;
+        Ok(versions
+            .iter()
+            .any(|version| version.at_ms.is_none_or(|at_ms| at_ms <= time_ms)))
+    }
+
+    /// The queued versions that the newest of these rows correct.
+    fn originals(&self, rows: &[i64]) -> Result<Vec<Uncorrected>> {
+        let newest = &rows[rows.len().saturating_sub(CORRECTIONS_MAX)..];
+        uncorrected(
+            self.inbox,
+            self.settings,
+            &inbox::records(self.inbox, newest)?,
+        )
+    }
+
     fn sample(&self, group: &Explained) -> Result<Vec<Record>> {
         let rows = &group.rows[..group.rows.len().min(SAMPLE as usize)];
         inbox::records(self.inbox, rows)
@@ -118,8 +136,7 @@ impl Adviser<'_> {
 
     /// Adds the warning about the queued versions that these rows correct.
     fn with_originals(&self, mut advice: Advice, rows: &[i64]) -> Result<Advice> {
-        let records = inbox::records(self.inbox, &rows[..rows.len().min(CORRECTIONS_MAX)])?;
-        let versions = uncorrected(self.inbox, self.settings, &records)?;
+        let versions = self.originals(rows)?;
 
         let zone = &self.settings.agent.timezone;
         let in_english = |ms| format::time(ms, clock::wall_ms(), zone);

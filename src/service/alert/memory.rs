@@ -26,6 +26,8 @@ pub const REPEAT_EVERY: Duration = Duration::from_secs(24 * 3_600);
 /// The name under which summaries of outages are remembered.
 const OUTAGE: &str = "outage";
 const SUMMARIES_MAX: usize = 10;
+/// The shortest time between two alerts that do not wait for their interval.
+const EARLY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// When each unreported start or end of a problem was first seen.
 pub type FirstSeen = BTreeMap<String, Instant>;
@@ -72,6 +74,9 @@ pub struct Memory {
     /// reload does not make them wait again.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     due: BTreeSet<String>,
+    /// When the last alert was delivered ahead of its interval, in UTC milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    early_ms: Option<i64>,
     /// Not stored, so a reload hands it to the hook's new thread.
     #[serde(skip)]
     pub differs: FirstSeen,
@@ -106,6 +111,7 @@ pub struct News {
     /// Set for a problem that lasts: what to say when it ends.
     resolved: Option<String>,
     korean_resolved: String,
+    is_early: bool,
 }
 
 /// A group of messages whose alert is due, if any of them is still in trouble.
@@ -115,6 +121,8 @@ pub struct DueGroup {
     pub after: Option<i64>,
     /// The number of messages, if `after` is unknown.
     pub count: u32,
+    /// Whether its interval has yet to end.
+    is_early: bool,
 }
 
 impl News {
@@ -124,7 +132,15 @@ impl News {
             name,
             alert,
             resolved: None,
+            is_early: false,
             korean_resolved: String::new(),
+        }
+    }
+
+    pub fn of_group(group: &DueGroup, alert: Alert) -> Self {
+        Self {
+            is_early: group.is_early,
+            ..Self::event(group.name.clone(), alert)
         }
     }
 
@@ -133,6 +149,7 @@ impl News {
             name: problem.name.clone(),
             alert: problem.alert.clone(),
             resolved: Some(problem.resolved.clone()),
+            is_early: false,
             korean_resolved: problem.korean_resolved.clone(),
         }
     }
@@ -181,10 +198,36 @@ impl Memory {
                     name: name.clone(),
                     after: known.after,
                     count: known.untold,
+                    is_early: false,
                 });
             }
         }
         due
+    }
+
+    /// The groups whose alerts wait for their interval, each with the end of that.
+    pub fn waiting_groups(&self, interval: Duration, now_ms: i64) -> Vec<(DueGroup, i64)> {
+        let mut waiting = Vec::new();
+        for (name, known) in &self.known {
+            if let Some(told_ms) = known.told_ms
+                && known.untold > 0
+                && !known.is_quiet(interval, now_ms)
+            {
+                let group = DueGroup {
+                    name: name.clone(),
+                    after: known.after,
+                    count: known.untold,
+                    is_early: true,
+                };
+                waiting.push((group, told_ms + ms(interval)));
+            }
+        }
+        waiting
+    }
+
+    pub fn allows_early_alert(&self, now_ms: i64) -> bool {
+        self.early_ms
+            .is_none_or(|early_ms| (now_ms - early_ms).abs() >= ms(EARLY_INTERVAL))
     }
 
     /// Whether an alert of this name is pending, or was delivered recently.
@@ -326,6 +369,10 @@ impl Memory {
         self.summaries.drain(..summaries.min(self.summaries.len()));
         self.korean_summaries
             .drain(..summaries.min(self.korean_summaries.len()));
+
+        if news.iter().any(|one| one.is_early) {
+            self.early_ms = Some(now_ms);
+        }
 
         for one in news {
             let known = self.known.entry(one.name.clone()).or_default();

@@ -7,6 +7,8 @@
 //!
 //! Retries back off from 5 seconds to 2 minutes, and `Retry-After` is honoured up to an hour. If an
 //! alert had to wait, its messages are counted again, and it is dropped if none is left.
+//!
+//! The alert of a correction does not wait for `[alert] interval` if its original would go first.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +18,7 @@ use rusqlite::Connection;
 
 use super::advice::Adviser;
 use super::hook::{DeliveryError, Hook};
-use super::memory::{FirstSeen, Lasting, Memory, News};
+use super::memory::{DueGroup, FirstSeen, Lasting, Memory, News};
 use super::words::{self, Alert};
 use super::{POLL_EVERY, failed_start, korean, ongoing};
 use crate::base::health::Thread;
@@ -34,6 +36,9 @@ use crate::store::inbox::{self, Explained};
 
 const UNREADABLE: &str = "inbox.db cannot be read";
 const BACKOFF_MAX: Duration = Duration::from_secs(120);
+/// How often the waiting alerts are searched for urgent corrections while no message gets into
+/// trouble. An original can be rescheduled meanwhile.
+const SEARCH_EVERY: Duration = Duration::from_secs(30);
 
 /// The state of one hook's thread.
 pub(super) struct Notifier {
@@ -56,6 +61,14 @@ pub(super) struct Notifier {
     /// another.
     was_rejected: bool,
     follows_failed_start: bool,
+    empty_search: Option<EmptySearch>,
+}
+
+/// A search for urgent corrections that has found none.
+struct EmptySearch {
+    /// The last change number that it has covered.
+    seen: i64,
+    at: Instant,
 }
 
 impl Notifier {
@@ -83,6 +96,7 @@ impl Notifier {
             backoff: Duration::ZERO,
             next_try: clock::mono(),
             was_rejected: false,
+            empty_search: None,
             follows_failed_start: Failure::read(&settings.agent.state_dir).is_some(),
             hook,
         }
@@ -232,12 +246,57 @@ impl Notifier {
         Ok(())
     }
 
+    /// The groups whose alerts wait for their interval, although an original would go first. `None`
+    /// if it is too soon to search, or `inbox.db` cannot be read.
+    fn urgent_groups(&mut self, now: Instant, now_ms: i64) -> Option<Vec<DueGroup>> {
+        let seen = self.memory.seen;
+        let is_current =
+            |search: &EmptySearch| search.seen == seen && now < search.at + SEARCH_EVERY;
+        if !self.memory.allows_early_alert(now_ms)
+            || self.empty_search.as_ref().is_some_and(is_current)
+        {
+            return None;
+        }
+
+        let inbox = self.inbox.get().ok()?;
+        let adviser = Adviser {
+            inbox: &inbox,
+            settings: &self.settings,
+        };
+
+        let mut urgent = Vec::new();
+        for (waiting, due_ms) in self
+            .memory
+            .waiting_groups(self.settings.alert.interval, now_ms)
+        {
+            let Some(after) = waiting
+                .after
+                .filter(|_| words::may_have_corrections(&waiting.name))
+            else {
+                continue;
+            };
+
+            // An alert that is due still waits for the next round.
+            let alerted_ms = due_ms + clock::ms(POLL_EVERY);
+            let groups = inbox::trouble_between(&inbox, after, seen).ok()?;
+            for group in self.groups_named(&waiting.name, &groups) {
+                if adviser.has_original_due_by(group, alerted_ms).ok()? {
+                    urgent.push(waiting);
+                    break;
+                }
+            }
+        }
+
+        self.empty_search = urgent.is_empty().then_some(EmptySearch { seen, at: now });
+        Some(urgent)
+    }
+
     /// The due alerts about messages, counted now. An alert that has waited for its interval or for
     /// the hook is dropped if its messages have been dealt with since. If `inbox.db` cannot be
     /// read, the alerts stay pending.
-    fn news_of_messages(&mut self, now_ms: i64) -> Vec<News> {
+    fn news_of_messages(&mut self, due_groups: Vec<DueGroup>) -> Vec<News> {
         let mut news = Vec::new();
-        for due in self.memory.due_groups(self.settings.alert.interval, now_ms) {
+        for due in due_groups {
             let Some(after) = due.after else {
                 let alert = Alert::of_old_group(&due.name, due.count);
                 news.push(News::event(due.name, alert));
@@ -261,7 +320,7 @@ impl Notifier {
             for group in matches {
                 let advice = adviser.on_group(group).unwrap_or_default();
                 let alert = Alert::of_messages(&self.settings, group, &advice);
-                news.push(News::event(due.name.clone(), alert));
+                news.push(News::of_group(&due, alert));
             }
         }
         news
@@ -290,11 +349,14 @@ impl Notifier {
         let interval = self.settings.alert.interval;
 
         let mut news = self.memory.news(&self.problems, interval, now, now_ms);
+        let mut due_groups = self.memory.due_groups(interval, now_ms);
+        due_groups.extend(self.urgent_groups(now, now_ms).unwrap_or_default());
+
         let is_backing_off = now < self.next_try;
-        if is_backing_off && !self.memory.due_groups(interval, now_ms).is_empty() {
+        if is_backing_off && !due_groups.is_empty() {
             return; // the messages are counted just before the next attempt
         }
-        news.extend(self.news_of_messages(now_ms));
+        news.extend(self.news_of_messages(due_groups));
 
         let rejected = self.memory.rejected;
         if news.is_empty() && rejected == 0 {

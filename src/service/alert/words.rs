@@ -190,6 +190,13 @@ pub(super) fn has_same_cause(name: &str, trouble: &NewTrouble) -> bool {
         .is_some_and(|place| !place.contains(','))
 }
 
+/// Whether the group with this name has a status in which a correction awaits a decision.
+pub(super) fn may_have_corrections(name: &str) -> bool {
+    [Status::Held, Status::Parked]
+        .iter()
+        .any(|status| name.starts_with(status.as_str()))
+}
+
 /// What a group's name has before and after the destination.
 fn name_parts(trouble: &NewTrouble) -> (String, String) {
     let status = match trouble.status {
