@@ -11,12 +11,23 @@ use crate::store::inbox::recovery::adopt;
 
 /// A reason as a sentence without its full stop. The detail only chooses among fixed sentences.
 pub(crate) fn explain(language: Language, reason: Reason<'_>) -> &'static str {
+    if reason.lacks_kakao_channel() {
+        return no_kakao_channel(language);
+    }
+
     let (english, korean) = translations(reason);
     language.say(english, korean)
 }
 
 pub(crate) fn explain_code(language: Language, code: ReasonCode) -> &'static str {
     explain(language, Reason { code, detail: "" })
+}
+
+pub(crate) fn no_kakao_channel(language: Language) -> &'static str {
+    language.say(
+        "The settings for the vendor have no Kakao channel",
+        "발송 업체 설정에 카카오 채널이 없습니다",
+    )
 }
 
 /// Explains `NO_TEMPLATE` with the template's name.

@@ -8,6 +8,7 @@ use super::settings::BizPpurioSettings;
 use crate::adapters::Unfit;
 use crate::model::content::{Alimtalk, Audience, Brand, Button, Limits, Neutral, Sms, SmsType};
 use crate::model::message::Message;
+use crate::model::reason::NEEDS_KAKAO_CHANNEL;
 
 pub(super) const LIMITS: Limits = Limits {
     subject: 64,
@@ -82,9 +83,9 @@ fn text_part(sms: Sms) -> Part {
 
 fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Part, Unfit> {
     let Some(sender_key) = &settings.kakao_channel else {
-        return Err(Unfit::missing_field(
-            "an Alimtalk needs kakao_channel in the destination's settings",
-        ));
+        return Err(Unfit::missing_field(format_args!(
+            "an Alimtalk {NEEDS_KAKAO_CHANNEL}"
+        )));
     };
 
     let mut body = json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
@@ -140,9 +141,9 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
 /// the request has exactly what the preview shows.
 fn brand_part(settings: &BizPpurioSettings, brand: &Brand) -> Result<Part, Unfit> {
     let Some(sender_key) = &settings.kakao_channel else {
-        return Err(Unfit::missing_field(
-            "a brand message needs kakao_channel in the destination's settings",
-        ));
+        return Err(Unfit::missing_field(format_args!(
+            "a brand message {NEEDS_KAKAO_CHANNEL}"
+        )));
     };
     let mut body = json!({"senderkey": sender_key, "message": brand.text, "brandmessagetype": "FREE", "sendtarget": "friend"});
 

@@ -16,7 +16,7 @@ use super::contract::{Found, WebhookError, WebhookRequest};
 use super::{NoReports, Prepared, Unfit, short_text};
 use crate::model::content::{Neutral, Number};
 use crate::model::message::MessageId;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{NEEDS_KAKAO_CHANNEL, ReasonCode};
 use crate::model::recipient::Region;
 use crate::model::reports::{LookupQuery, OptOutScope, Resemblance, VendorOptOut, VendorReport};
 
@@ -108,10 +108,7 @@ pub(super) fn refuse_fields(
 }
 
 pub(super) fn no_kakao_channel() -> Unfit {
-    Unfit::new(
-        ReasonCode::Misconfigured
-            .with("an Alimtalk needs kakao_channel in the destination's settings"),
-    )
+    Unfit::new(ReasonCode::Misconfigured.with(format_args!("an Alimtalk {NEEDS_KAKAO_CHANNEL}")))
 }
 
 /// Reads the rows of an 080 opt-out list, given the names of their fields. A blank row does not

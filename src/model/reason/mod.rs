@@ -31,6 +31,8 @@ pub(crate) use self::holds::Holds;
 
 /// Maximum length of a detail in an alert, in characters.
 const ALERT_DETAIL_MAX: usize = 80;
+/// Part of each detail for which [`Reason::lacks_kakao_channel`] holds.
+pub(crate) const NEEDS_KAKAO_CHANNEL: &str = "needs kakao_channel in the destination's settings";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Reason<'a> {
@@ -71,6 +73,24 @@ impl<'a> Reason<'a> {
                 code: classify(stored),
                 detail: stored,
             },
+        }
+    }
+
+    /// Whether the destination's settings lack `kakao_channel`. Adapters store that under different
+    /// codes, on which programs may rely.
+    pub(crate) fn lacks_kakao_channel(self) -> bool {
+        matches!(
+            self.code,
+            ReasonCode::MissingField | ReasonCode::Misconfigured
+        ) && self.detail.contains(NEEDS_KAKAO_CHANNEL)
+    }
+
+    /// The code that decides what people are advised to do.
+    pub(crate) fn cause(self) -> ReasonCode {
+        if self.lacks_kakao_channel() {
+            ReasonCode::Misconfigured
+        } else {
+            self.code
         }
     }
 

@@ -124,7 +124,7 @@ pub(crate) fn content_fault(record: &Record, settings: &Settings) -> Option<Reas
         &record.settings_to_render(settings),
     )
     .err()?;
-    Some(Reason::parse(&unfit.reason).code)
+    Some(Reason::parse(&unfit.reason).cause())
 }
 
 /// Checks what would be sent. `input` has the destination that the message would go to.

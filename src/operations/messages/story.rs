@@ -134,8 +134,8 @@ impl Telling<'_> {
 
     /// Says what helps if the vendor has called the number invalid.
     pub(super) fn explain_invalid_number(&self) -> rusqlite::Result<String> {
-        let has_result = matches!(self.record.status, Status::Failed | Status::Sent);
-        if !has_result || !has_invalid_number(self.reader, self.record)? {
+        let has_failed = self.record.status == Status::Failed || self.record.is_undelivered();
+        if !has_failed || !has_invalid_number(self.reader, self.record)? {
             return Ok(String::new());
         }
         Ok(format!(

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason::{self, ReasonCode};
+use crate::model::reason::{self, Reason, ReasonCode};
 use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::Operator;
@@ -129,6 +129,11 @@ pub(super) fn with_opt_outs<'a>(
 }
 
 impl Summary {
+    /// See [`Reason::cause`].
+    pub(crate) fn cause(&self) -> Option<ReasonCode> {
+        Some(Reason::parse(self.reason.as_deref()?).cause())
+    }
+
     pub(crate) fn delivery(&self) -> Option<Delivery> {
         self.delivery.as_deref().and_then(Delivery::parse)
     }

@@ -84,6 +84,10 @@ impl Adviser<'_> {
             }
             Trouble::Held if group.code == Some(ReasonCode::OtherContent) => Advice::for_staff(Button::Compare),
             Trouble::Held => Advice::default(),
+            Trouble::Parked if group.lacks_kakao_channel => Advice {
+                english: " Add it, reload the settings, and then use `release`.".into(),
+                ..Advice::default()
+            },
             Trouble::Parked if self.sample(group)?.iter().any(is_template_at_fault) => Advice {
                 english: " A template in the settings has such a character. Correct it, and reload the settings.".into(),
                 korean: format!(" {}", messages::mend_template(Ko)),

@@ -155,6 +155,7 @@ pub(super) fn group(group: &Explained, destination: Option<&str>, advice: &Advic
 fn cause(group: &Explained, code: ReasonCode) -> Option<String> {
     use ReasonCode::{Lookup, NoTemplate, Other, Report, Settle, VendorRejected};
     match code {
+        _ if group.lacks_kakao_channel => Some(reasons::no_kakao_channel(Ko).to_owned()),
         Lookup | Other | Report | Settle => None,
         VendorRejected => rejections::explain(Ko, &group.trouble.cause),
         NoTemplate if group.missing_templates.len() == 1 => {

@@ -239,6 +239,9 @@ fn what_happened(settings: &Settings, trouble: &NewTrouble) -> String {
 /// status, and the code or the vendor's response. Scripts search the log for that.
 fn cause(group: &Explained, name: &str) -> String {
     let meaning = match group.code {
+        _ if group.lacks_kakao_channel => {
+            "The destination's settings have no kakao_channel".to_owned()
+        }
         None | Some(ReasonCode::Other) => return format!(" Details: {name}."),
         Some(ReasonCode::NoTemplate) if !group.missing_templates.is_empty() => {
             let names = Vec::from_iter(

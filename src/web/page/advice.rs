@@ -90,7 +90,7 @@ impl Visit<'_> {
 
     /// What to do about a parked message that cannot be sent as it is.
     pub(super) fn parked_advice(&self, one: &Summary) -> Result<Option<String>, Refusal> {
-        let (Status::Parked, Some(code), None) = (one.status, one.reason_code, &one.agent) else {
+        let (Status::Parked, Some(code), None) = (one.status, one.cause(), &one.agent) else {
             return Ok(None);
         };
 

@@ -225,7 +225,7 @@ impl Visit<'_> {
         let mut causes: Vec<Cause> = Vec::new();
         for message in page.messages {
             let mut reason = full_stop(&words.reason(message.reason.as_deref()));
-            let mut code = message.reason_code;
+            let mut code = message.cause();
             let is_known = causes.iter().any(|cause| cause.reason == reason);
             if !is_known && causes.len() >= CAUSES_MAX {
                 code = None;

@@ -40,6 +40,7 @@ pub struct NewTrouble {
 pub(crate) struct Explained {
     pub trouble: NewTrouble,
     pub code: Option<ReasonCode>,
+    pub lacks_kakao_channel: bool,
     pub reported: ReportedCauses,
     pub examples: Examples,
     /// The values of `inbox.id`.
@@ -118,9 +119,15 @@ pub(crate) fn trouble_between(
         let stored: Option<String> = row.lossy("reason")?;
         let reason = stored.as_deref().map(Reason::parse);
         let cause = reason.map(Reason::alert_label).unwrap_or_default();
-        let code = reason.map(|reason| reason.code);
+        let code = reason.map(Reason::cause);
+        let lacks_kakao_channel = reason.is_some_and(Reason::lacks_kakao_channel);
 
-        let group = found.entry((status.as_str(), destination.clone(), cause.clone()));
+        let group = found.entry((
+            status.as_str(),
+            destination.clone(),
+            cause.clone(),
+            lacks_kakao_channel,
+        ));
         let trouble = NewTrouble {
             status,
             destination,
@@ -130,6 +137,7 @@ pub(crate) fn trouble_between(
         let group = group.or_insert(Explained {
             trouble,
             code,
+            lacks_kakao_channel,
             reported: ReportedCauses::default(),
             examples: Examples::default(),
             rows: Vec::new(),
