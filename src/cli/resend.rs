@@ -66,6 +66,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         source,
         dry_run: args.dry_run,
         note: args.note,
+        ..Resend::default()
     };
 
     if args.all && !has_filter && !args.dry_run && !args.yes {

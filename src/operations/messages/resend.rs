@@ -24,6 +24,7 @@ use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{Eligibility, eligibility, is_advisable};
+use crate::store::inbox::actions::skips::is_offered_in_bulk;
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::{self, By, Did, Record};
 
@@ -47,6 +48,9 @@ pub(crate) struct Resend {
     pub(crate) source: Option<String>,
     pub(crate) dry_run: bool,
     pub(crate) note: Option<String>,
+    /// See [`Bulk::ResendOnPage`].
+    #[serde(skip)]
+    pub(crate) is_on_page: bool,
 }
 
 /// The answer to [`Resend`].
@@ -94,6 +98,11 @@ impl Resend {
             by,
             dry_run: self.dry_run,
             is_bulk: self.all.is_some(),
+            rule: if self.is_on_page {
+                Bulk::ResendOnPage
+            } else {
+                Bulk::Resend
+            },
             changed: Changed::default(),
             kinds: BTreeMap::new(),
             destinations: BTreeMap::new(),
@@ -139,17 +148,16 @@ pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connecti
     matches!(is_advisable(inbox, record), Ok(true)) && copy_can_go(record, operator).is_ok()
 }
 
-/// Like [`is_possible`], for a resend of all messages that match a filter.
+/// Like [`is_possible`], for the page's "Send all again".
 pub(crate) fn is_possible_in_bulk(
     record: &Record,
     operator: &Operator,
     inbox: &Connection,
 ) -> bool {
     matches!(
-        Bulk::Resend.skip(inbox, record, &operator.settings),
-        Ok(None)
-    ) && matches!(is_handled(inbox, record), Ok(false))
-        && is_possible(record, operator, inbox)
+        is_offered_in_bulk(inbox, record, &operator.settings),
+        Ok(true)
+    ) && copy_can_go(record, operator).is_ok()
 }
 
 /// Whether a later version of the message's key was released, or is waiting.
@@ -200,6 +208,8 @@ struct Run<'a> {
     by: By,
     dry_run: bool,
     is_bulk: bool,
+    /// What a filter skips.
+    rule: Bulk,
     changed: Changed,
     kinds: BTreeMap<String, u32>,
     destinations: BTreeMap<String, u32>,
@@ -260,13 +270,16 @@ impl Run<'_> {
         ids.sort_unstable();
 
         for ids in ids.chunks(BATCH) {
-            let mut records = inbox::records(&*self.operator.read()?, ids)?;
-            // A copy is always skipped. It is named only if the same filter lists it as a problem.
-            records.retain(|record| filter.is_listing || !record.is_copy());
+            let records = inbox::records(&*self.operator.read()?, ids)?;
 
             let mut current = Vec::new();
             for record in records {
                 let reader = self.operator.read()?;
+                // A skipped copy is named only if the same filter lists it as a problem.
+                if !filter.is_listing && self.rule.skips_as_copy(&reader, &record)? {
+                    continue;
+                }
+
                 // A replacement also cancels, so the correction is the more exact cause.
                 if is_superseded(&reader, &record)? {
                     self.superseded += 1;
@@ -308,7 +321,7 @@ impl Run<'_> {
             if self.is_bulk
                 && let Some(skip) =
                     self.changed
-                        .skips(Bulk::Resend, &reader, &record, &operator.settings)?
+                        .skips(self.rule, &reader, &record, &operator.settings)?
             {
                 if matches!(skip, Skip::OutOfDate(_)) {
                     self.out_of_date.push(id.to_owned());

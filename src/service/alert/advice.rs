@@ -6,16 +6,14 @@
 
 use rusqlite::{Connection, Result};
 
-use crate::base::clock::{self, Now};
+use crate::base::clock;
 use crate::base::text::format;
 use crate::base::text::language::Language::{En, Ko};
 use crate::config::Settings;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason::ReasonCode;
-use crate::policy::Policy;
 use crate::service::problems::corrections::{can_be_replaced, is_template_at_fault, uncorrected};
-use crate::store::inbox::actions::resend::{forbidding_bulk_resend, is_advisable};
-use crate::store::inbox::actions::versions;
+use crate::store::inbox::actions::skips::is_offered_in_bulk;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::{self, Explained, Record};
 use crate::wording::buttons::{Button, point_to};
@@ -162,16 +160,9 @@ impl Adviser<'_> {
             return Ok(None);
         }
 
-        let now = Now::sure(clock::wall_ms());
-        let policy = Policy::new(settings);
-        let rows = attention::lost_to_account(inbox, destination, now.ms, SAMPLE)?;
-
+        let rows = attention::lost_to_account(inbox, destination, clock::wall_ms(), SAMPLE)?;
         for record in inbox::records(inbox, &rows)? {
-            let is_current = !record.wiped && policy.expiry(&record.outgoing(), now).is_none();
-            let is_skipped = forbidding_bulk_resend(inbox, &record, settings)?.is_some()
-                || versions::may_have_others(inbox, &record)?;
-
-            if is_current && !is_skipped && is_advisable(inbox, &record)? {
+            if is_offered_in_bulk(inbox, &record, settings)? {
                 return Ok(Some(Advice {
                     english: point_to(En, [Button::SendAllAgain]),
                     ..Advice::for_staff(Button::SendAllAgain)

@@ -50,6 +50,7 @@ impl Visit<'_> {
         Ok(Resend {
             all,
             refinement: selection.refinement,
+            is_on_page: true,
             ..Resend::default()
         })
     }

@@ -3,6 +3,7 @@
 //! - `manual`: hold, release and settle a message; pause and resume a destination.
 //! - `requests`: cancel and reschedule.
 //! - `resend`: copy a message that has provably failed.
+//! - `skips`: which messages a bulk action leaves to a person.
 //! - `versions`: replace a message with its correction.
 //! - `seen`: whether a key has changed since a person was asked about it.
 //! - `printed`: which corrections a job still prints.
@@ -17,4 +18,5 @@ pub(crate) mod relation;
 pub(crate) mod requests;
 pub(crate) mod resend;
 pub(crate) mod seen;
+pub(crate) mod skips;
 pub(crate) mod versions;

@@ -1,5 +1,7 @@
 //! Why messages were not delivered, according to the vendor's reports.
 
+use rusqlite::Connection;
+
 use crate::model::reason::{Reason, ReasonCode};
 
 /// SQL: whether a report blames the account for the failure of the row `inbox`.
@@ -11,6 +13,14 @@ pub(in crate::store::inbox) const ACCOUNT_IS_BLAMED: &str =
 pub(in crate::store::inbox) const REPORTED_CAUSE: &str = "(SELECT text FROM report
      WHERE report.message_id = inbox.message_id AND (report.delivery = 'UNDELIVERED' OR account_trouble)
      ORDER BY account_trouble DESC, report.id DESC LIMIT 1)";
+
+pub(in crate::store::inbox) fn is_account_blamed(
+    inbox: &Connection,
+    id: i64,
+) -> rusqlite::Result<bool> {
+    let sql = format!("SELECT 1 FROM inbox WHERE id = ?1 AND {ACCOUNT_IS_BLAMED}");
+    inbox.prepare_cached(&sql)?.exists([id])
+}
 
 /// How many messages each cause has, in the order of their first appearance.
 #[derive(Default)]

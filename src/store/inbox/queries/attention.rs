@@ -111,8 +111,7 @@ pub(crate) fn account_failures(
     Ok(failures)
 }
 
-/// The newest `limit` of the messages that [`account_failures`] counts at a destination, except
-/// copies.
+/// The newest `limit` of the messages that [`account_failures`] counts at a destination.
 pub(crate) fn lost_to_account(
     inbox: &Connection,
     destination: &str,
@@ -121,7 +120,7 @@ pub(crate) fn lost_to_account(
 ) -> Result<Vec<i64>> {
     let sql = format!(
         "SELECT id FROM (SELECT id FROM ({}) WHERE problem = 'UNDELIVERED' LIMIT {}) CROSS JOIN inbox USING (id)
-          WHERE destination = ?1 AND inbox.role IS NOT 'COPY' AND {ACCOUNT_IS_BLAMED} ORDER BY id DESC LIMIT ?2",
+          WHERE destination = ?1 AND {ACCOUNT_IS_BLAMED} ORDER BY id DESC LIMIT ?2",
         troubled_messages(inbox, now_ms)?,
         super::views::COUNT_MAX
     );

@@ -1,0 +1,181 @@
+//! The one rule for the messages that a bulk action leaves to a person.
+//!
+//! | A message is skipped if | `resend` | `release --all --replace` | `release --restored` |
+//! |---|---|---|---|
+//! | A newer version of its key is waiting | yes | yes | yes |
+//! | Its original was cancelled with a job's first run | yes | yes | yes |
+//! | Its job no longer prints it | | yes | |
+//! | The vendor has called its number invalid | yes | | |
+//! | Its destination has `bulk_resend = false` | yes | | |
+//! | It would have expired by now, had it waited | yes | | |
+//! | It is a copy | yes, but the page resends one that the account has lost | | |
+//!
+//! A skipped message is unchanged, so it still needs attention, and its id still sends it. The rule
+//! is asked only about messages that the action could change, so a skip never hides an error.
+
+use std::fmt;
+
+use rusqlite::{Connection, Result};
+
+use super::handled::is_result_handled;
+use super::resend::{forbidding_bulk_resend, has_invalid_number, is_advisable};
+use super::{event_group, printed, versions};
+use crate::base::clock::{self, Now};
+use crate::config::Settings;
+use crate::model::first;
+use crate::model::message::MessageId;
+use crate::model::reason;
+use crate::policy::{Policy, route};
+use crate::store::inbox::problems::causes::is_account_blamed;
+use crate::store::inbox::{Fact, Record};
+
+/// A bulk action that follows the rule.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Bulk {
+    Resend,
+    /// "Send all again". A person confirms each round, so it cannot loop as a script could.
+    ResendOnPage,
+    Replace,
+    Restored,
+}
+
+/// Why a bulk action leaves a message unchanged.
+pub(crate) enum Skip {
+    NewerVersion(MessageId),
+    FirstRunCancelled,
+    NoLongerPrinted,
+    InvalidNumber,
+    /// The destination with this name has `bulk_resend = false`.
+    NoBulkResend(String),
+    /// Otherwise repeating `resend` would copy the copies that have failed again.
+    Copy,
+    /// It would have expired for this reason. Its copy would not, because that is new.
+    OutOfDate(String),
+}
+
+impl Bulk {
+    pub(crate) fn skip(
+        self,
+        inbox: &Connection,
+        record: &Record,
+        settings: &Settings,
+    ) -> Result<Option<Skip>> {
+        let is_resend = matches!(self, Self::Resend | Self::ResendOnPage);
+        if is_resend && let Some(destination) = forbidding_bulk_resend(inbox, record, settings)? {
+            return Ok(Some(Skip::NoBulkResend(destination)));
+        }
+        if self.skips_as_copy(inbox, record)? {
+            return Ok(Some(Skip::Copy));
+        }
+        if let Some(newer) = self.newer_version(inbox, record, settings)? {
+            return Ok(Some(Skip::NewerVersion(newer)));
+        }
+        if let Some(original) = versions::cancelled_original(inbox, record)?
+            && is_of_first_run(inbox, &original)?
+        {
+            return Ok(Some(Skip::FirstRunCancelled));
+        }
+
+        Ok(match self {
+            Self::Resend | Self::ResendOnPage if has_invalid_number(inbox, record)? => {
+                Some(Skip::InvalidNumber)
+            }
+            Self::Resend | Self::ResendOnPage => expiry(record, settings).map(Skip::OutOfDate),
+            Self::Replace => printed::is_withdrawn(inbox, record)?.then_some(Skip::NoLongerPrinted),
+            Self::Restored => None,
+        })
+    }
+
+    pub(crate) fn skips_as_copy(self, inbox: &Connection, record: &Record) -> Result<bool> {
+        Ok(match self {
+            Self::Resend => record.is_copy(),
+            Self::ResendOnPage => record.is_copy() && !is_account_blamed(inbox, record.id)?,
+            Self::Replace | Self::Restored => false,
+        })
+    }
+
+    /// The newest waiting version that came after this message.
+    pub(crate) fn newer_version(
+        self,
+        inbox: &Connection,
+        record: &Record,
+        settings: &Settings,
+    ) -> Result<Option<MessageId>> {
+        if !versions::may_have_others(inbox, record)? {
+            return Ok(None);
+        }
+
+        // Such a route prefers a first text that can still go to any later one for its recipient.
+        let is_preferred = record.status.is_waiting()
+            && record.relation.is_none()
+            && route::keeps_first(settings, &record.message.kind);
+        let identity = |Record { message, .. }: &Record| {
+            first::identity(&message.kind, &message.recipient, &message.payload)
+        };
+
+        let mut later = event_group::later_versions(inbox, record)?;
+        later.retain(|other| other.status.is_waiting());
+        if is_preferred {
+            later.retain(|other| identity(other) != identity(record));
+        }
+
+        // A job can go back to an earlier correction, which then is the one to send.
+        for newer in later.into_iter().rev() {
+            let is_withdrawn = newer.is_held_conflict() && printed::is_withdrawn(inbox, &newer)?;
+            if self != Self::Replace || !is_withdrawn {
+                return Ok(Some(newer.message.message_id));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Whether the page's "Send all again" covers the message, judging by what is stored.
+pub(crate) fn is_offered_in_bulk(
+    inbox: &Connection,
+    record: &Record,
+    settings: &Settings,
+) -> Result<bool> {
+    let id = record.message.message_id.as_str();
+
+    Ok(Bulk::ResendOnPage.skip(inbox, record, settings)?.is_none()
+        && !is_result_handled(inbox, id, record.status, record.delivery())?
+        && is_advisable(inbox, record)?)
+}
+
+/// The reason for which the message would expire, if it were still queued.
+fn expiry(record: &Record, settings: &Settings) -> Option<String> {
+    // An untrusted clock counts too: a skip loses nothing, whereas a copy forgets the age for good.
+    let now = Now::sure(clock::wall_ms());
+    Policy::new(settings).expiry(&record.outgoing(), now)
+}
+
+/// Whether a new job has held the message, and nobody has released it since.
+fn is_of_first_run(inbox: &Connection, record: &Record) -> Result<bool> {
+    let id = record.message.message_id.as_str();
+    Ok(Fact::HeldByJob.is_true_of(inbox, id)? && !Fact::Released.is_true_of(inbox, id)?)
+}
+
+impl fmt::Display for Skip {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::NewerVersion(id) => {
+                return write!(f, "a newer version is waiting. See `onceward show {id}`");
+            }
+            Self::NoBulkResend(name) => {
+                return write!(f, "the destination {name} has `bulk_resend = false`");
+            }
+            Self::OutOfDate(why) => {
+                return write!(
+                    f,
+                    "it is out of date, and would have expired by now: {}",
+                    reason::detail(why)
+                );
+            }
+            Self::FirstRunCancelled => "its original was cancelled with its job's first run",
+            Self::NoLongerPrinted => "its job now prints another version of this key",
+            Self::InvalidNumber => "the vendor says that its number is invalid",
+            Self::Copy => "it is a copy that has failed too",
+        })
+    }
+}
