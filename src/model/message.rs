@@ -296,6 +296,8 @@ pub struct Sending {
     /// The dispatcher checked the message's times relative to its arrival, so it may be sent while
     /// the clock is untrusted.
     pub(crate) is_timed_by_arrival: bool,
+    /// The time from which its age counts. `None` stands for its meant time.
+    pub(crate) age_from_ms: Option<i64>,
     /// The state of the opt-out list against which the dispatcher checked the message.
     pub(crate) cleared_at: Option<LogPosition>,
     /// The message's deadline or the end of its sending hours, for vendors that can limit the time
@@ -332,6 +334,7 @@ impl Sending {
         Self {
             message_id,
             is_timed_by_arrival: false,
+            age_from_ms: None,
             cleared_at: None,
             deliver_before: None,
             transcript: None,
@@ -346,6 +349,7 @@ impl Sending {
         Self {
             message_id,
             is_timed_by_arrival: false,
+            age_from_ms: None,
             cleared_at: None,
             deliver_before: None,
             transcript: None,

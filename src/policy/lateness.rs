@@ -1,4 +1,6 @@
 //! The rules for messages that are late, as after an outage: quiet hours, and a route's `max_age`.
+//!
+//! A message's age counts from `age_from_ms`: see `src/store/inbox/actions/age.rs`.
 
 use jiff::ToSpan;
 
@@ -35,15 +37,13 @@ impl Policy {
     }
 
     /// Whether the message is so late that the quiet hours or `max_age` can stop it.
-    pub(crate) fn is_late(&self, message: &Message, now_ms: i64) -> bool {
-        self.waits_when_quiet(message, now_ms)
-            || self
-                .too_old(&message.kind, message.meant_ms(), now_ms)
-                .is_some()
+    pub(crate) fn is_late(&self, message: &Message, age_from_ms: i64, now_ms: i64) -> bool {
+        self.waits_when_quiet(message, age_from_ms, now_ms)
+            || self.too_old(&message.kind, age_from_ms, now_ms).is_some()
     }
 
-    fn waits_when_quiet(&self, message: &Message, now_ms: i64) -> bool {
-        self.has_quiet_hours(message) && age_ms(message.meant_ms(), now_ms) > LATE_AFTER_MS
+    fn waits_when_quiet(&self, message: &Message, age_from_ms: i64, now_ms: i64) -> bool {
+        self.has_quiet_hours(message) && age_ms(age_from_ms, now_ms) > LATE_AFTER_MS
     }
 
     /// The reason to expire a message, if it is older than its route's `max_age` at this time.
@@ -91,12 +91,17 @@ impl Policy {
 
     /// Applies `max_age` and the quiet hours. Returns `None` if neither keeps the message from
     /// being sent now.
-    pub(super) fn judge_lateness(&self, message: &Message, now_ms: i64) -> Option<Verdict> {
-        let too_old_at = |at_ms| self.too_old(&message.kind, message.meant_ms(), at_ms);
+    pub(crate) fn judge_lateness(
+        &self,
+        message: &Message,
+        age_from_ms: i64,
+        now_ms: i64,
+    ) -> Option<Verdict> {
+        let too_old_at = |at_ms| self.too_old(&message.kind, age_from_ms, at_ms);
         if let Some(reason) = too_old_at(now_ms) {
             return Some(Verdict::Expire(reason));
         }
-        if !self.waits_when_quiet(message, now_ms) {
+        if !self.waits_when_quiet(message, age_from_ms, now_ms) {
             return None;
         }
 

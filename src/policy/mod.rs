@@ -118,8 +118,8 @@ impl Policy {
     }
 
     /// The reason for which a claim would expire the message now.
-    pub(crate) fn expiry(&self, message: &Message, now: Now) -> Option<String> {
-        match self.judge(message, Stage::Claim, now) {
+    pub(crate) fn expiry(&self, message: &Message, age_from_ms: i64, now: Now) -> Option<String> {
+        match self.judge_aged(message, age_from_ms, Stage::Claim, now) {
             Verdict::Expire(reason) => Some(reason),
             _ => None,
         }
@@ -127,6 +127,17 @@ impl Policy {
 
     /// Applies every rule except opt-outs, which are in [`consent`].
     pub fn judge(&self, message: &Message, stage: Stage, now: Now) -> Verdict {
+        self.judge_aged(message, message.meant_ms(), stage, now)
+    }
+
+    /// Like [`Self::judge`], for a message in the inbox, which may have inherited its age.
+    pub(crate) fn judge_aged(
+        &self,
+        message: &Message,
+        age_from_ms: i64,
+        stage: Stage,
+        now: Now,
+    ) -> Verdict {
         if !self.environment.allows_message(message) {
             return Verdict::Skip(
                 ReasonCode::Environment
@@ -137,7 +148,7 @@ impl Policy {
         let is_scheduled = message.not_before_ms > message.created_at_ms;
         let is_advertising = message.class == Class::Advertising;
         let depends_on_time = is_scheduled || is_advertising || message.expires_at_ms.is_some();
-        if !now.trusted && (depends_on_time || self.is_late(message, now.ms)) {
+        if !now.trusted && (depends_on_time || self.is_late(message, age_from_ms, now.ms)) {
             return wait_for_clock(now);
         }
 
@@ -152,7 +163,7 @@ impl Policy {
             return Verdict::Expire(ReasonCode::Deadline.with("expires_at_ms has passed"));
         }
 
-        if let Some(verdict) = self.judge_lateness(message, now.ms) {
+        if let Some(verdict) = self.judge_lateness(message, age_from_ms, now.ms) {
             return verdict;
         }
 

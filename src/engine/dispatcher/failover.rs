@@ -522,7 +522,7 @@ impl Direction {
         }
 
         let is_timed_by_arrival = planner.is_timed_by_arrival(waiting)?;
-        let Verdict::Go(_) = planner.judge(message, to, is_timed_by_arrival) else {
+        let Verdict::Go(_) = planner.judge(message, to, is_timed_by_arrival)? else {
             return Ok(None);
         };
         let Some((rendered, mut moved)) = planner.render_for(waiting, &to.name)? else {

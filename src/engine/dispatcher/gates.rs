@@ -32,6 +32,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::policy::{Stage, Verdict, wait_for_clock};
+use crate::store::inbox::actions::age;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::recovery::adopt;
 use crate::store::inbox::{Waiting, opt_outs};
@@ -151,6 +152,7 @@ impl Planner<'_> {
 
         Ok(Gated::Claimed(Claim {
             destination: at,
+            age_from_ms: age::start_ms(self.turn, &candidate.waiting.message)?,
             waiting: candidate.waiting,
             begin_before: candidate.begin_before,
             is_timed_by_arrival: candidate.is_timed_by_arrival,
@@ -160,7 +162,16 @@ impl Planner<'_> {
 
     /// Whether the message may go although the clock is not trusted. See `epoch.rs`.
     pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
-        if self.now.trusted || self.rules.policy.is_late(&waiting.message, self.now.ms) {
+        if self.now.trusted {
+            return Ok(false);
+        }
+
+        let age_from_ms = age::start_ms(self.turn, &waiting.message)?;
+        if self
+            .rules
+            .policy
+            .is_late(&waiting.message, age_from_ms, self.now.ms)
+        {
             return Ok(false);
         }
 
@@ -174,22 +185,27 @@ impl Planner<'_> {
         message: &Message,
         destination: &Destination,
         is_timed_by_arrival: bool,
-    ) -> Verdict {
+    ) -> rusqlite::Result<Verdict> {
         if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
             let reason = ReasonCode::KindWaits.with(format_args!(
                 "recent messages of kind {} had unknown outcomes",
                 message.kind
             ));
-            return Verdict::Wait {
+            return Ok(Verdict::Wait {
                 until_ms: self.now.ms + clock::ms(wait),
                 reason,
-            };
+            });
         }
 
-        match self.rules.policy.judge(message, Stage::Claim, self.now) {
+        let age_from_ms = age::start_ms(self.turn, message)?;
+        let verdict = self
+            .rules
+            .policy
+            .judge_aged(message, age_from_ms, Stage::Claim, self.now);
+        Ok(match verdict {
             Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
             verdict => verdict,
-        }
+        })
     }
 }
 
@@ -357,7 +373,7 @@ fn policy_allows_it_now(
         &candidate.waiting.message,
         candidate.destination,
         candidate.is_timed_by_arrival,
-    );
+    )?;
 
     match verdict {
         Verdict::Go(Some(deadline_ms)) if candidate.is_timed_by_arrival => {

@@ -171,7 +171,7 @@ impl Housekeeping {
         }
 
         for message in turn.sweep(&mut self.max_age_sweep, EXPIRED_MAX as usize)? {
-            if let Some(reason) = policy.too_old(&message.kind, message.meant_ms, turn.now_ms) {
+            if let Some(reason) = policy.too_old(&message.kind, message.age_from_ms, turn.now_ms) {
                 turn.move_on(message.id, Status::Pending, Status::Expired, Some(&reason))?;
             }
         }

@@ -44,6 +44,8 @@ pub(super) struct Claim {
     /// Whether the message is sent although the clock is not trusted, because
     /// [`Epoch::vouches_for`] allows it.
     pub(super) is_timed_by_arrival: bool,
+    /// The time from which its age counts.
+    pub(super) age_from_ms: i64,
     /// The cursor of the opt-out index at the time of the claim.
     pub(super) cleared_at: Option<LogPosition>,
 }

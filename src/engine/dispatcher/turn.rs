@@ -275,6 +275,7 @@ impl Dispatcher {
 
         let mut sending = Sending::committed(message.message_id.clone(), report);
         sending.is_timed_by_arrival = claim.is_timed_by_arrival;
+        sending.age_from_ms = Some(claim.age_from_ms);
         sending.cleared_at = claim.cleared_at;
         Job::Send(sending, message, claim.begin_before)
     }

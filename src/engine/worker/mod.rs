@@ -153,7 +153,11 @@ impl Worker {
         }
 
         let now = clock::now();
-        match self.policy.judge(message, Stage::Request, now) {
+        let age_from_ms = sending.age_from_ms.unwrap_or(message.meant_ms());
+        match self
+            .policy
+            .judge_aged(message, age_from_ms, Stage::Request, now)
+        {
             Verdict::Go(begin_before_ms) => Ok(begin_before_ms),
             // The claim's deadline applies instead.
             Verdict::Wait { .. } if sending.is_timed_by_arrival => Ok(None),

@@ -420,8 +420,10 @@ impl Planned {
             // Otherwise a message that is released "to be sent now" would wait for the morning, or
             // expire.
             let is_overdue = |message: Message| {
-                policy.is_late(&message, turn.now_ms)
-                    || policy.expiry(&message, clock::now()).is_some()
+                policy.is_late(&message, record.age_from_ms, turn.now_ms)
+                    || policy
+                        .expiry(&message, record.age_from_ms, clock::now())
+                        .is_some()
             };
             if change.at_once && change.to == Status::Pending && is_overdue(record.outgoing()) {
                 turn.reschedule_to_now(change, by)?;

@@ -236,7 +236,7 @@ impl Change {
             ));
         }
 
-        let is_late = || policy.is_late(&record.outgoing(), clock::wall_ms());
+        let is_late = || policy.is_late(&record.outgoing(), record.age_from_ms, clock::wall_ms());
         if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
             return Err(remark!(
                 "ALREADY_DUE",

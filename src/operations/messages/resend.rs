@@ -15,15 +15,17 @@ use super::sendable::check_sendable;
 use super::skips::{Bulk, Skip};
 use super::vendor_check::VendorCheck;
 use crate::base::clock;
+use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
-use crate::policy::lateness;
+use crate::policy::{Policy, Verdict, lateness};
+use crate::store::inbox::actions::age;
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
-use crate::store::inbox::actions::resend::{Eligibility, eligibility, is_advisable};
+use crate::store::inbox::actions::resend::{CopyTerms, Eligibility, eligibility, is_advisable};
 use crate::store::inbox::actions::skips::is_offered_in_bulk;
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::{self, By, Did, Record};
@@ -70,6 +72,19 @@ pub(crate) struct Resent {
     /// For the page: the ids of the skipped messages that would have expired by now.
     #[serde(skip)]
     pub(crate) out_of_date: Vec<String>,
+    /// For the page.
+    #[serde(skip)]
+    pub(crate) overnight: Overnight,
+    /// For the page: how many messages were refused because the vendor could not be asked.
+    #[serde(skip)]
+    pub(crate) unasked: u32,
+}
+
+/// The copies that wait for the quiet hours to end.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Overnight {
+    pub(crate) count: u32,
+    pub(crate) until_ms: i64,
 }
 
 impl Request for Resend {
@@ -95,6 +110,7 @@ impl Resend {
             operator,
             vendors: VendorCheck::of_action(operator, &by, self.dry_run),
             edits: EditCheck::default(),
+            policy: Policy::new(&operator.settings),
             by,
             dry_run: self.dry_run,
             is_bulk: self.all.is_some(),
@@ -108,6 +124,8 @@ impl Resend {
             destinations: BTreeMap::new(),
             oldest_ms: 0,
             out_of_date: Vec::new(),
+            overnight: Overnight::default(),
+            unasked: 0,
             corrected: Vec::new(),
             already_copied: 0,
             cancelled: 0,
@@ -205,6 +223,7 @@ struct Run<'a> {
     operator: &'a Operator,
     vendors: VendorCheck<'a>,
     edits: EditCheck,
+    policy: Policy,
     by: By,
     dry_run: bool,
     is_bulk: bool,
@@ -215,6 +234,8 @@ struct Run<'a> {
     destinations: BTreeMap<String, u32>,
     oldest_ms: i64,
     out_of_date: Vec<String>,
+    overnight: Overnight,
+    unasked: u32,
     /// Named messages that are copied although they have a correction.
     corrected: Vec<String>,
     already_copied: u32,
@@ -333,7 +354,11 @@ impl Run<'_> {
                 drop(reader);
                 self.count(&record, destination, &eligibility)?;
             } else {
-                planned.push((record, destination));
+                let terms = CopyTerms {
+                    destination,
+                    inherits_age: self.is_bulk,
+                };
+                planned.push((record, terms));
             }
         }
         if planned.is_empty() {
@@ -344,9 +369,9 @@ impl Run<'_> {
         let rows = planned.iter().map(|(record, _)| record.id).collect();
         let results: Vec<_> = self.operator.write_as_confirmed(rows, move |turn| {
             let mut results = Vec::new();
-            for (record, destination) in &planned {
-                let eligibility = turn.resend(record.id, destination.as_deref(), &by)?;
-                results.push((record.clone(), destination.clone(), eligibility));
+            for (record, terms) in &planned {
+                let eligibility = turn.resend(record.id, terms, &by)?;
+                results.push((record.clone(), terms.destination.clone(), eligibility));
             }
             Ok(results)
         })?;
@@ -359,15 +384,17 @@ impl Run<'_> {
 
     /// Checks that a copy could be sent. Returns its destination if the original's is no longer in
     /// the settings.
-    fn prepare(&self, record: &Record) -> Result<Option<String>, Remark> {
+    fn prepare(&mut self, record: &Record) -> Result<Option<String>, Remark> {
         let destination = copy_can_go(record, self.operator)?;
         self.edits.allows(record, &self.operator.settings)?;
         if record.delivery.is_some() {
             // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real
             // run.
-            self.vendors
-                .fetch_reports(record.message.destination.as_str(), record)
-                .map_err(unverified)?;
+            let fetched = self
+                .vendors
+                .fetch_reports(record.message.destination.as_str(), record);
+            self.unasked += u32::from(fetched.is_err());
+            fetched.map_err(unverified)?;
         }
         Ok(destination)
     }
@@ -400,8 +427,19 @@ impl Run<'_> {
         *self.kinds.entry(message.kind.clone()).or_default() += 1;
         *self.destinations.entry(destination).or_default() += 1;
 
-        let age_ms = lateness::age_ms(message.meant_ms(), clock::wall_ms());
-        self.oldest_ms = self.oldest_ms.max(age_ms);
+        let now_ms = clock::wall_ms();
+        let age_from_ms = age::start_of_copy_ms(&*self.operator.read()?, record)?;
+        self.oldest_ms = self.oldest_ms.max(lateness::age_ms(age_from_ms, now_ms));
+
+        let verdict = self
+            .policy
+            .judge_lateness(&record.outgoing(), age_from_ms, now_ms);
+        if self.is_bulk
+            && let Some(Verdict::Wait { until_ms, .. }) = verdict
+        {
+            self.overnight.count += 1;
+            self.overnight.until_ms = until_ms;
+        }
 
         // A filter has skipped these.
         if !self.is_bulk && has_correction(record, self.operator)? {
@@ -412,11 +450,14 @@ impl Run<'_> {
 
     fn summary(self) -> Resent {
         let Self {
+            operator,
             mut changed,
             kinds,
             destinations,
             oldest_ms,
             out_of_date,
+            overnight,
+            unasked,
             corrected,
             is_bulk,
             already_copied,
@@ -435,6 +476,12 @@ impl Run<'_> {
         }
         if is_bulk && oldest_ms >= NOTABLE_AGE_MS {
             changed.text += &format!(" The oldest was due {} ago.", words::span(oldest_ms));
+        }
+        if overnight.count > 0 {
+            let copies = words::count(overnight.count, "copy", "copies");
+            let zone = &operator.settings.agent.timezone;
+            let end = format::time(overnight.until_ms, clock::wall_ms(), zone);
+            changed.text += &format!(" {copies} will wait until the quiet hours end, at {end}.");
         }
         if !corrected.is_empty() {
             changed.has_other_versions = true;
@@ -484,6 +531,8 @@ impl Run<'_> {
             destinations,
             oldest_ms,
             out_of_date,
+            overnight,
+            unasked,
         }
     }
 }

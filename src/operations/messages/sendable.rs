@@ -33,12 +33,18 @@ pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
         not_before_ms: now.ms,
         ..message.clone()
     };
-    let Some(reason) = policy.expiry(if at_once { &fresh } else { &message }, now) else {
+    let if_sent_now = policy.expiry(&fresh, fresh.meant_ms(), now);
+    let expiry = if at_once {
+        if_sent_now.clone()
+    } else {
+        policy.expiry(&message, record.age_from_ms, now)
+    };
+    let Some(reason) = expiry else {
         return Ok(());
     };
 
     let why = Reason::parse(&reason).detail;
-    Err(match policy.expiry(&fresh, now) {
+    Err(match if_sent_now {
         None => remark!(
             "OVERDUE",
             "it would expire immediately, because {why}. Send it with `onceward release --now`, or cancel it",

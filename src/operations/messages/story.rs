@@ -126,6 +126,10 @@ impl Telling<'_> {
                 Ok(()) => (format!("Not sent: {why}."), self.waits_for_you()),
                 Err(why) => (format!("Not sent: {why}."), self.keeps_others()),
             },
+            Status::Expired if record.is_copy() => (
+                format!("Not sent: {why}."),
+                "Tell the customer another way.".into(),
+            ),
             Status::Skipped | Status::Expired => (format!("Not sent: {why}."), String::new()),
             Status::Cancelled => (format!("It was cancelled at {at}: {why}."), String::new()),
         };
@@ -363,7 +367,12 @@ impl Telling<'_> {
         let mut now = clock::now();
         // An untrusted clock is not the cause while the message is not due.
         now.trusted |= record.message.not_before_ms > now.ms;
-        let verdict = Policy::new(&operator.settings).judge(&record.outgoing(), Stage::Claim, now);
+        let verdict = Policy::new(&operator.settings).judge_aged(
+            &record.outgoing(),
+            record.age_from_ms,
+            Stage::Claim,
+            now,
+        );
 
         Ok(match verdict {
             Verdict::Wait {

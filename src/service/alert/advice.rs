@@ -77,6 +77,12 @@ impl Adviser<'_> {
 
         let advice = match Trouble::of(group.trouble.status) {
             Trouble::Unknown => return Ok(Advice::for_staff(Button::RecordAnswer)),
+            Trouble::Expired if self.sample(group)?.iter().any(Record::is_copy) => {
+                return Ok(Advice {
+                    english: format!(" {}", messages::advice(En, Trouble::Expired, group.code)),
+                    ..Advice::for_staff(Button::Handled)
+                });
+            }
             Trouble::Rejected | Trouble::Undelivered | Trouble::Expired => {
                 return Ok(Advice::for_staff(Button::Handled));
             }

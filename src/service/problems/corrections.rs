@@ -96,7 +96,12 @@ fn forecast(inbox: &Connection, policy: &Policy, version: &Record) -> Result<Opt
     } else {
         let now_ms = clock::wall_ms();
         let due_ms = version.due_ms.max(now_ms);
-        match policy.judge(&message, Stage::Claim, Now::sure(due_ms)) {
+        match policy.judge_aged(
+            &message,
+            version.age_from_ms,
+            Stage::Claim,
+            Now::sure(due_ms),
+        ) {
             Verdict::Go(_) => (due_ms > now_ms).then_some(due_ms),
             Verdict::Wait { until_ms, .. } => Some(until_ms),
             Verdict::Skip(_) | Verdict::Expire(_) => return Ok(None),

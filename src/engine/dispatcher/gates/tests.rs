@@ -5,6 +5,7 @@ use crate::engine::dispatcher::tests::{HTTP, Rig};
 use crate::engine::dispatcher::{Event, Job, SourcePermission};
 use crate::model::message::NotSentKind;
 use crate::model::reports::Progress;
+use crate::store::inbox::actions::resend::CopyTerms;
 use crate::store::inbox::tests::*;
 use crate::store::inbox::{Did, OWN};
 
@@ -37,7 +38,7 @@ fn a_copy_is_not_retried_once_its_original_has_arrived() {
     let rig = Rig::new(HTTP);
     let copy = rig.store(|turn| {
         let original = requested(turn, message("a"), Status::Failed)?;
-        turn.resend(original, None, &operator(Did::Resend))?;
+        turn.resend(original, &CopyTerms::default(), &operator(Did::Resend))?;
         turn.last_row()
     });
 

@@ -274,6 +274,11 @@ impl Lineage {
             .fold(self.records[0].message.created_at_ms, i64::min)
     }
 
+    /// The oldest that is retained.
+    pub(super) fn first(&self) -> &Record {
+        &self.records[0]
+    }
+
     fn last(&self) -> &Record {
         self.records.last().expect("it has the message itself")
     }

@@ -14,6 +14,7 @@
 
 use rusqlite::{Connection, OptionalExtension};
 
+use super::age;
 use super::event_group::{self, Lineage};
 use super::relation::{self, Relation, Role, copy_id};
 use crate::config::Settings;
@@ -29,6 +30,15 @@ use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption,
     records, reports,
 };
+
+/// How `resend` copies one message.
+#[derive(Clone, Default)]
+pub(crate) struct CopyTerms {
+    /// Set if the original's destination is no longer in the settings.
+    pub(crate) destination: Option<String>,
+    /// See `age.rs`.
+    pub(crate) inherits_age: bool,
+}
 
 /// Whether `resend` may copy a message.
 pub(crate) enum Eligibility {
@@ -158,7 +168,7 @@ impl Turn<'_> {
     pub(crate) fn resend(
         &self,
         id: i64,
-        destination: Option<&str>,
+        terms: &CopyTerms,
         by: &By,
     ) -> rusqlite::Result<Eligibility> {
         let Some(record) = records(self, &[id])?.pop() else {
@@ -172,7 +182,11 @@ impl Turn<'_> {
             Eligibility::Refused(_) => return Ok(eligibility),
         };
 
-        self.insert_copy(&record, destination, initial, by)?;
+        let copy = self.insert_copy(&record, terms.destination.as_deref(), initial, by)?;
+        if terms.inherits_age {
+            let age_from_ms = age::start_of_copy_ms(self, &record)?;
+            self.establish(Fact::AgeFrom, copy.as_str(), &age_from_ms.to_string())?;
+        }
         Ok(eligibility)
     }
 

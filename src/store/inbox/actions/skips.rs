@@ -19,7 +19,7 @@ use rusqlite::{Connection, Result};
 
 use super::handled::is_result_handled;
 use super::resend::{forbidding_bulk_resend, has_invalid_number, is_advisable};
-use super::{event_group, printed, versions};
+use super::{age, event_group, printed, versions};
 use crate::base::clock::{self, Now};
 use crate::config::Settings;
 use crate::model::first;
@@ -49,7 +49,7 @@ pub(crate) enum Skip {
     NoBulkResend(String),
     /// Otherwise repeating `resend` would copy the copies that have failed again.
     Copy,
-    /// It would have expired for this reason. Its copy would not, because that is new.
+    /// It would have expired for this reason.
     OutOfDate(String),
 }
 
@@ -80,7 +80,9 @@ impl Bulk {
             Self::Resend | Self::ResendOnPage if has_invalid_number(inbox, record)? => {
                 Some(Skip::InvalidNumber)
             }
-            Self::Resend | Self::ResendOnPage => expiry(record, settings).map(Skip::OutOfDate),
+            Self::Resend | Self::ResendOnPage => {
+                expiry(inbox, record, settings)?.map(Skip::OutOfDate)
+            }
             Self::Replace => printed::is_withdrawn(inbox, record)?.then_some(Skip::NoLongerPrinted),
             Self::Restored => None,
         })
@@ -144,10 +146,11 @@ pub(crate) fn is_offered_in_bulk(
 }
 
 /// The reason for which the message would expire, if it were still queued.
-fn expiry(record: &Record, settings: &Settings) -> Option<String> {
-    // An untrusted clock counts too: a skip loses nothing, whereas a copy forgets the age for good.
+fn expiry(inbox: &Connection, record: &Record, settings: &Settings) -> Result<Option<String>> {
+    // An untrusted clock counts too, because a skip loses nothing.
     let now = Now::sure(clock::wall_ms());
-    Policy::new(settings).expiry(&record.outgoing(), now)
+    let age_from_ms = age::start_of_copy_ms(inbox, record)?;
+    Ok(Policy::new(settings).expiry(&record.outgoing(), age_from_ms, now))
 }
 
 /// Whether a new job has held the message, and nobody has released it since.

@@ -17,6 +17,8 @@ crate::base::named::named_enum! {
         Cancelled = "CANCELLED",
         /// `resend` has made a copy.
         Copied = "COPIED",
+        /// It is a copy that a filter has made. The value is when its first original was meant to go.
+        AgeFrom = "AGE_FROM",
         /// An operator has released it.
         Released = "RELEASED",
         /// `release --replace` has released the version with the id in the value instead.

@@ -10,8 +10,8 @@ use crate::model::reason::{self, Reason, ReasonCode};
 use crate::model::reports::Delivery;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::{Lossy, NamedRow, from_row};
-use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::relation::{Relation, Role};
+use crate::store::inbox::actions::{age, event_group};
 use crate::store::inbox::doubt::{self, Cause};
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
 use crate::store::inbox::queue::due::CLOSE_DEADLINE_MS;
@@ -58,6 +58,8 @@ pub struct Record {
     pub(crate) doubt: Option<Cause>,
     /// `None` for an original.
     pub(crate) relation: Option<Relation>,
+    /// See [`age::start_ms`].
+    pub(crate) age_from_ms: i64,
 }
 
 impl Record {
@@ -94,6 +96,7 @@ impl Record {
             wiped: false,
             doubt: None,
             relation: Relation::of_arrival(&message),
+            age_from_ms: message.meant_ms(),
             message,
         }
     }
@@ -127,12 +130,17 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
 
     let mut found = Vec::with_capacity(ids.len());
     for id in ids {
-        found.extend(statement.query_map([id], record)?.next().transpose()?);
+        found.extend(
+            statement
+                .query_map([id], |row| record(inbox, row))?
+                .next()
+                .transpose()?,
+        );
     }
     Ok(found)
 }
 
-fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
+fn record(inbox: &Connection, row: &Row<'_>) -> rusqlite::Result<Record> {
     let row = &NamedRow::new(row)?;
     let role = row
         .lossy::<Option<String>>("role")?
@@ -142,9 +150,12 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
         .zip(row.lossy("parent")?)
         .map(|(role, parent)| Relation { role, parent });
 
+    let message = message(row)?;
+    let age_from_ms = age::start_ms(inbox, &message)?;
+
     from_row!(row => Record {
-        relation: relation,
-        message: message(row)?, phone, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+        relation: relation, age_from_ms: age_from_ms,
+        message: message, phone, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
         vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?, doubt: row.lossy::<Option<String>>("doubt")?.as_deref().map(Cause::parse)
     })
 }

@@ -6,6 +6,7 @@ use rusqlite::types::Value;
 
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
+use crate::store::inbox::actions::age;
 
 /// A place in the index `inbox_due`.
 #[derive(Clone, Debug)]
@@ -20,12 +21,12 @@ impl Default for SweepPosition {
 pub(crate) struct Swept {
     pub(crate) id: i64,
     pub(crate) kind: String,
-    /// The later of its insertion and its send time.
-    pub(crate) meant_ms: i64,
+    /// See [`age::start_ms`].
+    pub(crate) age_from_ms: i64,
 }
 
 const SELECT: &str =
-    "SELECT destination, behind, urgency, due_ms, id, kind, max(created_at_ms, not_before_ms) AS meant_ms
+    "SELECT destination, behind, urgency, due_ms, id, kind, message_id, created_at_ms, not_before_ms
     FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING'";
 
 impl Turn<'_> {
@@ -61,7 +62,12 @@ impl Turn<'_> {
                 found.push(Swept {
                     id: row.get("id")?,
                     kind: row.lossy("kind")?,
-                    meant_ms: row.lossy("meant_ms")?,
+                    age_from_ms: age::start_of_row_ms(
+                        self,
+                        &row.lossy("message_id")?,
+                        row.lossy("created_at_ms")?,
+                        row.lossy("not_before_ms")?,
+                    )?,
                 });
 
                 if found.len() == limit {

@@ -6,6 +6,7 @@ use super::*;
 use crate::model::message::Message;
 use crate::model::reports::{OptOutScope, Progress, VendorReport};
 use crate::policy::idempotency::{Doubt, Moment};
+use crate::store::inbox::actions::resend::CopyTerms;
 use crate::store::inbox::doubt::{Cause, has_provably_failed};
 use crate::store::inbox::tests::*;
 use crate::store::inbox::{Did, InitialStatus};
@@ -266,7 +267,7 @@ fn a_delivery_is_final_even_if_its_report_is_lost() -> Result<()> {
 fn only_a_delivery_cancels_the_waiting_copy() -> Result<()> {
     let turn = new_turn()?;
     let original = requested(&turn, message("a"), Status::Failed)?;
-    turn.resend(original, None, &operator(Did::Resend))?;
+    turn.resend(original, &CopyTerms::default(), &operator(Did::Resend))?;
     let copy = turn.last_row()?;
 
     for (progress, expected) in [
