@@ -848,6 +848,7 @@ SELECT inbox.id, CASE
 -- counts for seven days, unless `resend` has made a copy that was not cancelled or skipped.
 -- If that copy fails too, it counts instead. A customer to call counts for as long as the number is kept.
 -- The fact HANDLED ends the one problem that it names.
+-- A message counts as undelivered at once if its fallback has no report, and the account could not pay for one.
 CREATE VIEW troubled_message AS
 SELECT id, 'UNKNOWN_OUTCOME' AS problem, updated_at_ms FROM inbox WHERE status = 'ERROR'
 UNION ALL SELECT id, 'HELD', updated_at_ms FROM inbox WHERE status = 'HELD'
@@ -858,13 +859,23 @@ SELECT inbox.id, 'TO_CALL', at_ms FROM fact CROSS JOIN inbox ON message_id = sub
    AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED' AND value = 'TO_CALL')
 UNION ALL
 SELECT id, problem, updated_at_ms
-  FROM (SELECT id, message_id, source, dedup_key, 'REJECTED' AS problem, updated_at_ms FROM ended_message
+  FROM (WITH lost_fallback AS (SELECT message_id FROM report AS unpaid WHERE fallback_open AND
+          -- begin unpaid
+          account_trouble AND code IN ('9070', '9071', '2230') AND NOT final_failure
+          AND NOT EXISTS (SELECT 1 FROM report AS other WHERE other.message_id = unpaid.message_id AND other.delivery IS NULL
+                             AND (other.id > unpaid.id OR coalesce(other.text, '') NOT GLOB 'REPORT:*'))  -- may be about the fallback
+          -- end
+        )
+        SELECT id, message_id, source, dedup_key, 'REJECTED' AS problem, updated_at_ms FROM ended_message
          WHERE status = 'FAILED' AND coalesce(reason, '') NOT GLOB 'SETTLE:*'  -- an operator has already dealt with those
         UNION ALL SELECT id, message_id, source, dedup_key, 'EXPIRED', updated_at_ms FROM ended_message WHERE status = 'EXPIRED'
         UNION ALL SELECT id, message_id, source, dedup_key, 'UNDELIVERED', updated_at_ms FROM inbox INDEXED BY inbox_undelivered
                    WHERE delivery = 'UNDELIVERED' AND status = 'SENT'
+        UNION ALL SELECT id, message_id, source, dedup_key, 'UNDELIVERED', updated_at_ms FROM inbox
+                   WHERE message_id IN lost_fallback AND delivery IS NULL AND +status = 'SENT'
         UNION ALL SELECT id, message_id, source, dedup_key, 'NO_RESULT', updated_at_ms FROM inbox
-                   WHERE reason GLOB 'NO_RESULT:*' AND destination IN (SELECT name FROM destination)) AS ended  -- for the index
+                   WHERE reason GLOB 'NO_RESULT:*' AND message_id NOT IN lost_fallback
+                     AND destination IN (SELECT name FROM destination)) AS ended  -- for the index
  WHERE updated_at_ms > (SELECT (now_ms / 86400000 - 7) * 86400000 FROM v_agent)
    AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = ended.message_id AND fact.kind = 'HANDLED' AND value = problem)
    AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = ended.source AND copy.parent = ended.dedup_key AND copy.role = 'COPY'
@@ -1072,7 +1083,7 @@ UNION ALL
 SELECT 'outbox', name, state, datetime(since_ms / 1000, 'unixepoch', 'localtime'), reason, 'Its messages wait there'
   FROM source WHERE state <> 'OK'
 UNION ALL
-SELECT 'message', message_id, iif(status = 'SENT', delivery, status), since, (SELECT reason FROM v_record WHERE v_record.id = v_message.id),
+SELECT 'message', message_id, iif(status = 'SENT', 'UNDELIVERED', status), since, (SELECT reason FROM v_record WHERE v_record.id = v_message.id),
        CASE status WHEN 'ERROR' THEN 'Ask the vendor, then: onceward settle ' || message_id || ' --sent, --failed or --not-sent'
                    WHEN 'HELD' THEN CASE WHEN in_doubt THEN 'It may have been sent. Ask the vendor, then: ' ELSE '' END
                                     || 'onceward release ' || message_id || ', or cancel'

@@ -4,8 +4,11 @@ use std::io::{IsTerminal, stdin};
 
 use super::filter::{self, FilterArgs};
 use super::ids;
+use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
+use crate::operations::messages::resend::Resent;
+use crate::operations::text::words;
 use crate::operations::{Kind, Refusal, Resend, Selection};
 
 #[derive(clap::Args)]
@@ -15,6 +18,9 @@ The copy has the original's key followed by #resend, so repeating the command ad
 A filter skips invalid numbers, messages with a newer waiting version, those whose original was cancelled with a job's first run, \
 and those of a destination with bulk_resend = false.
 It also skips messages that would have expired by now.
+The copies that a filter makes keep the age of their originals, for quiet_hours and max_age.
+If the account had no credit, and a fallback text has no report, a terminal asks whether to resend that message too. \
+--yes never answers that question.
 
 Examples:
   onceward resend ORDER_READY:7
@@ -44,7 +50,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let selection = args.filters.build(&context.settings.agent.timezone)?;
     let has_filter = filter::narrows(&selection);
     if selection.trouble && !selection.for_failures().is_listing {
-        super::print::errln!(
+        errln!(
             "With resend, --trouble alone selects nothing. Add --state FAILED or --undelivered."
         );
     }
@@ -99,13 +105,10 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     })
 }
 
-/// Asks if a filter matches at several destinations, or if a named message has a correction. A
-/// filter is narrowed to what had failed by then.
+/// Asks if a filter matches at several destinations, if a named message has a correction, or if a
+/// fallback has no report. A filter is narrowed to what had failed by then.
 fn confirm(question: &Question<'_>, request: &mut Resend) -> Result<(), Refusal> {
-    let plan = question.run(Resend {
-        dry_run: true,
-        ..request.clone()
-    })?;
+    let plan = plan(question, request)?;
 
     let mut needs_answer = plan.result.has_other_versions;
     if let Some(filter) = &mut request.all {
@@ -114,6 +117,42 @@ fn confirm(question: &Question<'_>, request: &mut Resend) -> Result<(), Refusal>
     }
     if needs_answer {
         question.confirm(&plan.result.text, false)?;
+    } else if plan.lost_fallbacks > 0 {
+        errln!("{}", plan.result.text);
+    }
+
+    if plan.lost_fallbacks > 0 && waives_fallbacks(question, &plan)? {
+        request.lost_fallbacks_max = Some(plan.lost_fallbacks);
     }
     Ok(())
+}
+
+fn plan(question: &Question<'_>, request: &Resend) -> Result<Resent, Refusal> {
+    let dry_run = |lost_fallbacks_max| {
+        question.run(Resend {
+            dry_run: true,
+            lost_fallbacks_max,
+            ..request.clone()
+        })
+    };
+
+    match dry_run(Some(u32::MAX)) {
+        // The running agent may be older than this command.
+        Err(refusal) if refusal.kind == Kind::Usage => dry_run(None),
+        plan => plan,
+    }
+}
+
+fn waives_fallbacks(question: &Question<'_>, plan: &Resent) -> Result<bool, Refusal> {
+    let messages = words::count(plan.lost_fallbacks, "message", "messages");
+    errln!(
+        "For {messages}, the vendor has not reported on the fallback text. The account had no credit, so Onceward infers that no fallback went. \
+         If one did, that customer gets the message twice."
+    );
+    if plan.result.changed > plan.lost_fallbacks {
+        errln!("The others are resent whatever you answer. To resend none, press Ctrl-C.");
+    }
+
+    errln!("Resend {messages} without that report? [y/N]");
+    question.reads_yes()
 }

@@ -142,6 +142,7 @@ impl Dispatcher {
         };
         if has_new_settings {
             planner.restore_accounts(plan)?;
+            planner.attempt("update the views", |turn| turn.revise_views())?;
         }
 
         // 2. Apply what has arrived, beginning with what a failed commit has left.

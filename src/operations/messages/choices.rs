@@ -8,6 +8,7 @@ use super::story::Telling;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
+use crate::store::inbox::actions::resend::Proof;
 use crate::store::inbox::doubt::{Grounds, objection};
 
 /// An action that is available for a message.
@@ -118,7 +119,12 @@ impl Telling<'_> {
                 all
             }
             Status::Failed | Status::Sent
-                if super::resend::is_possible(self.record, self.operator, self.reader) =>
+                if super::resend::is_possible(
+                    self.record,
+                    Proof::Complete,
+                    self.operator,
+                    self.reader,
+                ) =>
             {
                 vec![choice("To send a new copy:", "resend", "")]
             }

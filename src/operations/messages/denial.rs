@@ -196,6 +196,10 @@ pub(super) fn objected(objection: Objection) -> Remark {
             "ENDED_UNSENT",
             "발송되지 않고 끝난 메시지입니다. 필요하면 새로 작성해 보내 주세요",
         ),
+        Objection::FallbackUnreported => (
+            "FAILURE_UNPROVEN",
+            "대체 문자의 결과가 없어 고객이 받았을 수도 있습니다. 메시지를 다시 열어 안내를 확인한 뒤 보내 주세요",
+        ),
         Objection::Unproven(Status::Sent | Status::Failed) | Objection::IncompleteHistory => (
             "FAILURE_UNPROVEN",
             "고객이 이미 받았을 수 있어 다시 보내지 않습니다. 업체가 실패를 확정하지 않았습니다",

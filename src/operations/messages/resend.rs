@@ -25,9 +25,12 @@ use crate::store::inbox::actions::age;
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
-use crate::store::inbox::actions::resend::{CopyTerms, Eligibility, eligibility, is_advisable};
+use crate::store::inbox::actions::resend::{
+    CopyTerms, Eligibility, Proof, eligibility, is_advisable,
+};
 use crate::store::inbox::actions::skips::is_offered_in_bulk;
 use crate::store::inbox::doubt::Objection;
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Did, Record};
 
 /// How many kinds, destinations or messages a summary names.
@@ -50,6 +53,10 @@ pub(crate) struct Resend {
     pub(crate) source: Option<String>,
     pub(crate) dry_run: bool,
     pub(crate) note: Option<String>,
+    /// For how many messages a person has waived the report of a fallback: see [`lost_fallback`]. The
+    /// plan for that question has `u32::MAX`. An older agent refuses the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) lost_fallbacks_max: Option<u32>,
     /// See [`Bulk::ResendOnPage`].
     #[serde(skip)]
     pub(crate) is_on_page: bool,
@@ -66,6 +73,9 @@ pub(crate) struct Resent {
     /// The number of copies for each destination.
     #[serde(default)]
     pub(crate) destinations: BTreeMap<String, u32>,
+    /// How many of the copies need [`Resend::lost_fallbacks_max`].
+    #[serde(default)]
+    pub(crate) lost_fallbacks: u32,
     /// For the page: how long ago the oldest message that is copied was due.
     #[serde(skip)]
     pub(crate) oldest_ms: i64,
@@ -126,6 +136,8 @@ impl Resend {
             out_of_date: Vec::new(),
             overnight: Overnight::default(),
             unasked: 0,
+            lost_fallbacks: 0,
+            lost_fallbacks_max: self.lost_fallbacks_max.unwrap_or(0),
             corrected: Vec::new(),
             already_copied: 0,
             cancelled: 0,
@@ -161,9 +173,14 @@ impl Resend {
 }
 
 /// Whether to offer `resend`, judging by what is stored. Asks no vendor.
-pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connection) -> bool {
+pub(crate) fn is_possible(
+    record: &Record,
+    proof: Proof,
+    operator: &Operator,
+    inbox: &Connection,
+) -> bool {
     // A file that has not been migrated has no proof to read.
-    matches!(is_advisable(inbox, record), Ok(true)) && copy_can_go(record, operator).is_ok()
+    matches!(is_advisable(inbox, record, proof), Ok(true)) && copy_can_go(record, operator).is_ok()
 }
 
 /// Like [`is_possible`], for the page's "Send all again".
@@ -236,6 +253,8 @@ struct Run<'a> {
     out_of_date: Vec<String>,
     overnight: Overnight,
     unasked: u32,
+    lost_fallbacks: u32,
+    lost_fallbacks_max: u32,
     /// Named messages that are copied although they have a correction.
     corrected: Vec<String>,
     already_copied: u32,
@@ -321,43 +340,14 @@ impl Run<'_> {
     fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
         let mut planned = Vec::new();
         for record in records {
-            let operator = self.operator;
-            let id = record.message.message_id.as_str();
-            let before = eligibility(&*operator.read()?, &record)?;
-            if !before.allows_copy() {
-                self.count(&record, None, &before)?;
+            let Some(terms) = self.plan(&record)? else {
                 continue;
-            }
-
-            let destination = match self.prepare(&record) {
-                Ok(destination) => destination,
-                Err(why) => {
-                    self.changed.refuse(id, self.reasons.note(why));
-                    continue;
-                }
             };
 
-            // `prepare` may have stored reports, which can change these answers.
-            let reader = operator.read()?;
-            if self.is_bulk
-                && let Some(skip) =
-                    self.changed
-                        .skips(self.rule, &reader, &record, &operator.settings)?
-            {
-                if matches!(skip, Skip::OutOfDate(_)) {
-                    self.out_of_date.push(id.to_owned());
-                }
-                continue;
-            }
             if self.dry_run {
-                let eligibility = eligibility(&reader, &record)?;
-                drop(reader);
-                self.count(&record, destination, &eligibility)?;
+                let eligibility = eligibility(&*self.operator.read()?, &record, terms.proof)?;
+                self.count(&record, terms.destination, &eligibility)?;
             } else {
-                let terms = CopyTerms {
-                    destination,
-                    inherits_age: self.is_bulk,
-                };
                 planned.push((record, terms));
             }
         }
@@ -382,12 +372,74 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// How to copy the message. `None` if it is refused or skipped, which is then counted.
+    fn plan(&mut self, record: &Record) -> Result<Option<CopyTerms>, Refusal> {
+        let operator = self.operator;
+        let id = record.message.message_id.as_str();
+
+        let may_waive = self.lost_fallbacks < self.lost_fallbacks_max;
+        let least_proof = if may_waive {
+            Proof::WithoutFallback
+        } else {
+            Proof::Complete
+        };
+        let before = eligibility(&*operator.read()?, record, least_proof)?;
+        if !before.allows_copy() {
+            self.count(record, None, &before)?;
+            return Ok(None);
+        }
+
+        let destination = match self.prepare(record) {
+            Ok(destination) => destination,
+            Err(why) => {
+                self.refuse(record, why);
+                return Ok(None);
+            }
+        };
+
+        // `prepare` may have stored reports, which can change these answers.
+        let reader = operator.read()?;
+        if self.is_bulk
+            && let Some(skip) =
+                self.changed
+                    .skips(self.rule, &reader, record, &operator.settings)?
+        {
+            if matches!(skip, Skip::OutOfDate(_)) {
+                self.out_of_date.push(id.to_owned());
+            }
+            return Ok(None);
+        }
+
+        let mut proof = Proof::Complete;
+        if may_waive && lost_fallback::applies_to(&reader, id)? {
+            proof = Proof::WithoutFallback;
+            self.lost_fallbacks += 1;
+        }
+        Ok(Some(CopyTerms {
+            destination,
+            inherits_age: self.is_bulk,
+            proof,
+        }))
+    }
+
+    /// A filter also matches a message whose loss is only inferred. That must not fail a command, so it
+    /// counts as skipped.
+    fn refuse(&mut self, record: &Record, why: Remark) {
+        let is_inferred = record.status == Status::Sent && record.delivery.is_none();
+        if is_inferred && self.is_bulk && self.rule == Bulk::Resend {
+            self.changed.count_skip(record, &why.text);
+        } else {
+            let id = record.message.message_id.as_str();
+            self.changed.refuse(id, self.reasons.note(why));
+        }
+    }
+
     /// Checks that a copy could be sent. Returns its destination if the original's is no longer in
     /// the settings.
     fn prepare(&mut self, record: &Record) -> Result<Option<String>, Remark> {
         let destination = copy_can_go(record, self.operator)?;
         self.edits.allows(record, &self.operator.settings)?;
-        if record.delivery.is_some() {
+        if record.status == Status::Sent || record.delivery.is_some() {
             // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real
             // run.
             let fetched = self
@@ -405,7 +457,6 @@ impl Run<'_> {
         rerouted_to: Option<String>,
         eligibility: &Eligibility,
     ) -> Result<(), Refusal> {
-        let id = record.message.message_id.as_str();
         match eligibility {
             Eligibility::Copy => self.count_copy(record, rerouted_to)?,
             Eligibility::CopyOnHold => {
@@ -413,9 +464,7 @@ impl Run<'_> {
                 self.changed.may_repeat += 1;
             }
             Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
-            Eligibility::Refused(objection) => self
-                .changed
-                .refuse(id, self.reasons.note(objected(*objection))),
+            Eligibility::Refused(objection) => self.refuse(record, objected(*objection)),
         }
         Ok(())
     }
@@ -458,6 +507,7 @@ impl Run<'_> {
             out_of_date,
             overnight,
             unasked,
+            lost_fallbacks,
             corrected,
             is_bulk,
             already_copied,
@@ -533,6 +583,7 @@ impl Run<'_> {
             out_of_date,
             overnight,
             unasked,
+            lost_fallbacks,
         }
     }
 }

@@ -228,6 +228,7 @@ impl Show {
         let is_corrected = successor.as_ref().is_some_and(|one| one.is_correction);
         if !is_corrected {
             next += &telling.explain_invalid_number()?;
+            next += &telling.explain_lost_fallback()?;
         }
         next += &telling.explain_corrections()?;
 

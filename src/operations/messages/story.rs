@@ -6,9 +6,9 @@ use rusqlite::Connection;
 use super::change::way_to_send;
 pub use super::choices::Choice;
 use super::correction::Caution;
-use super::replace;
 use super::sendable::can_go;
 use super::summary::{Summary, batch_of};
+use super::{replace, resend};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
@@ -18,10 +18,11 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
-use crate::store::inbox::actions::resend::has_invalid_number;
+use crate::store::inbox::actions::resend::{Proof, has_invalid_number};
 use crate::store::inbox::actions::versions::{self, OtherVersions};
 use crate::store::inbox::actions::{event_group, printed};
 use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record};
 use crate::store::outbox::OWN;
 
@@ -146,6 +147,29 @@ impl Telling<'_> {
             " The vendor says that the number is invalid. {}",
             self.how_to_correct()
         ))
+    }
+
+    /// Says so if the message has probably been lost together with its fallback.
+    pub(super) fn explain_lost_fallback(&self) -> rusqlite::Result<String> {
+        let id = &self.record.message.message_id;
+        if !lost_fallback::applies_to(self.reader, id.as_str())? {
+            return Ok(String::new());
+        }
+
+        let mut text = String::from(
+            " The account had no credit, so its fallback text probably did not go either, but the vendor has not confirmed that.",
+        );
+        if resend::is_possible(
+            self.record,
+            Proof::WithoutFallback,
+            self.operator,
+            self.reader,
+        ) {
+            text += &format!(
+                " To send it again, use the page, or run `onceward resend {id}` on a terminal and answer its question."
+            );
+        }
+        Ok(text)
     }
 
     /// Points to the held corrections of this message, or warns about this one.

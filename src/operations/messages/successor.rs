@@ -9,6 +9,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::{event_group, versions};
+use crate::store::inbox::results::lost_fallback;
 
 /// A message that has taken the place of another.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -18,12 +19,16 @@ pub struct Successor {
     pub is_correction: bool,
     /// The successor, with its own status and delivery.
     pub message: Summary,
+    /// Unlike `message`, this knows of a lost fallback.
+    #[serde(skip)]
+    has_failed: bool,
 }
 
 impl Successor {
     /// Of several successors, the one that has come closest to the customer, and then the newest.
     pub(crate) fn of(inbox: &Connection, record: &Record) -> Result<Option<Self>> {
-        if progress(record) > Progress::Failed || !versions::may_have_others(inbox, record)? {
+        if !versions::may_have_others(inbox, record)? || progress(inbox, record)? > Progress::Failed
+        {
             return Ok(None);
         }
 
@@ -42,11 +47,18 @@ impl Successor {
         let is_dropped = |one: &Record| {
             matches!(one.status, Status::Cancelled | Status::Skipped) && one.doubt.is_none()
         };
-        let best = candidates
+        let mut ranked = Vec::new();
+        for (one, is_correction) in candidates {
+            if !is_dropped(&one) {
+                ranked.push((progress(inbox, &one)?, one, is_correction));
+            }
+        }
+
+        let best = ranked
             .into_iter()
-            .filter(|(one, _)| !is_dropped(one))
-            .max_by_key(|(one, _)| (progress(one), one.id));
-        Ok(best.map(|(best, is_correction)| Self {
+            .max_by_key(|(progress, one, _)| (*progress, one.id));
+        Ok(best.map(|(progress, best, is_correction)| Self {
+            has_failed: progress == Progress::Failed,
             is_correction,
             message: Summary::from(&best),
         }))
@@ -54,7 +66,7 @@ impl Successor {
 
     /// Whether the vendor has accepted it, and has not reported a failure.
     pub(crate) fn has_gone(&self) -> bool {
-        self.message.status == Status::Sent && !self.message.is_undelivered()
+        self.message.status == Status::Sent && !self.has_failed
     }
 
     /// Its result, which comes before what `happened` to the earlier message.
@@ -62,6 +74,7 @@ impl Successor {
         let result = match (self.message.status, self.message.delivery()) {
             (Status::Sent, Some(Delivery::Delivered)) => "was delivered",
             (Status::Sent, Some(_)) => "was not delivered",
+            (Status::Sent, None) if self.has_failed => "was probably not delivered",
             (Status::Sent, None) => "was accepted by the vendor",
             (Status::Failed, _) => "was rejected",
             (Status::Sending, _) => "is being sent",
@@ -83,7 +96,7 @@ impl Successor {
 }
 
 /// How close a message has come to its customer.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Progress {
     Failed,
     Waiting,
@@ -92,9 +105,12 @@ enum Progress {
     Delivered,
 }
 
-fn progress(record: &Record) -> Progress {
-    match (record.status, record.delivery()) {
+fn progress(inbox: &Connection, record: &Record) -> Result<Progress> {
+    let id = record.message.message_id.as_str();
+
+    Ok(match (record.status, record.delivery()) {
         (Status::Sent, Some(Delivery::Delivered)) => Progress::Delivered,
+        (Status::Sent, None) if lost_fallback::applies_to(inbox, id)? => Progress::Failed,
         (Status::Sent, None) => Progress::Accepted,
         (Status::Sending | Status::Error, _) => Progress::Unknown,
         _ if record.doubt.is_some() => Progress::Unknown,
@@ -103,5 +119,5 @@ fn progress(record: &Record) -> Progress {
             Status::Sent | Status::Failed | Status::Cancelled | Status::Expired | Status::Skipped,
             _,
         ) => Progress::Failed,
-    }
+    })
 }

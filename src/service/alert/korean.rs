@@ -134,6 +134,12 @@ pub(super) fn group(group: &Explained, destination: Option<&str>, advice: &Advic
     let account = &group.reported.of_account;
     if account.count > 0 {
         text += &messages::account_causes(Ko, &account.causes, account.count, group.trouble.count);
+        if group.lost_fallbacks > 0 {
+            text += &format!(
+                "{}건은 대체 문자도 발송되지 않은 것으로 보이지만, 업체가 확인해 주지는 않았습니다. ",
+                group.lost_fallbacks
+            );
+        }
         return text + messages::mend_account(Ko, &account.causes) + &advice.korean;
     }
 

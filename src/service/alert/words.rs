@@ -290,6 +290,12 @@ fn reported_causes(group: &Explained) -> String {
             " Undelivered messages are not sent again automatically. {fix} the account, then use `resend ID` for each."
         );
     }
+    if group.lost_fallbacks > 0 {
+        text += &format!(
+            " For {}, the fallback text has no report, and probably did not go. To resend such a message, answer the question on the page, or that of `resend` on a terminal, without --yes.",
+            format::count(group.lost_fallbacks, "message", "messages")
+        );
+    }
     text
 }
 

@@ -11,7 +11,7 @@ use crate::model::unused::KEPT_MAX;
 use crate::policy::opt_out_validity::Defect;
 use crate::service::unused;
 use crate::store::inbox::actions::resend::{
-    forbidding_bulk_resend, has_invalid_number, is_advisable,
+    Proof, forbidding_bulk_resend, has_invalid_number, is_advisable,
 };
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::{self, COUNT_MAX};
@@ -204,9 +204,12 @@ impl Survey<'_> {
 
         // A file that has not been migrated has no proof to read.
         let can_resend = || {
-            sample
-                .iter()
-                .any(|record| matches!(is_advisable(self.inbox, record), Ok(true)))
+            sample.iter().any(|record| {
+                matches!(
+                    is_advisable(self.inbox, record, Proof::WithoutFallback),
+                    Ok(true)
+                )
+            })
         };
         let has_invalid_numbers = || {
             sample

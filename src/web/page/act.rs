@@ -22,6 +22,7 @@ use crate::operations::{
     Show,
 };
 use crate::store::inbox::Load;
+use crate::store::inbox::results::lost_fallback;
 
 const OTHERS_SHOWN: u32 = 10;
 
@@ -88,8 +89,12 @@ impl Visit<'_> {
             None
         };
 
+        let has_lost_fallback = path == "/resend"
+            && lost_fallback::applies_to(&*self.operator.read()?, &one.message_id)?;
+
         let values = context! {
             still_waiting,
+            lost_fallbacks => u32::from(has_lost_fallback),
             may_repeat => one.in_doubt && sends,
             is_corrected => path == "/resend" && self.is_corrected(&one.message_id)?,
             others => self.other_reminders(one)?,
@@ -133,6 +138,7 @@ impl Visit<'_> {
             }
             "/resend" if !is_offered("resend") => {
                 let resend = Resend {
+                    lost_fallbacks_max: Some(1),
                     messages,
                     dry_run: true,
                     ..Resend::default()

@@ -10,6 +10,7 @@ use crate::model::reports::Delivery;
 use crate::operations::Refusal;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::policy::number;
+use crate::store::inbox::results::lost_fallback;
 
 impl Visit<'_> {
     /// The heading for a tab or a state name.
@@ -76,9 +77,22 @@ impl Visit<'_> {
         (words.say("No message found.", "메시지가 없습니다."), hint)
     }
 
+    /// The same messages, but those that were lost together with their fallback count as undelivered.
+    pub(super) fn with_inferred_losses(&self, mut page: Page) -> Result<Page, Refusal> {
+        let reader = self.operator.read()?;
+        for one in &mut page.messages {
+            let lacks_result = one.status == Status::Sent && one.delivery.is_none();
+            if lacks_result && lost_fallback::applies_to(&reader, &one.message_id)? {
+                one.delivery = Some(Delivery::Undelivered.as_str().into());
+            }
+        }
+        Ok(page)
+    }
+
     /// A heading that says whether the messages were sent.
     pub(super) fn headline(&self, page: &Page) -> Result<String, Refusal> {
         let words = &self.words;
+        let page = &self.with_inferred_losses(page.clone())?;
         let went = count(page, |one| {
             one.status == Status::Sent && !one.is_undelivered()
         });

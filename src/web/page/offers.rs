@@ -5,8 +5,10 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::change::way_to_send;
 use crate::operations::messages::lift::OperatorHold;
 use crate::operations::messages::named::Found;
-use crate::operations::messages::resend::is_possible_in_bulk;
+use crate::operations::messages::resend::{is_possible, is_possible_in_bulk};
 use crate::operations::{Action, Filter, Refusal, Selection};
+use crate::store::inbox::actions::resend::Proof;
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record};
 
 /// Maximum messages read. Beyond either limit, a button is offered anyway, and its confirmation
@@ -34,6 +36,24 @@ impl Visit<'_> {
             OperatorHold::default().is_among(&record.holds())
                 && way_to_send(record, self.operator) == Some(Action::Release)
         })
+    }
+
+    /// Whether the message can be sent again, but only without the report of its fallback.
+    pub(super) fn can_waive_fallback(&self, id: &str) -> Result<bool, Refusal> {
+        let reader = self.operator.read()?;
+        if !lost_fallback::applies_to(&reader, id)? {
+            return Ok(false);
+        }
+
+        match self.operator.find(&reader, id, None)? {
+            Found::Taken(record) => Ok(is_possible(
+                &record,
+                Proof::WithoutFallback,
+                self.operator,
+                &reader,
+            )),
+            _ => Ok(false),
+        }
     }
 
     pub(super) fn can_resend_some(&self, filter: &Filter) -> Result<bool, Refusal> {

@@ -34,6 +34,7 @@ impl Visit<'_> {
         let as_of = inbox::last_change(&*self.operator.read()?)?;
         let plan = self.run(&Resend {
             dry_run: true,
+            lost_fallbacks_max: Some(u32::MAX),
             ..self.resend_all(as_of)?
         })?;
 
@@ -51,8 +52,18 @@ impl Visit<'_> {
             all,
             refinement: selection.refinement,
             is_on_page: true,
+            lost_fallbacks_max: self.waived_fallbacks(),
             ..Resend::default()
         })
+    }
+
+    /// For how many messages the question has said that a fallback has no report, unless the person
+    /// has left those out.
+    fn waived_fallbacks(&self) -> Option<u32> {
+        if self.field("only_confirmed").is_some() {
+            return None;
+        }
+        self.field("lost_fallbacks")?.parse().ok()
     }
 
     /// Whether a copy of the message would have an outdated number or text.
@@ -83,6 +94,7 @@ impl Visit<'_> {
             kinds => Vec::from_iter(kinds),
             destinations => Vec::from_iter(resent.destinations.keys().cloned()),
             count => changed.changed,
+            lost_fallbacks => resent.lost_fallbacks,
             left => changed.left - resent.unasked,
             unasked => resent.unasked,
             overnight => resent.overnight.count,
@@ -114,6 +126,7 @@ impl Visit<'_> {
         let who = &self.login.who;
         let resend = Resend {
             messages: vec![id.to_owned()],
+            lost_fallbacks_max: self.waived_fallbacks(),
             ..Resend::default()
         };
         if let Err(denial) = resend.apply_to_one(self.operator, who) {

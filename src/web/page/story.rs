@@ -17,6 +17,7 @@ use crate::operations::messages::successor::Successor;
 use crate::operations::{Action, Refusal, Show};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::resend::has_invalid_number;
+use crate::store::inbox::results::lost_fallback;
 use crate::store::outbox::OWN;
 
 impl Visit<'_> {
@@ -72,6 +73,8 @@ impl Visit<'_> {
             self.parked_advice(one)?
         };
 
+        let has_lost_fallback =
+            lost_fallback::applies_to(&*self.operator.read()?, &one.message_id)?;
         let values = context! {
             id => one.message_id.as_str(),
             meant => self.query(&one.message_id, self.shown()),
@@ -94,7 +97,8 @@ impl Visit<'_> {
             can_cancel => can("cancel"),
             can_hold => can("hold"),
             can_reschedule => can("reschedule"),
-            can_resend => can("resend"),
+            can_resend => can("resend") || self.can_waive_fallback(&one.message_id)?,
+            has_lost_fallback,
             successor => story.successor.as_ref().map(|one| self.describe_successor(one)),
             other_version => self.other_version(one)?,
             copy => resend::copy_id(&story),
@@ -131,7 +135,7 @@ impl Visit<'_> {
                 "Yes, a {what} was delivered.",
                 "{what}가 고객에게 도착했습니다."
             ),
-            (Status::Sent, None) => {
+            (Status::Sent, None) if successor.has_gone() => {
                 say!(words, "Yes, a {what} was sent.", "{what}가 발송되었습니다.")
             }
             (Status::Sent | Status::Failed, _) => say!(

@@ -27,6 +27,10 @@ pub(crate) fn is_result_handled(
         (Status::Failed, _) => ProblemKind::Rejected,
         (Status::Expired, _) => ProblemKind::Expired,
         (Status::Sent, Some(Delivery::Undelivered)) => ProblemKind::Undelivered,
+        // See `src/store/inbox/results/lost_fallback.rs`.
+        (Status::Sent, None) if is_handled(inbox, message_id, ProblemKind::Undelivered)? => {
+            return Ok(true);
+        }
         (Status::Sent, None) => ProblemKind::NoResult,
         _ => return Ok(false),
     };

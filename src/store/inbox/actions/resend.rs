@@ -7,6 +7,7 @@
 //!
 //! - **A message that a vendor had is sent again only as a copy, with stored proof of its
 //!   failure.** `src/store/inbox/doubt/objection.rs` checks that proof.
+//!   A person can waive one part of it, the report of a fallback that the account could not pay for.
 //! - **A message has at most one copy.** The copy's id derives from its parent's (see
 //!   `relation.rs`), which makes a second one impossible.
 //! - **A waiting copy is cancelled if its original is delivered after all,** or if a correction is
@@ -38,6 +39,16 @@ pub(crate) struct CopyTerms {
     pub(crate) destination: Option<String>,
     /// See `age.rs`.
     pub(crate) inherits_age: bool,
+    pub(crate) proof: Proof,
+}
+
+/// The proof of failure that a copy needs.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(crate) enum Proof {
+    #[default]
+    Complete,
+    /// A person waives [`Objection::FallbackUnreported`].
+    WithoutFallback,
 }
 
 /// Whether `resend` may copy a message.
@@ -54,10 +65,17 @@ impl Eligibility {
     }
 }
 
-pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Result<Eligibility> {
-    if let Some(objection) = objection(inbox, record.id, Grounds::FinalFailure)? {
-        return Ok(Eligibility::Refused(objection));
+pub(crate) fn eligibility(
+    inbox: &Connection,
+    record: &Record,
+    proof: Proof,
+) -> rusqlite::Result<Eligibility> {
+    match objection(inbox, record.id, Grounds::FinalFailure)? {
+        None => {}
+        Some(Objection::FallbackUnreported) if proof == Proof::WithoutFallback => {}
+        Some(objection) => return Ok(Eligibility::Refused(objection)),
     }
+
     if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
         return Ok(Eligibility::CopyOnHold);
     }
@@ -66,8 +84,12 @@ pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Resu
 
 /// Whether to suggest a resend. It would be of no use to an invalid number, and would send the old
 /// text beside a correction.
-pub(crate) fn is_advisable(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    if !eligibility(inbox, record)?.allows_copy() || has_invalid_number(inbox, record)? {
+pub(crate) fn is_advisable(
+    inbox: &Connection,
+    record: &Record,
+    proof: Proof,
+) -> rusqlite::Result<bool> {
+    if !eligibility(inbox, record, proof)?.allows_copy() || has_invalid_number(inbox, record)? {
         return Ok(false);
     }
 
@@ -175,7 +197,7 @@ impl Turn<'_> {
             return Ok(Eligibility::Refused(Objection::Deleted));
         };
 
-        let eligibility = eligibility(self, &record)?;
+        let eligibility = eligibility(self, &record, terms.proof)?;
         let initial = match eligibility {
             Eligibility::Copy => InitialStatus::Wait,
             Eligibility::CopyOnHold => possibly_repeated(),

@@ -18,7 +18,7 @@ use std::fmt;
 use rusqlite::{Connection, Result};
 
 use super::handled::is_result_handled;
-use super::resend::{forbidding_bulk_resend, has_invalid_number, is_advisable};
+use super::resend::{Proof, forbidding_bulk_resend, has_invalid_number, is_advisable};
 use super::{age, event_group, printed, versions};
 use crate::base::clock::{self, Now};
 use crate::config::Settings;
@@ -142,7 +142,7 @@ pub(crate) fn is_offered_in_bulk(
 
     Ok(Bulk::ResendOnPage.skip(inbox, record, settings)?.is_none()
         && !is_result_handled(inbox, id, record.status, record.delivery())?
-        && is_advisable(inbox, record)?)
+        && is_advisable(inbox, record, Proof::WithoutFallback)?)
 }
 
 /// The reason for which the message would expire, if it were still queued.

@@ -18,6 +18,7 @@ use crate::store::inbox::actions::event_group::{Lineage, is_superseded};
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
 use crate::store::inbox::recovery::{forgotten, unadopted};
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{Fact, Meta, Record, formats, records};
 
 /// Why the caller believes that the customer does not have the message.
@@ -50,6 +51,9 @@ pub(crate) enum Objection {
     CancelledInDoubt,
     /// The request history does not prove the caller's [`Grounds`].
     Unproven(Status),
+    /// Only the report of its fallback is missing, and [`lost_fallback`] explains that. It is reported
+    /// only if no other objection applies, because a person may waive it.
+    FallbackUnreported,
     /// The message may have been sent without a record in this inbox: before a restore, or by
     /// another agent.
     IncompleteHistory,
@@ -82,6 +86,10 @@ pub(crate) fn objection(
     let history = History::read(inbox, id)?;
     let lineage = Lineage::of(inbox, &record)?;
 
+    let lacks_only_fallback = grounds == Grounds::FinalFailure
+        && !history.has_final_failure
+        && !history.was_overruled
+        && lost_fallback::applies_to(inbox, record.message.message_id.as_str())?;
     let is_proven = match grounds {
         Grounds::NeverRequested => !history.has_request,
         Grounds::Lookup { can_fail_over } => {
@@ -89,7 +97,7 @@ pub(crate) fn objection(
             !(history.needs_a_person || history.has_other_account || may_be_elsewhere)
         }
         Grounds::Person => true,
-        Grounds::FinalFailure => history.proves_failure(&record),
+        Grounds::FinalFailure => lacks_only_fallback || history.proves_failure(&record),
     };
 
     // If several objections apply, the first is reported.
@@ -111,6 +119,7 @@ pub(crate) fn objection(
         Some(_) if grounds == Grounds::Person => return Ok(None),
         Some(Cause::Retry) => Objection::Unproven(record.status),
         Some(Cause::Restore | Cause::Unrecorded) => Objection::IncompleteHistory,
+        None if lacks_only_fallback => Objection::FallbackUnreported,
         None => return Ok(None),
     };
     Ok(Some(objection))
@@ -199,6 +208,10 @@ impl fmt::Display for Objection {
             Self::Cancelled => "it was cancelled, so it cannot be sent again. See `onceward show`",
             Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available as `onceward status` says, and run `onceward adopt`",
             Self::CancelledInDoubt => CANCELLED_IN_DOUBT,
+            Self::FallbackUnreported => {
+                "the customer may have it: the account had no credit, but the vendor has not reported on the fallback text. To send it again anyway, \
+                 use the page, or run `onceward resend` with its ID or --undelivered on a terminal, without --yes, and answer the question"
+            }
             Self::Unproven(Status::Pending | Status::Sending) => "it has not finished yet",
             Self::Unproven(Status::Held | Status::Parked) => "it has not finished yet. Use `onceward release`",
             Self::Unproven(Status::Error) => "its outcome is unknown. Ask the vendor, then use `onceward settle`",

@@ -10,6 +10,7 @@ use crate::model::examples::Examples;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::Lossy;
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// The condition of the index `inbox_alert`.
@@ -42,6 +43,8 @@ pub(crate) struct Explained {
     pub code: Option<ReasonCode>,
     pub lacks_kakao_channel: bool,
     pub reported: ReportedCauses,
+    /// How many of them [`lost_fallback`] applies to.
+    pub lost_fallbacks: u32,
     pub examples: Examples,
     /// The values of `inbox.id`.
     pub rows: Vec<i64>,
@@ -63,16 +66,24 @@ pub(crate) fn explained_trouble(
     inbox: &Connection,
     after: i64,
 ) -> rusqlite::Result<(Vec<Explained>, i64)> {
+    let changed = changed_sql(inbox, "(SELECT change FROM turn)")?;
     let last: Option<i64> = inbox
-        .prepare_cached(&format!(
-            "SELECT max(change) FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= (SELECT change FROM turn)"
-        ))?
+        .prepare_cached(&format!("SELECT max(change) FROM ({changed})"))?
         .query_row([after], |row| row.lossy(0))?;
     let Some(last) = last else {
         return Ok((Vec::new(), after));
     };
 
     Ok((trouble_between(inbox, after, last)?, last))
+}
+
+/// A query for the messages in trouble whose change number is above ?1, and at most the SQL `last`.
+fn changed_sql(inbox: &Connection, last: &str) -> rusqlite::Result<String> {
+    Ok(format!(
+        "SELECT id, change FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= {last}
+         UNION ALL SELECT id, change FROM inbox NOT INDEXED WHERE {} AND change > ?1 AND change <= {last}",
+        lost_fallback::without_result_sql(inbox)?
+    ))
 }
 
 /// The SQL condition that a gate of the claim has held the current row.
@@ -92,13 +103,14 @@ pub(crate) fn trouble_between(
     last: i64,
 ) -> rusqlite::Result<Vec<Explained>> {
     let is_held_by_a_gate = is_held_by_a_gate();
+    let changed = changed_sql(inbox, "?2")?;
     let mut statement = inbox
         .prepare_cached(&format!(
             "SELECT id, status, destination, reason, kind, message_id, dedup_key,
                     iif(status IN ('SENT', 'FAILED'), {REPORTED_CAUSE}, NULL) AS reported,
                     iif(status = 'SENT', {ACCOUNT_IS_BLAMED}, FALSE) AS blames_account
-               FROM inbox INDEXED BY inbox_alert
-              WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
+               FROM inbox NOT INDEXED
+              WHERE id IN (SELECT id FROM ({changed})) AND fingerprint IS NULL
                 AND ({is_held_by_a_gate} -- a gate can hold a message in the turn that releases it
                      OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'
                                        AND (did <> 'RESCHEDULE' OR {IS_HELD_BY_OPERATOR})))
@@ -139,6 +151,7 @@ pub(crate) fn trouble_between(
             code,
             lacks_kakao_channel,
             reported: ReportedCauses::default(),
+            lost_fallbacks: 0,
             examples: Examples::default(),
             rows: Vec::new(),
             missing_templates: BTreeSet::new(),
@@ -155,6 +168,10 @@ pub(crate) fn trouble_between(
         let id: String = row.lossy("message_id")?;
         let key: String = row.lossy("dedup_key")?;
         group.examples.add(&kind, &id, &key);
+
+        if row.get("blames_account")? && lost_fallback::applies_to(inbox, &id)? {
+            group.lost_fallbacks += 1;
+        }
 
         if let Some(name) = reason.and_then(missing_template)
             && group.missing_templates.len() < TEMPLATES_MAX

@@ -11,6 +11,7 @@ use super::causes::ACCOUNT_IS_BLAMED;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::inspection::last_seen_ms;
 use crate::store::inbox::queries::views::troubled_messages;
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{Meta, Turn, meta, needs_adopt, remove_meta, set_meta};
 
 /// How long after an outage its summary is shown, and its waiting messages are tracked.
@@ -79,15 +80,22 @@ impl Outage {
             )
         };
         let was_late = "EXISTS (SELECT 1 FROM attempt WHERE message = id AND started_at_ms >= max(?1, created_at_ms + ?3, not_before_ms + ?3))";
+        let lost = format!(
+            "SELECT id FROM inbox WHERE {}",
+            lost_fallback::without_result_sql(inbox)?
+        );
         // The report that closes a destination precedes the outage.
         let undelivered = format!(
-            "{} AND delivery = 'UNDELIVERED' AND updated_at_ms >= ?1 - ?4 AND ({ACCOUNT_IS_BLAMED} OR {was_late})",
-            in_status("inbox INDEXED BY inbox_undelivered", "SENT")
+            "{} AND id IN (SELECT id FROM inbox INDEXED BY inbox_undelivered
+                            WHERE delivery = 'UNDELIVERED' AND status = 'SENT' AND updated_at_ms >= ?1 - ?4
+                           UNION ALL {lost} AND updated_at_ms >= ?1 - ?4)
+                AND ({ACCOUNT_IS_BLAMED} OR {was_late})",
+            in_status("inbox NOT INDEXED", "SENT")
         );
         let troubled = troubled_messages(inbox, now_ms)?;
 
         let sql = format!(
-            "SELECT ({} AND updated_at_ms >= ?1 AND delivery IS NOT 'UNDELIVERED' AND {was_late}) AS sent_late,
+            "SELECT ({} AND updated_at_ms >= ?1 AND delivery IS NOT 'UNDELIVERED' AND id NOT IN ({lost}) AND {was_late}) AS sent_late,
                     ({undelivered}) AS undelivered,
                     ({undelivered} AND id IN (SELECT id FROM ({troubled}) WHERE problem = 'UNDELIVERED')) AS undelivered_open,
                     ({} AND updated_at_ms >= ?1) AS expired, ({} AND updated_at_ms >= ?1) AS held,

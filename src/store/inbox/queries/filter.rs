@@ -29,6 +29,7 @@ use crate::store::db::Lossy;
 use crate::store::inbox::formats;
 use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::problems::causes::ACCOUNT_IS_BLAMED;
+use crate::store::inbox::results::lost_fallback;
 
 /// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot
 /// widen an action.
@@ -530,15 +531,21 @@ impl Selection {
 
     /// The wanted messages as alternatives, each an index and a condition that it can serve.
     fn groups(&self, inbox: &Connection) -> rusqlite::Result<Vec<(&'static str, String)>> {
-        let recent = || (UNDELIVERED, undelivered_since(wall_ms()));
         if self.undelivered {
-            let fits = self.states.is_empty() || self.states.contains(&Status::Sent);
-            let group = if self.trouble {
-                recent()
-            } else {
-                (UNDELIVERED, NOT_ARRIVED.to_owned())
-            };
-            return Ok(if fits { vec![group] } else { Vec::new() });
+            if !self.states.is_empty() && !self.states.contains(&Status::Sent) {
+                return Ok(Vec::new());
+            }
+
+            let mut groups = vec![
+                (UNDELIVERED, NOT_ARRIVED.to_owned()),
+                ("", lost_fallback::without_result_sql(inbox)?),
+            ];
+            if self.trouble {
+                for (_, condition) in &mut groups {
+                    *condition = undelivered_since(condition, wall_ms());
+                }
+            }
+            return Ok(groups);
         }
 
         if self.trouble && self.is_listing {

@@ -10,6 +10,7 @@ use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::actions::relation::IS_CHILD;
 use crate::store::inbox::queue::due::VALID_URGENCIES;
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{SourceKind, formats};
 
 /// Message counts for a destination.
@@ -124,8 +125,10 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
         }
     };
     add(count(inbox, Status::Sending)?, |load| &mut load.sending);
-    let undelivered = count_where(inbox, &undelivered_since(now_ms))?;
-    add(undelivered, |load| &mut load.undelivered);
+    for failure in [NOT_ARRIVED, &lost_fallback::without_result_sql(inbox)?] {
+        let undelivered = count_where(inbox, &undelivered_since(failure, now_ms))?;
+        add(undelivered, |load| &mut load.undelivered);
+    }
     for status in Status::ALL {
         if status.needs_a_person() {
             add(count(inbox, status)?, |load| &mut load.needs_you);
@@ -140,11 +143,11 @@ pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SEN
 
 /// SQL for the last week's undelivered messages, except handled ones and those with a copy that has
 /// not failed or ended unsent.
-pub(super) fn undelivered_since(now_ms: i64) -> String {
+pub(super) fn undelivered_since(failure: &str, now_ms: i64) -> String {
     // Rounded to days, so that the cached statement lasts a day.
     let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000;
     format!(
-        "{NOT_ARRIVED} AND updated_at_ms > {since_ms}
+        "{failure} AND updated_at_ms > {since_ms}
          AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED' AND value = 'UNDELIVERED')
          AND NOT EXISTS (
            SELECT 1 FROM inbox AS copy WHERE {IS_CHILD} AND copy.role = 'COPY' AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))"

@@ -17,7 +17,7 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::wait::WaitReason;
 use crate::store::db::{self, Lossy};
-use crate::store::inbox::formats;
+use crate::store::inbox::{Turn, formats};
 
 /// The limit of a problem's count. Larger counts would make the list of problems as slow as the
 /// backlog is long.
@@ -31,6 +31,26 @@ fn select_of(view: &str) -> &'static str {
         .split_once(&format!("CREATE VIEW {view} AS"))
         .expect("schema.sql has the view");
     rest.split_once(";\n").map_or(rest, |(select, _)| select)
+}
+
+/// The views whose text has changed since the last migration. They have the same columns and read the
+/// same tables as before, so they need no format version, which would prevent a downgrade.
+const REVISED: [&str; 2] = ["troubled_message", "v_trouble"];
+
+impl Turn<'_> {
+    /// Replaces the stored views that an earlier release has created with another text.
+    pub(crate) fn revise_views(&self) -> rusqlite::Result<()> {
+        for view in REVISED {
+            let create = format!("CREATE VIEW {view} AS{}", select_of(view));
+            let is_current = self
+                .prepare("SELECT 1 FROM sqlite_schema WHERE sql = ?1")?
+                .exists([&create])?;
+            if !is_current {
+                self.execute_batch(&format!("DROP VIEW IF EXISTS {view}; {create}"))?;
+            }
+        }
+        Ok(())
+    }
 }
 
 /// The columns that a message's reason to wait depends on. The message need not be in the inbox, or
@@ -136,14 +156,15 @@ pub(in crate::store::inbox) fn troubled_messages(
     inbox: &Connection,
     now_ms: i64,
 ) -> rusqlite::Result<String> {
-    // An earlier format has neither the view nor its index.
+    // An earlier format has neither the view nor its index, and may lack columns of `report`.
     let has_view = inbox
         .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'ended_message'")?
         .exists([])?;
     let stand_in = if has_view {
         ""
     } else {
-        ", ended_message AS (SELECT * FROM inbox)"
+        ", ended_message AS (SELECT * FROM inbox),
+           report AS (SELECT id, message_id, delivery, code, text, 0 AS fallback_open, 0 AS final_failure, 0 AS account_trouble FROM main.report WHERE FALSE)"
     };
 
     // Round to days as the view does, so that a cached statement lasts a day.

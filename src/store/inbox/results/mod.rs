@@ -9,6 +9,7 @@
 pub(super) mod account;
 pub(crate) mod html;
 pub(super) mod lookups;
+pub(crate) mod lost_fallback;
 pub(crate) mod no_result;
 pub(crate) mod recent_codes;
 pub(super) mod reports;

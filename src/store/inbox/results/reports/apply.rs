@@ -20,6 +20,7 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{Delivery, status_after_report};
 use crate::policy::{channel, consent};
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{Fact, Signal, Turn};
 
 /// How long to wait for the result of a vendor's fallback message. The message then counts as
@@ -94,6 +95,7 @@ impl Turn<'_> {
             self.store_failure(&subject.message_id, failure)?;
             if failure == Some(Failure::FallbackOpen) {
                 delivery = None;
+                self.announce_lost_fallback(&subject)?;
             }
         }
         if let Some(delivery) = delivery {
@@ -249,6 +251,16 @@ impl Turn<'_> {
         )?
         .execute(params![message_id, failure == Some(Failure::FallbackOpen), failure == Some(Failure::Final)])
         .map(drop)
+    }
+
+    /// Gives the message a change number if its fallback is lost, so that it is alerted, and so that no
+    /// earlier question covers it. Its status and delivery stay, so this causes no event.
+    fn announce_lost_fallback(&self, subject: &Subject) -> rusqlite::Result<()> {
+        if lost_fallback::applies_to(self, subject.message_id.as_str())? {
+            self.prepare_cached("UPDATE inbox SET change = ?2 WHERE id = ?1")?
+                .execute([subject.id, self.next_change()])?;
+        }
+        Ok(())
     }
 
     /// Stores the message's delivery result. DELIVERED is final, whatever other reports say.
