@@ -17,6 +17,8 @@ pub(crate) enum Button {
     DoNotSend,
     StartTrial,
     SendAllAgain,
+    /// For a reader who is elsewhere.
+    SendAllAgainAtHome,
     Handled,
     MarkAllHandled,
 }
@@ -42,7 +44,8 @@ fn sentence(button: Button) -> (&'static str, &'static str) {
         Button::SendNow => ("To send it although it is late, choose “Send now”.", "늦었더라도 보내려면 ‘지금 보내기’를 눌러 주세요."),
         Button::DoNotSend => ("To drop it, choose “Do not send”.", "취소하려면 ‘보내지 않기’를 눌러 주세요."),
         Button::StartTrial => ("To try sooner, choose “Start a trial now”.", "조치를 마쳤다면 ‘지금 시험 발송’을 눌러 주세요."),
-        Button::SendAllAgain => (
+        Button::SendAllAgain => ("Once the account is ready, choose “Send all again”.", "조치를 마친 뒤 ‘모두 다시 보내기’를 눌러 주세요."),
+        Button::SendAllAgainAtHome => (
             "Once the account is ready, “Send all again” on the home page resends the undelivered messages.",
             "미도착 메시지는 조치를 마친 뒤 홈 화면의 ‘모두 다시 보내기’로 보내 주세요.",
         ),

@@ -170,8 +170,8 @@ impl Adviser<'_> {
         for record in inbox::records(inbox, &rows)? {
             if is_offered_in_bulk(inbox, &record, settings)? {
                 return Ok(Some(Advice {
-                    english: point_to(En, [Button::SendAllAgain]),
-                    ..Advice::for_staff(Button::SendAllAgain)
+                    english: point_to(En, [Button::SendAllAgainAtHome]),
+                    ..Advice::for_staff(Button::SendAllAgainAtHome)
                 }));
             }
         }

@@ -1,10 +1,11 @@
 //! The home page's advice on messages that were undelivered because of the account, such as for
 //! lack of credit. They do not go by themselves once the account is mended.
 
+pub(super) mod top_up;
+
 use super::Visit;
 use super::problems::Card;
 use crate::model::problem::{Problem, ProblemKind};
-use crate::model::reason::ReasonCode;
 use crate::operations::{Filter, Refusal, Selection};
 use crate::store::inbox::queries::attention;
 use crate::wording::buttons::Button;
@@ -14,16 +15,13 @@ use crate::wording::messages;
 const RESEND_URL: &str = "/resend?problem=UNDELIVERED&account=1";
 
 impl Visit<'_> {
-    /// Adds their cause and "Send all again" to the cards of the account and of the messages.
+    /// Adds their cause and "Send all again" to the card of the undelivered messages.
     pub(super) fn explain_account_failures(
         &self,
         problem: &Problem,
         card: &mut Card,
     ) -> Result<(), Refusal> {
-        // Staff cannot mend other trouble with an account, so its card only refers them on.
-        let is_out_of_credit = problem.kind == ProblemKind::AccountTrouble
-            && problem.reason_code == Some(ReasonCode::NoBalance);
-        if problem.kind != ProblemKind::Undelivered && !is_out_of_credit {
+        if problem.kind != ProblemKind::Undelivered {
             return Ok(());
         }
 
@@ -34,18 +32,11 @@ impl Visit<'_> {
         if failures.count == 0 {
             return Ok(());
         }
-        card.resend = self.resend_url(destination)?;
-        let pointer = self.point_to(card.resend.is_some().then_some(Button::SendAllAgain));
 
-        if is_out_of_credit {
-            card.advice += &pointer;
-
-            // Its link leads to the waiting messages.
-            if self.overview.total.waiting == 0 {
-                card.link = None;
-            }
-            return Ok(());
+        if self.resent_after_top_up()? < failures.count {
+            card.resend = self.resend_url(destination)?;
         }
+        let pointer = self.point_to(card.resend.is_some().then_some(Button::SendAllAgain));
 
         let total = problem.count.unwrap_or(0);
         let why =

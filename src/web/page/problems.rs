@@ -3,9 +3,9 @@
 use serde::Serialize;
 
 use super::Visit;
+use super::account_failures::top_up::{TopUp, is_out_of_credit};
 use super::words::{Words, say};
 use crate::model::problem::{Problem, ProblemKind, Severity};
-use crate::model::reason::ReasonCode;
 use crate::operations::Refusal;
 use crate::store::inbox::problems::outages::Summary;
 use crate::wording::problems::{self, Explanation};
@@ -25,6 +25,8 @@ pub(super) struct Card {
     pub(super) resend: Option<String>,
     /// The address of "Start a trial now".
     pub(super) trial: Option<String>,
+    /// Takes the place of the three addresses above.
+    pub(super) top_up: Option<TopUp>,
 }
 
 impl Visit<'_> {
@@ -55,6 +57,14 @@ impl Visit<'_> {
             if let Some(waiting) = words.wait_for_clock(&all.total) {
                 card.advice = format!("{waiting}. {}", card.advice);
             }
+        }
+
+        if is_out_of_credit(problem) {
+            self.explain_top_up(&problem.subject, &mut card)?;
+            return Ok(Some(card));
+        }
+        if self.is_covered_by_top_up(problem)? {
+            return Ok(None);
         }
 
         self.explain_trial(problem, &mut card);
@@ -94,6 +104,7 @@ impl Words {
             link: link(problem),
             resend: None,
             trial: None,
+            top_up: None,
             since: say!(self, "Since {at}", "{at}부터"),
         }
     }
@@ -104,7 +115,6 @@ fn link(problem: &Problem) -> Option<&'static str> {
     const WAITING: &str = "/list?show=waiting";
 
     match problem.kind {
-        AccountTrouble if problem.reason_code == Some(ReasonCode::NoBalance) => Some(WAITING),
         DestinationDown | Late => Some(WAITING),
         UnknownOutcome => Some("/list?show=ERROR"),
         Held => Some("/list?show=HELD"),

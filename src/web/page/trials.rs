@@ -13,11 +13,14 @@ use crate::base::clock;
 use crate::engine::destination::NextTrial;
 use crate::model::message::DestinationName;
 use crate::model::problem::{Problem, ProblemKind};
-use crate::model::reason::ReasonCode;
 use crate::operations::Refusal;
 use crate::operations::messages::resend::Resent;
 use crate::store::inbox::destinations::trials::{Occasion, TrialRequest};
 use crate::wording::buttons::Button;
+
+pub(super) fn trial_url(destination: &str) -> String {
+    format!("/trial?to={}", url_encode(destination))
+}
 
 impl Visit<'_> {
     /// Adds the next trial and its button to the card of an account's trouble.
@@ -29,21 +32,9 @@ impl Visit<'_> {
             return;
         };
 
-        let when = self.describe_trial(next);
-        let is_out_of_credit = problem.reason_code == Some(ReasonCode::NoBalance);
-        if is_out_of_credit && matches!(next, NextTrial::Awaited(_)) {
-            // Whoever has just paid must not be asked to pay. But the trial may be an automatic one.
-            card.advice = say!(
-                self.words,
-                "{when} If the account has been topped up, there is no need to pay again. If not, it still needs credit.",
-                "{when} 이미 충전했다면 다시 충전하지 않아도 됩니다. 아직 충전 전이라면 충전이 필요합니다."
-            );
-        } else {
-            card.advice += &format!(" {when}");
-        }
-
+        card.advice += &format!(" {}", self.describe_trial(next));
         if matches!(next, NextTrial::OnRequest(_)) {
-            card.trial = Some(format!("/trial?to={}", url_encode(&problem.subject)));
+            card.trial = Some(trial_url(&problem.subject));
             card.advice += &self.point_to([Button::StartTrial]);
         }
     }
@@ -138,11 +129,11 @@ impl Visit<'_> {
         })
     }
 
-    fn next_trial(&self, destination: &str) -> Option<NextTrial> {
+    pub(super) fn next_trial(&self, destination: &str) -> Option<NextTrial> {
         self.operator.running().ok()?.next_trials.of(destination)
     }
 
-    fn describe_trial(&self, next: NextTrial) -> String {
+    pub(super) fn describe_trial(&self, next: NextTrial) -> String {
         let words = self.words;
         let scheduled = |moment: Instant| {
             let wait = moment.saturating_duration_since(clock::mono());
