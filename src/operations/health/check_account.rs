@@ -13,8 +13,8 @@ use crate::operations::Operator;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::text::words;
 use crate::operations::verdicts::Grade;
-use crate::store::inbox::AccountBalance;
 use crate::store::inbox::results::recent_codes::{self, SeenCode};
+use crate::store::inbox::{AccountBalance, AccountFacts};
 
 const CODES_SHOWN: usize = 10;
 
@@ -28,6 +28,18 @@ pub(super) fn is_retry_harmless(status: &DestinationStatus) -> bool {
     !lacks_credit
         && !has_failing_requests(status)
         && status.reason_code != Some(ReasonCode::KindWaits)
+}
+
+/// Whether a report has closed the account, so that the vendor would accept a trial and lose it. True
+/// if the inbox cannot tell.
+pub(super) fn may_have_reported_trouble(
+    operator: &Operator,
+    destination: &DestinationSettings,
+) -> bool {
+    let Ok(reader) = operator.read() else {
+        return true;
+    };
+    AccountFacts::read(&reader, destination).map_or(true, |facts| facts.has_reported_trouble)
 }
 
 /// Retries a closed destination now.

@@ -200,3 +200,26 @@ fn a_check_of_everything_risks_no_message_after_unknown_outcomes() {
         world.count("SENT") + world.count("ERROR") == 30
     });
 }
+
+#[test]
+fn a_plain_check_starts_no_trial_after_any_reported_trouble() {
+    let world = World::with(&format!("{SOLAPI}\nreports = {{ poll = '1s' }}"));
+    let payload = format!("'{SMS}'");
+    let insert = |key| world.insert_with(key, &[("destination", "'sol'"), ("payload", &payload)]);
+    world.faults(&["report=3013"]);
+    let _agent = world.start();
+    insert("lost");
+    wait("the account is closed", || state(&world, "sol") == "CLOSED");
+    let spared = insert("spared");
+    wait("it is queued", || world.status(&spared) == "PENDING");
+
+    world.command(&["check"]).exited_with_one_of(&[0, 1]);
+    // This write follows any trial that the check has asked for.
+    world.exits(0, &["pause", "gateway"]);
+    assert_eq!(world.status(&spared), "PENDING");
+
+    world.command(&["check", "sol"]).exited_with_one_of(&[0, 1]);
+    wait("a named check starts a trial", || {
+        world.status(&spared) == "SENT"
+    });
+}

@@ -75,6 +75,8 @@ pub(crate) struct AccountFacts {
     pub balance: Option<AccountBalance>,
     pub balance_error: Option<String>,
     pub opt_out_error: Option<String>,
+    /// See [`AccountState::is_reported`].
+    pub has_reported_trouble: bool,
 }
 
 impl AccountFacts {
@@ -91,7 +93,10 @@ impl AccountFacts {
         let facts = inbox
             .prepare_cached("SELECT * FROM vendor_account WHERE destination = ?1 AND account = ?2")?
             .query_row([&destination.name, &hash(destination)], |row| {
-                let mut facts = Self::default();
+                let mut facts = Self {
+                    has_reported_trouble: row.get("is_reported")?,
+                    ..Self::default()
+                };
                 if let Some(amount) = row.get::<_, Option<f64>>("balance")?
                     && can.balance
                 {
