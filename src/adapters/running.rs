@@ -107,3 +107,6 @@ pub(crate) fn pass_token(earlier: &dyn Queries, adapter: &dyn Queries) -> bool {
     to.tokens.copy_from(from.tokens);
     true
 }
+
+#[cfg(test)]
+mod tests;

@@ -14,6 +14,7 @@ const BIZPPURIO: &str = "destination = 'biz'
     account = 'shop'
     password = 'file:password'
     from = '0212345678'
+    kakao_channel = 'shop'
     reports = { poll = '1s' }
     rate = ''";
 
@@ -54,18 +55,19 @@ pub fn submit_twice(world: &World, path: &str) {
         .body_mut()
         .read_to_string()
         .expect("HTML");
-    let fields = ["token", "as_of"].map(|name| {
-        (
-            name,
-            between(&html, &format!("name=\"{name}\" value=\""), '"'),
-        )
-    });
+    let mut fields = Vec::new();
+    for name in ["token", "as_of", "lost_fallbacks"] {
+        let start = format!("name=\"{name}\" value=\"");
+        if html.contains(&start) {
+            fields.push((name, between(&html, &start, '"')));
+        }
+    }
 
     for _ in 0..2 {
         let post = client
             .post(format!("http://{host}{path}"))
             .header("Cookie", cookie);
-        post.send_form(fields).expect("done");
+        post.send_form(fields.clone()).expect("done");
     }
 }
 
@@ -80,18 +82,30 @@ pub fn wait_for_reports(world: &World, delivery: &str, count: usize) {
 #[test]
 #[ignore = "a long scenario"]
 fn what_an_empty_balance_has_lost_is_sent_again_once() {
+    lose_and_send_again(r#"'{"text": "Ready"}'"#);
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn an_alimtalk_without_a_report_of_its_fallback_is_sent_again_once() {
+    lose_and_send_again(
+        r#"'{"alimtalk": {"template": "READY", "text": "Ready"}, "text": "Ready"}'"#,
+    );
+}
+
+fn lose_and_send_again(payload: &str) {
     let world = branch();
     world.faults(&["report=9070"]);
     for customer in 0..CUSTOMERS {
         let recipient = format!("'0102000100{customer}'");
-        let columns = [
-            ("recipient", &*recipient),
-            ("payload", r#"'{"text": "Ready"}'"#),
-        ];
+        let columns = [("recipient", &*recipient), ("payload", payload)];
         world.insert_with(&format!("order {customer}"), &columns);
     }
     let agent = world.start();
-    wait_for_reports(&world, "UNDELIVERED", CUSTOMERS);
+    world.hurry("all need attention", || {
+        world.skip(Duration::from_secs(4));
+        world.rows("inbox", "SELECT count(*) FROM v_attention") == CUSTOMERS.to_string()
+    });
 
     world.exits(0, &["erase", "--to", "01020001000", "--yes"]);
     let backup = world.path("backup");

@@ -24,11 +24,17 @@ pub struct State {
     /// The successful logins. The valid token is this number.
     pub logins: u32,
     pub refuses_logins: bool,
+    /// Logins beyond this number are refused.
+    pub logins_max: Option<u32>,
+    /// Requests to a path with this part wait for [`OneTokenVendor::release`].
+    pub hangs_at: Option<&'static str>,
+    /// The polls and lookups that were answered.
+    pub queries: u32,
     /// The requests that had another token.
     pub stale: u32,
     /// The bodies of the accepted messages.
     pub accepted: Vec<String>,
-    /// Whether a message with the word `slow` waits for [`OneTokenVendor::release`].
+    /// Whether a request waits for [`OneTokenVendor::release`], as a message with the word `slow` does.
     pub holds_request: bool,
     /// The messages with the word `unclear`, whose first request gets a server error.
     unclear: HashSet<String>,
@@ -85,28 +91,34 @@ impl OneTokenVendor {
     }
 
     pub fn release(&self) {
+        self.state().hangs_at = None;
         self.state().holds_request = false;
         self.released.notify_all();
     }
 
     fn respond(&self, head: &Head, body: &str) -> Answer {
         let mut state = self.state();
-        if head.path().ends_with("/token") {
-            return state.log_in();
-        }
-
-        if body.contains("slow") {
+        if body.contains("slow")
+            || state
+                .hangs_at
+                .is_some_and(|part| head.path().contains(part))
+        {
             state.holds_request = true;
             state = self
                 .released
                 .wait_while(state, |state| state.holds_request)
                 .unwrap();
         }
+        if head.path().ends_with("/token") {
+            return state.log_in();
+        }
+
         if head.header("Authorization") != Some(&format!("Bearer {}", state.logins)) {
             state.stale += 1;
             return Answer::json(400, r#"{"code": 3002}"#);
         }
 
+        state.queries += u32::from(head.method == "GET" || head.path().starts_with("/v1/result"));
         if head.method == "GET" {
             return Answer::json(404, "{}");
         }
@@ -123,7 +135,7 @@ impl OneTokenVendor {
 
 impl State {
     fn log_in(&mut self) -> Answer {
-        if self.refuses_logins {
+        if self.refuses_logins || self.logins_max == Some(self.logins) {
             return Answer::json(400, r#"{"code": 3007}"#);
         }
 

@@ -1,4 +1,4 @@
-//! A command's login never leaves the agent with a revoked token.
+//! A command's login never leaves the agent with a revoked token, and holds no claimed message.
 
 use crate::one_token_vendor::OneTokenVendor;
 use crate::support::{World, wait};
@@ -120,6 +120,81 @@ fn a_check_spares_a_destination_that_shares_only_the_account() {
 
         world.exits(0, &["check", "idle"]);
         send(&world, "after a check", "SENT");
+        assert_eq!(vendor.state().stale, 0);
+    }
+}
+
+#[test]
+fn messages_wait_unclaimed_for_a_login_and_a_stop_still_reaches_them() {
+    for settings in ADAPTERS {
+        let vendor = OneTokenVendor::start();
+        let world = World::with(&settings(&vendor, "one"));
+        let _agent = world.start();
+        send(&world, "first", "SENT");
+
+        vendor.state().hangs_at = Some("/token");
+        let mut check = world.program(&["check", "one"]).spawn().unwrap();
+        wait("the login hangs", || vendor.state().holds_request);
+        let stopped = send(&world, "stopped", "PENDING");
+        let other = send(&world, "other", "PENDING");
+        world.exits(0, &["cancel", &stopped]);
+        assert_eq!(world.count("SENDING"), 0);
+
+        vendor.release();
+        assert!(check.wait().unwrap().success());
+        wait("sending resumes", || world.status(&other) == "SENT");
+        assert_eq!(world.rows("inbox", "SELECT count(*) FROM attempt"), "2");
+    }
+}
+
+#[test]
+fn a_login_that_waits_for_a_hanging_query_does_not_stop_the_sending() {
+    for (settings, path) in ADAPTERS.into_iter().zip(["/ow-", "/v1/result"]) {
+        let vendor = OneTokenVendor::start();
+        let world = World::with(&settings(&vendor, "one"));
+        let _agent = world.start();
+        let id = send(&world, "unclear", "ERROR");
+        send(&world, "first", "SENT");
+
+        vendor.state().hangs_at = Some(path);
+        wait("a query hangs", || {
+            world.skip(std::time::Duration::from_secs(10));
+            vendor.state().holds_request
+        });
+        let settle = ["settle", &id, "--not-sent", "--note", "asked"];
+        let mut settle = world.program(&settle).spawn().unwrap();
+        for round in 0..3 {
+            // A command that begins later, and need not wait.
+            world.exits(0, &["check", "gateway"]);
+            send(&world, &format!("meanwhile {round}"), "SENT");
+        }
+
+        vendor.release();
+        assert!(settle.wait().unwrap().success());
+        assert_eq!(vendor.state().stale, 0);
+    }
+}
+
+#[test]
+fn a_release_reuses_the_token_of_its_plan_but_looks_up_again() {
+    for is_running in [false, true] {
+        let vendor = OneTokenVendor::start();
+        let world = World::with(&vendor.http("one"));
+        let id = world.insert_with("restored", &[("destination", "'one'")]);
+        crate::http_destination::lookups::recover(&world);
+        world.exits(0, &["pause"]);
+
+        let agent = is_running.then(|| world.start());
+        if agent.is_some() {
+            world.hurry("the agent has looked it up", || vendor.state().queries > 0);
+        }
+        let logins = vendor.state().logins;
+        let queries = vendor.state().queries;
+        vendor.state().logins_max = Some(logins + 1);
+
+        world.exits(0, &["release", "--restored", "--yes"]);
+        assert_eq!(world.status(&id), "PENDING");
+        assert!(vendor.state().queries >= queries + 2);
         assert_eq!(vendor.state().stale, 0);
     }
 }

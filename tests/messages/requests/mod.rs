@@ -2,6 +2,7 @@
 
 mod answers;
 mod at_once;
+mod bulk_stops;
 mod interfaces;
 mod outages;
 mod send_times;

@@ -84,11 +84,6 @@ fn the_alerts_and_the_home_page_lead_to_sending_again() {
         account.contains(RESEND) && !account.contains("Show messages"),
         "{account}"
     );
-    let undelivered = card(&page, "UNDELIVERED");
-    assert!(
-        undelivered.contains(RESEND) && undelivered.contains("balance was too low"),
-        "{undelivered}"
-    );
     assert!(korean(&browser, RESEND).contains("메시지 2건을 다시 보낼까요?"));
 
     world.skip(Duration::from_secs(600));
@@ -171,7 +166,7 @@ fn send_all_again_covers_only_the_week_that_a_problem_lists() {
 }
 
 #[test]
-fn a_copy_that_went_before_the_top_up_is_offered_on_its_own_page() {
+fn a_copy_that_went_before_the_top_up_is_offered_again_but_only_on_the_page() {
     let page = branch();
     let world = &page.world;
     let browser = page.log_in(&[]);
@@ -179,17 +174,22 @@ fn a_copy_that_went_before_the_top_up_is_offered_on_its_own_page() {
     browser.post(RESEND, "as_of=1000000");
     pass_time_until(world, "UNDELIVERED", 2);
 
-    let undelivered = card(&page, "UNDELIVERED");
-    assert!(
-        undelivered.contains("balance was too low. Open the message"),
-        "{undelivered}"
-    );
-    assert!(!undelivered.contains("Send all again"), "{undelivered}");
+    world.faults(&[PHONE_IS_OFF]);
+    world.exits(0, &["resend", "--undelivered"]);
+    world.exits(0, &["resend", "--undelivered", "--trouble"]);
+    assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox"), "2");
 
-    let copy = world.rows("inbox", "SELECT message_id FROM inbox WHERE role = 'COPY'");
+    assert!(card(&page, "ACCOUNT_TROUBLE").contains(RESEND));
+    browser.post(RESEND, "as_of=1000000");
+    pass_time_until(world, "DELIVERED", 1);
+
+    // A copy that has failed for another cause would fail again.
+    fail(world, &["0400"]);
+    browser.post("/resend?problem=UNDELIVERED", "as_of=1000000");
+    pass_time_until(world, "UNDELIVERED", 4);
     assert!(
         browser
-            .get(&format!("/message?id={copy}"))
-            .contains(">Send again<")
+            .get("/resend?problem=UNDELIVERED&lang=en")
+            .contains("Nothing more")
     );
 }

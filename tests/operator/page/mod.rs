@@ -18,6 +18,8 @@ mod nginx;
 mod proxy;
 mod reminders;
 mod seen;
+mod send_again;
+mod timely_advice;
 mod top_up;
 mod typed_breaks;
 mod warnings;

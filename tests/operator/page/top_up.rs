@@ -6,7 +6,7 @@ use super::Page;
 use super::balance::{RESEND, card, count, fail};
 use super::korean_alerts::{TEXT, alert, branch, edit_settings, queue};
 use crate::named_buttons;
-use crate::support::{World, wait};
+use crate::support::{World, side_by_side, wait};
 
 const TRIAL: &str = "/trial?to=biz";
 
@@ -83,6 +83,7 @@ fn an_automatic_trial_does_not_hide_that_credit_is_needed() {
 fn the_card_starts_a_trial_except_for_a_read_only_login() {
     let page = out_of_credit();
     let world = &page.world;
+    world.exits(0, &["handled", "--undelivered"]);
     world.faults(&[]);
     queue(world, "new", "0002", TEXT);
 
@@ -152,4 +153,50 @@ fn send_all_again_says_if_it_has_started_no_trial() {
 
     assert!(result.contains("No trial was started"), "{result}");
     assert_eq!(trials(world), "1");
+}
+
+#[test]
+fn an_empty_balance_has_one_card_with_one_button() {
+    let page = out_of_credit();
+    queue(&page.world, "new", "0002", TEXT);
+    wait("it waits", || page.world.count("PENDING") == 1);
+
+    for language in ["en", "ko"] {
+        let home = page.log_in(&[]).get(&format!("/?lang={language}"));
+        let (_, cards) = home.split_once(r#"id="needs""#).unwrap();
+        let (cards, _) = cards.split_once("</section>").unwrap();
+        let occurrences = |part| cards.matches(part).count();
+
+        assert_eq!(
+            [r#"class="cause"#, r#"class="button"#, "button main"].map(occurrences),
+            [1; 3]
+        );
+        assert_eq!(occurrences(". ") + occurrences(".</p>"), 2, "{cards}");
+        assert_eq!(
+            ["list?problem=UNDELIVERED", "list?show=waiting"].map(occurrences),
+            [1; 2]
+        );
+        assert_eq!(["home page", "홈 화면"].map(occurrences), [0; 2]);
+    }
+}
+
+#[test]
+fn a_phone_that_is_off_delays_a_top_up_by_only_a_minute() {
+    // After ten idle minutes, a trial is due, and the first copy becomes that trial.
+    let cases = [("report=4401", 0), ("report=no", 0), ("report=4401", 600)];
+    side_by_side(cases, |(fault, idle_seconds)| {
+        let page = out_of_credit();
+        let world = &page.world;
+        world.skip(Duration::from_secs(idle_seconds));
+        world.faults(&[fault]);
+
+        let browser = page.log_in(&[]);
+        browser.get(RESEND);
+        browser.post(RESEND, "as_of=1000000");
+        wait("the trial has gone", || world.count("SENT") == 5);
+
+        world.faults(&[]);
+        world.skip(Duration::from_secs(60));
+        wait("the others arrive", || count(world, "DELIVERED") == 3);
+    });
 }

@@ -26,7 +26,7 @@ pub(super) fn with_lookup(receiver: &Receiver, keys: &str, path: &str, rule: &st
 }
 
 /// Restores a backup in which the messages were waiting. Returns what `adopt` says.
-pub(super) fn recover(world: &World) -> String {
+pub(crate) fn recover(world: &World) -> String {
     let backup = world.path("backup").display().to_string();
     world.exits(0, &["backup", &backup]);
     world.lose_disk();

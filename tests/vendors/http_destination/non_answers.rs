@@ -26,8 +26,12 @@ fn release_but_decline(world: &World, key: &str) -> String {
     release_on_terminal(world, key, "n")
 }
 
-/// Runs `release` on a terminal, and gives this answer to any question.
 fn release_on_terminal(world: &World, key: &str, answer: &str) -> String {
+    on_terminal(world, &["release", key], answer)
+}
+
+/// Runs a command on a terminal, and gives this answer to any question.
+pub(crate) fn on_terminal(world: &World, arguments: &[&str], answer: &str) -> String {
     let keyboard = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
     grantpt(&keyboard).unwrap();
     unlockpt(&keyboard).unwrap();
@@ -36,7 +40,7 @@ fn release_on_terminal(world: &World, key: &str, answer: &str) -> String {
     let mut keyboard = File::from(keyboard);
     writeln!(keyboard, "{answer}").unwrap();
 
-    let output = world.program(&["release", key]).stdin(terminal).output();
+    let output = world.program(arguments).stdin(terminal).output();
     String::from_utf8(output.unwrap().stderr).unwrap()
 }
 

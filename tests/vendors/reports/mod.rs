@@ -4,6 +4,7 @@
 mod account;
 mod failover;
 mod lookups;
+mod lost_fallback;
 mod matching;
 mod opt_outs;
 mod regions;

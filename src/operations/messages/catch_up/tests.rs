@@ -7,8 +7,9 @@ use rusqlite::Connection;
 use crate::base::clock::simulated;
 use crate::engine::relay::Relay;
 use crate::engine::tests::turn;
+use crate::model::lifecycle::Status;
 use crate::operations::messages::tests::{Desk, RESTORED, at_desk, every, named};
-use crate::operations::{Action, Reschedule};
+use crate::operations::{Action, Filter, Reschedule};
 use crate::recovery::adopt::Adopt;
 use crate::store::outbox::Source;
 use crate::store::tests::{add_row, run};
@@ -128,4 +129,35 @@ fn a_filter_never_reports_success_for_a_backlog_that_it_may_not_have_seen_whole(
         simulated::on_wait(|| panic!("the command must not wait"));
         assert_eq!(desk.ask(every(Action::Hold)).in_outboxes, 501);
     });
+}
+
+#[test]
+fn a_filter_and_its_as_of_apply_to_the_rows_that_it_has_waited_for() {
+    for (action, states, as_of) in [
+        (Action::Hold, vec![], None),
+        (Action::Cancel, vec![Status::Pending], None),
+        (Action::Cancel, vec![], Some(0)),
+    ] {
+        at_desk("", |desk| {
+            let outbox = desk.server.outbox();
+            add_row(&outbox, "queued", "");
+            run(
+                &outbox,
+                "INSERT INTO outbox (dedup_key, message_id, kind, recipient, payload, destination) VALUES ('parked', 'parked', 'K', '1', '{}', 'gone')",
+            );
+            serve_once(desk, &desk.server.own_source());
+
+            let mut change = every(action);
+            change.all = Some(Filter {
+                states,
+                as_of,
+                ..Filter::default()
+            });
+            let done = desk.ask(change);
+
+            assert_eq!((done.changed, done.left, done.in_outboxes), (1, 0, 0));
+            assert_eq!(desk.all("PARKED"), "parked");
+            assert!(as_of.is_none() || done.as_of == as_of);
+        });
+    }
 }

@@ -1,0 +1,67 @@
+//! A bulk hold or cancellation beside a followed file that the application has locked.
+
+use std::process::{Child, Stdio};
+
+use rusqlite::Connection;
+
+use crate::support::{Agent, World, wait};
+
+/// A paused agent with one queued message, and the application's connection to a file without WAL.
+fn paused() -> (World, Agent, Connection) {
+    let world = World::new();
+    let path = world.path("shop.db");
+    let application = Connection::open(&path).unwrap();
+    application
+        .execute_batch(include_str!("../../../schema.follow.sql"))
+        .unwrap();
+    world.exits(
+        0,
+        &["source", "add", "shop", path.to_str().unwrap(), "--follow"],
+    );
+
+    let agent = world.start();
+    world.exits(0, &["pause"]);
+    world.insert("queued");
+    wait("it is queued", || world.count("PENDING") == 1);
+    (world, agent, application)
+}
+
+/// Inserts a row to stop, one that will be skipped, and one that will be parked, without a commit.
+fn lock(application: &Connection) {
+    let sql = "BEGIN EXCLUSIVE;
+        INSERT INTO onceward_log (dedup_key, kind, recipient, payload, destination) VALUES
+          ('new', 'K', '01000000002', '{}', NULL), ('skipped', 'K', '01000000003', '{}', NULL), ('parked', 'K', '01000000004', '{}', 'gone')";
+    application.execute_batch(sql).unwrap();
+}
+
+fn launch(world: &World, line: &str) -> Child {
+    let mut command = world.program(&Vec::from_iter(line.split(' ')));
+    command.stdout(Stdio::piped()).spawn().unwrap()
+}
+
+#[test]
+fn a_filter_stops_its_matches_before_the_wait_and_again_after_it() {
+    for (line, status) in [
+        ("hold --all --kind K", "HELD"),
+        ("cancel --all --state PENDING --yes", "CANCELLED"),
+    ] {
+        let (world, _agent, application) = paused();
+        world.exits(0, &["suppress", "add", "01000000003"]);
+
+        lock(&application);
+        let command = launch(&world, line);
+        wait("the queued one is stopped", || world.count(status) == 1);
+        application.execute_batch("COMMIT").unwrap();
+
+        let output = command.wait_with_output().unwrap();
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert!(
+            output.status.success() && said.starts_with("2 messages are"),
+            "{said}"
+        );
+        assert_eq!(
+            [status, "SKIPPED", "PARKED"].map(|one| world.count(one)),
+            [2, 1, 1]
+        );
+    }
+}

@@ -1,0 +1,155 @@
+//! An Alimtalk that is lost to an empty balance, together with its fallback text.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::{SOLAPI, WEBHOOK, post, report, result, send, world};
+use crate::http_destination::non_answers::on_terminal;
+use crate::support::{World, wait};
+
+const ALIMTALK: &str = r#"{"alimtalk": {"template": "READY", "text": "Ready"}, "text": "Ready"}"#;
+
+fn fail_on_kakao(world: &World, id: &str, code: u16) {
+    post(
+        world,
+        &json!({"MSGID": id, "REFKEY": id, "MEDIA": "KAT", "RESULT": code}),
+    );
+}
+
+fn attention(world: &World) -> String {
+    world.rows(
+        "inbox",
+        "SELECT dedup_key FROM v_attention WHERE problem = 'UNDELIVERED' ORDER BY 1",
+    )
+}
+
+fn copies(world: &World) -> String {
+    world.rows(
+        "inbox",
+        "SELECT parent FROM inbox WHERE role = 'COPY' ORDER BY 1",
+    )
+}
+
+#[test]
+fn it_needs_attention_at_once_until_its_fallback_is_reported() {
+    let world = world(WEBHOOK);
+    // The view of an earlier release knows nothing of such messages.
+    let earlier = "DROP VIEW troubled_message; CREATE VIEW troubled_message AS SELECT 0 AS id, '' AS problem, 0 AS updated_at_ms";
+    world.open("inbox").execute_batch(earlier).unwrap();
+    let agent = world.start();
+    let ids = ["a", "b", "kakao"].map(|key| send(&world, key, ALIMTALK));
+    wait("the outbox is told", || world.told(&ids[2]) == "SENT");
+    let for_programs = || {
+        [
+            world.rows("inbox", "SELECT * FROM event"),
+            world.rows("outbox", "SELECT * FROM outbox"),
+        ]
+    };
+    let before = for_programs();
+
+    for (id, code) in ids.iter().zip([9070, 9071, 7436]) {
+        fail_on_kakao(&world, id, code);
+    }
+    assert_eq!(attention(&world), "a\nb");
+    assert!(
+        world
+            .exits(0, &["queue", "--trouble", "--undelivered"])
+            .contains(&ids[0])
+    );
+    assert!(
+        world
+            .command(&["show", "a"])
+            .unwrapped()
+            .contains("on a terminal")
+    );
+    world.hurry("the alert names the way", || {
+        agent.log().contains("on a terminal, without --yes")
+    });
+    assert_eq!(result(&world, &ids[0]), "SENT");
+    assert_eq!(for_programs(), before);
+
+    report(&world, &ids[0], 4100);
+    report(&world, &ids[1], 4999); // unlisted, so the fallback may have arrived
+    assert_eq!(attention(&world), "");
+    on_terminal(&world, &["resend", "a", "b", "kakao"], "y");
+    assert_eq!(copies(&world), "");
+}
+
+#[test]
+fn only_a_persons_answer_resends_it_and_that_waives_nothing_else() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let ids = ["a", "b", "cancelled", "handled"].map(|key| send(&world, key, ALIMTALK));
+    world.exits(0, &["pause"]);
+    for id in &ids {
+        fail_on_kakao(&world, id, 9070);
+    }
+    world.exits(1, &["cancel", "cancelled"]);
+    world.exits(0, &["handled", "handled"]);
+
+    for (code, selection) in [(1, "a"), (0, "--undelivered")] {
+        assert!(
+            world
+                .exits(code, &["resend", selection])
+                .contains("on a terminal")
+        );
+        on_terminal(&world, &["resend", selection, "--yes"], "y");
+        on_terminal(&world, &["resend", selection], "n");
+    }
+    on_terminal(&world, &["resend", "cancelled"], "y");
+    assert_eq!(copies(&world), "");
+
+    let asked = on_terminal(&world, &["resend", "--undelivered"], "y");
+    assert!(
+        asked.contains("For 2 messages") && asked.contains("infers"),
+        "{asked}"
+    );
+    assert_eq!(copies(&world), "a\nb");
+    report(&world, &ids[0], 4100);
+    assert_eq!(world.count("CANCELLED"), 1);
+
+    world.skip(Duration::from_secs(86_400));
+    world.hurry("a day has passed", || {
+        result(&world, &ids[3]) == "SENT UNDELIVERED"
+    });
+    world.exits(1, &["resend", "handled", "--yes"]);
+    on_terminal(&world, &["resend", "handled"], "y");
+    assert_eq!(copies(&world), "a\nb\nhandled");
+}
+
+#[test]
+fn solapi_loses_it_in_the_same_way() {
+    let world = World::with(&format!(
+        "{SOLAPI}\nkakao_channel = 'shop'\nreports = {{ poll = '1s' }}"
+    ));
+    world.faults(&["report=9070"]);
+    let id = world.insert_with(
+        "a",
+        &[
+            ("destination", "'sol'"),
+            ("payload", &format!("'{ALIMTALK}'")),
+        ],
+    );
+    let _agent = world.start();
+
+    world.hurry("it needs attention", || attention(&world) == "a");
+    assert_eq!(result(&world, &id), "SENT");
+    on_terminal(&world, &["resend", "a"], "y");
+    assert_eq!(copies(&world), "a");
+}
+
+#[test]
+fn a_delivered_fallback_needs_no_corrected_number() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let id = send(&world, "a", ALIMTALK);
+    fail_on_kakao(&world, &id, 7308);
+    report(&world, &id, 4100);
+
+    let shown = world.command(&["show", "a"]).unwrapped();
+    assert!(
+        shown.contains("It was delivered") && !shown.contains("To correct it"),
+        "{shown}"
+    );
+}
