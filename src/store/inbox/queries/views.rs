@@ -17,7 +17,7 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::wait::WaitReason;
 use crate::store::db::{self, Lossy};
-use crate::store::inbox::{Turn, formats};
+use crate::store::inbox::formats;
 
 /// The limit of a problem's count. Larger counts would make the list of problems as slow as the
 /// backlog is long.
@@ -37,20 +37,19 @@ fn select_of(view: &str) -> &'static str {
 /// same tables as before, so they need no format version, which would prevent a downgrade.
 const REVISED: [&str; 2] = ["troubled_message", "v_trouble"];
 
-impl Turn<'_> {
-    /// Replaces the stored views that an earlier release has created with another text.
-    pub(crate) fn revise_views(&self) -> rusqlite::Result<()> {
-        for view in REVISED {
-            let create = format!("CREATE VIEW {view} AS{}", select_of(view));
-            let is_current = self
-                .prepare("SELECT 1 FROM sqlite_schema WHERE sql = ?1")?
-                .exists([&create])?;
-            if !is_current {
-                self.execute_batch(&format!("DROP VIEW IF EXISTS {view}; {create}"))?;
-            }
+/// Replaces the stored views that an earlier release has created with another text. Call this in a
+/// transaction.
+pub(crate) fn revise(inbox: &Connection) -> rusqlite::Result<()> {
+    for view in REVISED {
+        let create = format!("CREATE VIEW {view} AS{}", select_of(view));
+        let is_current = inbox
+            .prepare("SELECT 1 FROM sqlite_schema WHERE sql = ?1")?
+            .exists([&create])?;
+        if !is_current {
+            inbox.execute_batch(&format!("DROP VIEW IF EXISTS {view}; {create}"))?;
         }
-        Ok(())
     }
+    Ok(())
 }
 
 /// The columns that a message's reason to wait depends on. The message need not be in the inbox, or
