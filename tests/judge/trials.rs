@@ -43,7 +43,7 @@ fn trials(world: &World) -> String {
 
 #[test]
 #[ignore = "a long scenario"]
-fn an_impatient_clerk_loses_one_message_and_repeats_none() {
+fn an_impatient_clerk_loses_only_trials_and_repeats_none() {
     let world = branch();
     world.faults(&["report=9070"]);
     let agent = world.start();
@@ -73,7 +73,12 @@ fn an_impatient_clerk_loses_one_message_and_repeats_none() {
         &settings.replace("destination = 'biz'", &fallback),
     );
     world.exits(0, &["reload"]);
+    world.hurry("it has moved", || world.status(&spared) == "SENT");
+
+    // The next automatic trial comes a minute after the clerk's. It loses a copy, which is offered again.
     world.skip(Duration::from_secs(61));
+    send_all_again(&world);
+    wait_for_failures(&world, 6);
     send_all_again(&world);
     assert_eq!(trials(&world), "1");
 

@@ -48,7 +48,10 @@ impl Planner<'_> {
 
             for request in std::mem::take(&mut plan.destinations[at].trials.requests) {
                 if request.occasion == Occasion::ResendWhileDue {
-                    plan.destinations[at].account.reset_backoff(self.mono);
+                    // During a failover, nothing waits, and earlier trials would only cost messages.
+                    if !failover.relieves(at, self, plan)? {
+                        plan.destinations[at].account.reset_backoff(self.mono);
+                    }
                     continue;
                 }
 

@@ -94,7 +94,7 @@ fn fail_probe(at: usize, kind: NotSentKind, reason: &str) {
 fn staff_get_one_trial_a_minute() {
     let rig = out_of_credit();
     insert(&rig, "a", "STAYS");
-    let next = insert(&rig, "b", "STAYS");
+    insert(&rig, "b", "STAYS");
     assert!(ask(&rig, Resend));
     rig.finish(rig.claim(), accepted(None));
     fail(&rig, "a", NO_CREDIT);
@@ -102,8 +102,15 @@ fn staff_get_one_trial_a_minute() {
     rig.skip(MINUTE - Duration::from_secs(1));
     assert!(!ask(&rig, Confirmed) && !ask(&rig, Resend));
 
-    rig.skip(Duration::from_secs(1));
     assert!(rig.jobs().is_empty(), "a refused request is not kept");
+
+    // Their trial has set the wait back to a minute.
+    rig.skip(Duration::from_secs(1));
+    rig.finish(rig.claim(), accepted(None));
+    fail(&rig, "b", NO_CREDIT);
+
+    let next = insert(&rig, "c", "STAYS");
+    assert!(rig.jobs().is_empty());
     assert!(ask(&rig, Confirmed));
     assert_eq!(rig.state(next), "d SENDING");
 }
