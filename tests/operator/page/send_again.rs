@@ -44,7 +44,7 @@ fn an_alimtalk_goes_again_only_after_the_question_about_its_fallback() {
     assert!(
         browser
             .get("/list?problem=UNDELIVERED&account=1&to=biz")
-            .contains(&id)
+            .contains("010****01")
     );
     assert!(
         !browser

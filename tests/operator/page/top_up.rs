@@ -163,15 +163,13 @@ fn an_empty_balance_has_one_card_with_one_button() {
 
     for language in ["en", "ko"] {
         let home = page.log_in(&[]).get(&format!("/?lang={language}"));
-        let (_, cards) = home.split_once(r#"id="needs""#).unwrap();
-        let (cards, _) = cards.split_once("</section>").unwrap();
-        let occurrences = |part| cards.matches(part).count();
+        assert!(!home.contains(r#"data-problem="UNDELIVERED""#));
+        let (_, rest) = home.split_once("ACCOUNT_TROUBLE").unwrap();
+        let (account, _) = rest.split_once("</ul>").unwrap();
+        let occurrences = |part| account.matches(part).count();
 
-        assert_eq!(
-            [r#"class="cause"#, r#"class="button"#, "button main"].map(occurrences),
-            [1; 3]
-        );
-        assert_eq!(occurrences(". ") + occurrences(".</p>"), 2, "{cards}");
+        assert_eq!([r#"class="button"#, "button main"].map(occurrences), [1; 2]);
+        assert_eq!(occurrences(". ") + occurrences(".</p>"), 2, "{account}");
         assert_eq!(
             ["list?problem=UNDELIVERED", "list?show=waiting"].map(occurrences),
             [1; 2]
