@@ -198,3 +198,27 @@ fn a_release_reuses_the_token_of_its_plan_but_looks_up_again() {
         assert_eq!(vendor.state().stale, 0);
     }
 }
+
+#[test]
+fn a_plans_token_serves_one_release_and_only_while_it_is_recent() {
+    let vendor = OneTokenVendor::start();
+    let world = World::with(&vendor.http("one"));
+    for key in ["a", "b"] {
+        world.insert_with(key, &[("destination", "'one'")]);
+    }
+    crate::http_destination::lookups::recover(&world);
+    world.exits(0, &["pause"]);
+    let _agent = world.start();
+    world.hurry("the agent has logged in", || vendor.state().queries > 0);
+
+    world.exits(0, &["release", "a", "--dry-run"]);
+    vendor.state().refuses_logins = true;
+    world.exits(0, &["release", "a", "--yes"]);
+    world.exits(1, &["release", "b", "--yes"]);
+
+    vendor.state().refuses_logins = false;
+    world.exits(0, &["release", "b", "--dry-run"]);
+    vendor.state().refuses_logins = true;
+    world.skip(std::time::Duration::from_secs(120));
+    world.exits(1, &["release", "b", "--yes"]);
+}
