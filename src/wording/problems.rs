@@ -7,7 +7,7 @@ use crate::base::clock;
 use crate::base::text::language::{Language, say};
 use crate::model::condition::Scope;
 use crate::model::problem::{Problem, ProblemKind, Severity};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Reason, ReasonCode};
 
 pub(crate) struct Explanation {
     /// What has happened, without a full stop.
@@ -497,6 +497,10 @@ fn cause(language: Language, problem: &Problem) -> String {
         None | Some(ReasonCode::Other | ReasonCode::RowsMissed | ReasonCode::RowChanged) => {
             String::new()
         }
+        Some(code @ ReasonCode::AccessDenied) => {
+            let detail = &problem.detail;
+            format!("{}. ", reasons::explain(language, Reason { code, detail }))
+        }
         Some(code) => format!("{}. ", reasons::explain_code(language, code)),
     }
 }
@@ -563,6 +567,7 @@ mod tests {
             fallback: Some("1".into()),
             difference_minutes: Some(540),
             expires_ms: Some(0),
+            korean_steps: None,
         }
     }
 

@@ -245,7 +245,9 @@ impl Check {
         // A retry can cost a message, so a full check, which monitoring may run every minute,
         // starts only a harmless one.
         let status = obstacles.of(&destination.name);
-        if self.destination.is_some() || check_account::is_retry_harmless(&status) {
+        let is_harmless = check_account::is_retry_harmless(&status)
+            && !check_account::may_have_reported_trouble(operator, destination);
+        if self.destination.is_some() || is_harmless {
             check_account::try_now(operator, &status);
         }
 

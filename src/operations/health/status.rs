@@ -93,6 +93,21 @@ pub struct Overview {
 const UNUSED_SHOWN: usize = 20;
 
 impl Overview {
+    /// The names of the sources that are not being read.
+    pub(crate) fn unusable_sources(&self) -> Vec<&str> {
+        let failing = self.sources.iter().filter(|source| !source.is_ok());
+        let mut names = Vec::from_iter(failing.map(|source| source.name.as_str()));
+
+        // A source that a rebuilt inbox has forgotten is only among the problems.
+        for problem in &self.problems {
+            let name = problem.subject.as_str();
+            if problem.kind == ProblemKind::SourceUnusable && !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        names
+    }
+
     /// Whether it comes from a running agent of release 0.5.0 or earlier.
     pub(crate) fn is_from_earlier_release(&self) -> bool {
         self.brief.is_empty()

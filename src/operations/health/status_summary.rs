@@ -68,20 +68,7 @@ fn sending_state(overview: &Overview) -> String {
     } else {
         "Ready"
     };
-    let mut unusable: Vec<String> = overview
-        .sources
-        .iter()
-        .filter(|source| !source.is_ok())
-        .map(|source| words::outbox(&source.name))
-        .collect();
-
-    // A source that a rebuilt inbox has forgotten is only among the problems.
-    for problem in &overview.problems {
-        let name = words::outbox(&problem.subject);
-        if problem.kind == ProblemKind::SourceUnusable && !unusable.contains(&name) {
-            unusable.push(name);
-        }
-    }
+    let unusable = Vec::from_iter(overview.unusable_sources().into_iter().map(words::outbox));
     let may_lack_data = overview.problems.iter().any(|problem| {
         problem.kind == ProblemKind::OffsiteFailing && problem.severity == Severity::Critical
     });

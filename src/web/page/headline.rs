@@ -92,7 +92,6 @@ impl Visit<'_> {
     /// A heading that says whether the messages were sent.
     pub(super) fn headline(&self, page: &Page) -> Result<String, Refusal> {
         let words = &self.words;
-        let page = &self.with_inferred_losses(page.clone())?;
         let went = count(page, |one| {
             one.status == Status::Sent && !one.is_undelivered()
         });

@@ -110,12 +110,7 @@ impl Visit<'_> {
                 Some(DestinationCondition::Closed | DestinationCondition::Paused)
             )
         });
-        let broken = all.sources.iter().filter(|source| !source.is_ok());
-        let names: Vec<&str> = shut
-            .clone()
-            .map(|one| one.name.as_str())
-            .chain(broken.clone().map(|source| source.name.as_str()))
-            .collect();
+        let names = Vec::from_iter(shut.clone().map(|one| one.name.as_str()));
         let paused = shut.filter(|one| one.condition() == Some(DestinationCondition::Paused));
 
         let mut cards = Vec::new();
@@ -155,7 +150,7 @@ impl Visit<'_> {
             problems => cards,
             unused => Vec::from_iter(all.unused_input.iter().map(|input| words.unused_row(input))),
             causes => Serde(self.causes()?),
-            broken => broken.count() > 0,
+            broken => all.unusable_sources().join(", "),
             to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
             has_warnings => all.problems.iter().any(is_other_warning),
         };

@@ -65,6 +65,7 @@ impl Visit<'_> {
                 limit: PAGE_SIZE,
             })?
         };
+        let page = self.with_inferred_losses(page)?;
         let is_partial = customers.as_ref().is_some_and(|found| found.is_partial);
         let is_shared = is_number && page.recipients > 1;
 

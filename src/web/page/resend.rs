@@ -118,7 +118,11 @@ impl Visit<'_> {
             let were_due = self.due_trials();
             let resent = self.run(&self.resend_all(as_of)?)?;
             let trials = self.start_trials_for(&resent, &were_due);
-            let values = context! { trials, is_done => true, ..self.resend_facts(&resent) };
+            let mut fallbacks = self.operator.settings.fallbacks.iter();
+            let has_fallback =
+                fallbacks.any(|one| resent.destinations.contains_key(&one.route.destination));
+            let values =
+                context! { trials, has_fallback, is_done => true, ..self.resend_facts(&resent) };
             return Ok(self.render("resend.html", values));
         }
 

@@ -271,7 +271,7 @@ fn a_list_that_may_miss_something_says_so_and_nobody_waits_long_for_it() {
     let browser = page.log_in(&[]);
     let begun = std::time::Instant::now();
     for (path, said) in [
-        ("/?lang=en", "Ready, except shop."),
+        ("/?lang=en", "Messages from shop are not being sent."),
         ("/?lang=en", "No other messages are waiting."),
         ("/list?lang=en&q=010-1234-5678", "No message found here."),
         (
@@ -323,7 +323,7 @@ fn the_first_line_says_that_an_outbox_in_a_file_cannot_be_used() {
     assert!(
         page.log_in(&[])
             .get("/?lang=en")
-            .contains("Ready, except shop.")
+            .contains("Messages from shop are not being sent.")
     );
 }
 

@@ -120,7 +120,7 @@ fn the_bad_morning_needs_only_the_alerts_and_the_page() {
         ("결과 미확인 1건", &["다시 보내지 않습니다", "‘답변 기록’"]),
         (
             "확인 대기 1건",
-            &["고친 메시지가 들어왔습니다", "‘원본과 비교’"],
+            &["번호나 내용이 다릅니다", "‘원본과 비교’"],
         ),
         ("발송 보류 1건", &["‘grade’ 템플릿", ADMINISTRATOR]),
         ("‘shipped’ 자동 작업이 실패했습니다", &[ADMINISTRATOR]),
@@ -294,7 +294,7 @@ fn a_refused_address_and_a_wrong_password_are_named() {
     world.write("works", "");
     world.faults(&["code=3010"]);
     queue(world, "A", "0001", TEXT);
-    alert(world, "인증에 실패");
+    alert(world, "공인 아이피");
 
     world.faults(&["code=3007"]);
     world.hurry("the module password is named", || {

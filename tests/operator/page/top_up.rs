@@ -44,6 +44,7 @@ fn send_all_again_starts_a_trial_and_the_card_stops_asking_for_money() {
     world.faults(&["report=no"]);
     let result = browser.post(RESEND, "as_of=1000000").body;
     assert!(result.contains("A trial was started"), "{result}");
+    assert!(!result.contains("second vendor"), "{result}");
     wait("one copy has gone", || world.count("SENT") == 5);
 
     let account = card(&page, "ACCOUNT_TROUBLE");
