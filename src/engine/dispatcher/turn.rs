@@ -11,8 +11,8 @@ use super::{Dispatcher, Event, FinishedRequest, Job, housekeeping, pause_gate, r
 use crate::base::clock;
 use crate::engine::destination::{Destination, Permit};
 use crate::model::message::Sending;
+use crate::store::db::migrate::INBOX;
 use crate::store::db::{self, DbError};
-use crate::store::inbox::queries::views;
 use crate::store::inbox::queue::limits::{Limiter, Reading};
 use crate::store::inbox::{self, Turn};
 
@@ -143,7 +143,7 @@ impl Dispatcher {
         };
         if has_new_settings {
             planner.restore_accounts(plan)?;
-            planner.attempt("update the views", |turn| views::revise(turn))?;
+            planner.attempt("update the views", |turn| INBOX.revise_views(turn))?;
         }
 
         // 2. Apply what has arrived, beginning with what a failed commit has left.

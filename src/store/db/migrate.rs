@@ -10,6 +10,8 @@
 //! - **A SQLite file is migrated in one transaction,** so a crash leaves it at its former version.
 //! - **A file of an unknown version is refused before anything is written to it.**
 
+pub(crate) mod views;
+
 use std::path::Path;
 
 use onceward_client::TableName;
@@ -25,6 +27,7 @@ use crate::model::mark::{self, Digest};
 pub(crate) const INBOX: Store = Store {
     meta_table: "meta",
     unmarked_version: None,
+    revised_views: &["troubled_message", "v_trouble"],
     migrations: Migrations(&[
         include_str!("migrations/inbox/0002_doubt.sql"),
         include_str!("migrations/inbox/0003_opt_outs.sql"),
@@ -63,6 +66,7 @@ pub(crate) const OUTBOX: Store = Store {
     // A framework may recreate the tables from a schema dump, without the row that holds the
     // version. Release 0.1.0 accepts such files.
     unmarked_version: Some(1),
+    revised_views: &[],
     migrations: Migrations(&[
         include_str!("migrations/outbox/0002_conflict_index.sql"),
         SUPPRESS_LOG,
@@ -130,6 +134,8 @@ pub(crate) struct Store {
     meta_table: &'static str,
     /// The version of a file that stores none. If `None`, such a file is refused.
     unmarked_version: Option<u32>,
+    /// The views whose text has changed since the last migration. See `migrate/views.rs`.
+    revised_views: &'static [&'static str],
     pub(crate) migrations: Migrations,
 }
 
@@ -277,6 +283,7 @@ impl Store {
         let version = self.version(&tx)?;
         let has_opt_outs = self.has_opt_outs(&tx)?;
         tx.execute_batch(&self.statements(version, has_opt_outs))?;
+        self.revise_views(&tx)?;
 
         kill::point("migrate-before-commit").map_err(|_| super::simulated_disk_full())?;
         tx.commit()?;

@@ -170,22 +170,8 @@ impl Inbox {
             wal_in_doubt,
             ..Self::new(path, connection)?
         };
-        if INBOX.migrate(&mut inbox.connection, path)? < INBOX.migrations.latest() {
-            inbox
-                .revise_views()
-                .map_err(|error| DbError::new(path, error))?;
-        }
+        INBOX.migrate(&mut inbox.connection, path)?;
         Ok(inbox)
-    }
-
-    /// Completes a migration. Any other file must open without a write, as on a full disk, so the
-    /// dispatcher's first turn revises its views.
-    fn revise_views(&mut self) -> rusqlite::Result<()> {
-        let transaction = self
-            .connection
-            .transaction_with_behavior(rusqlite::TransactionBehavior::Immediate)?;
-        queries::views::revise(&transaction)?;
-        transaction.commit()
     }
 
     /// Reads the last turn from `connection`. Call this after the WAL is rewritten, because that

@@ -16,6 +16,7 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::wait::WaitReason;
+use crate::store::db::migrate::views::select_of;
 use crate::store::db::{self, Lossy};
 use crate::store::inbox::formats;
 
@@ -24,33 +25,6 @@ use crate::store::inbox::formats;
 pub(crate) const COUNT_MAX: u32 = 10_000;
 
 static TROUBLED_MESSAGE: LazyLock<&str> = LazyLock::new(|| select_of("troubled_message"));
-
-/// The SELECT statement of a view, cut out of `schema.sql`.
-fn select_of(view: &str) -> &'static str {
-    let (_, rest) = db::schema("inbox")
-        .split_once(&format!("CREATE VIEW {view} AS"))
-        .expect("schema.sql has the view");
-    rest.split_once(";\n").map_or(rest, |(select, _)| select)
-}
-
-/// The views whose text has changed since the last migration. They have the same columns and read the
-/// same tables as before, so they need no format version, which would prevent a downgrade.
-const REVISED: [&str; 2] = ["troubled_message", "v_trouble"];
-
-/// Replaces the stored views that an earlier release has created with another text. Call this in a
-/// transaction.
-pub(crate) fn revise(inbox: &Connection) -> rusqlite::Result<()> {
-    for view in REVISED {
-        let create = format!("CREATE VIEW {view} AS{}", select_of(view));
-        let is_current = inbox
-            .prepare("SELECT 1 FROM sqlite_schema WHERE sql = ?1")?
-            .exists([&create])?;
-        if !is_current {
-            inbox.execute_batch(&format!("DROP VIEW IF EXISTS {view}; {create}"))?;
-        }
-    }
-    Ok(())
-}
 
 /// The columns that a message's reason to wait depends on. The message need not be in the inbox, or
 /// have this status there.
