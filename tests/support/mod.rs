@@ -26,6 +26,7 @@ use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use onceward_sandbox::{Options, Sandbox};
@@ -66,9 +67,10 @@ pub fn rows_as_text(connection: &Connection, sql: &str) -> rusqlite::Result<Stri
     Ok(lines.collect::<rusqlite::Result<Vec<_>>>()?.join("\n"))
 }
 
-/// A time zone in which no day ends during a test.
+/// A time zone in which no day ends during a test. It stays the same when an hour ends.
 pub fn zone_at_noon() -> String {
-    let utc_hour = onceward::clock::wall_ms() / 3_600_000 % 24;
+    static UTC_HOUR: OnceLock<i64> = OnceLock::new();
+    let utc_hour = UTC_HOUR.get_or_init(|| onceward::clock::wall_ms() / 3_600_000 % 24);
     format!("Etc/GMT{:+}", utc_hour - 12)
 }
 
