@@ -11,10 +11,13 @@
 //! complete read that began once the message was due. In a followed source, the relay must also
 //! have read the message's own row again.
 
+mod stops;
+
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use self::stops::Stop;
 use crate::base::clock;
 use crate::store::inbox::actions::requests::BlockedMessage;
 use crate::store::inbox::{Turn, Waiting};
@@ -41,6 +44,7 @@ struct SourceGate {
     has_blocked_messages: bool,
     /// `None` unless the source is followed.
     checked_rows: Option<CheckedRows>,
+    stops: Vec<Arc<Stop>>,
 }
 
 /// The messages whose rows were read again once they were due.
@@ -153,7 +157,10 @@ impl RequestGate {
             None
         };
 
-        if self.with(&waiting.source, |gate| gate.admit(waiting.id, due_ms)) {
+        let (is_open, stops) = self.with(&waiting.source, |gate| {
+            (gate.admit(waiting.id, due_ms), gate.stops.clone())
+        });
+        if is_open && !stops.iter().any(|stop| stop.covers(turn, waiting.id)) {
             return Ok(true);
         }
 

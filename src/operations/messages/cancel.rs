@@ -4,7 +4,7 @@
 //! its name stands for. A held key conflict is left alone unless it is the target itself, because
 //! it may be a correction.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use rusqlite::Connection;
 
@@ -34,8 +34,8 @@ pub(super) struct Canceller<'a> {
     in_doubt: u32,
     /// Messages that were not named, and that are in flight or in ERROR.
     started: u32,
-    /// The ids of the held key conflicts that were left alone.
-    conflicts: Vec<String>,
+    /// The ids of the held key conflicts that were left alone, by row.
+    conflicts: BTreeMap<i64, String>,
 }
 
 /// A message that the command has selected.
@@ -63,7 +63,7 @@ impl<'a> Canceller<'a> {
             seen: HashSet::new(),
             in_doubt: 0,
             started: 0,
-            conflicts: Vec::new(),
+            conflicts: BTreeMap::new(),
         }
     }
 
@@ -271,8 +271,9 @@ impl<'a> Canceller<'a> {
             let is_target = record.id == target.record.id;
             let id = record.message.message_id.as_str();
             match effect {
-                None if self.conflicts.iter().any(|known| known == id) => {}
-                None => self.conflicts.push(id.to_owned()),
+                None => {
+                    self.conflicts.insert(record.id, id.to_owned());
+                }
                 Some(_) if !self.seen.insert(record.id) => {}
                 Some(Cancellation::Stops) => done.changed += 1,
                 Some(Cancellation::StopsInDoubt) => {
@@ -318,7 +319,7 @@ impl<'a> Canceller<'a> {
                 " {started} in flight or in ERROR: too late to cancel, but never retried afterwards."
             );
         }
-        for id in self.conflicts {
+        for id in self.conflicts.into_values() {
             done.text += &format!(
                 " {id} has the same key but different content, and stays on hold because it may be a correction: use `onceward release --replace` or `cancel` with that ID."
             );

@@ -3,7 +3,7 @@
 //! Every wait ends after about three seconds. The action then answers from what the inbox has.
 
 use std::collections::HashSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::base::clock;
 use crate::engine::dispatcher::RequestProgress;
@@ -104,6 +104,18 @@ impl Operator {
         self.await_rounds(&self.served_files(Some(source))?)
     }
 
+    /// The followed sources that have a relay, or only the one with this name.
+    pub(super) fn followed_names(&self, source: Option<&str>) -> Result<Vec<String>, Refusal> {
+        let mut followed = self.served_files(source)?;
+        followed.retain(|file| files::is_mirror(file.path.as_ref()));
+        Ok(followed.into_iter().map(|file| file.name).collect())
+    }
+
+    pub(super) fn has_read_since(&self, source: &str, since: Instant) -> Result<bool, Refusal> {
+        let progress = self.running()?.requests.progress(source);
+        Ok(matches!(progress, Some(RequestProgress::Read { mono, .. }) if mono >= since))
+    }
+
     fn is_unreadable(&self, source: &SourceState) -> bool {
         self.running().is_ok_and(|dispatcher| {
             matches!(
@@ -122,8 +134,7 @@ impl Operator {
 
         wait_briefly(|| {
             for source in sources {
-                let progress = self.running()?.requests.progress(&source.name);
-                if !matches!(progress, Some(RequestProgress::Read { mono, .. }) if mono >= since) {
+                if !self.has_read_since(&source.name, since)? {
                     return Ok(false);
                 }
             }

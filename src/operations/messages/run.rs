@@ -11,7 +11,7 @@
 //!    that still match once they are ingested.
 //!
 //! A hold or a cancellation then waits for the followed tables, whose files can be locked for seconds,
-//! and repeats these steps.
+//! and repeats these steps. Meanwhile, the dispatcher claims none of those tables' matches.
 
 use std::collections::HashSet;
 
@@ -30,6 +30,7 @@ use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::vendor_check::VendorCheck;
 use super::versions::{VersionRule, Versions};
 use crate::base::text::remark::Remark;
+use crate::base::{clock, kill};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::operations::text::words;
@@ -133,16 +134,31 @@ impl<'a> Run<'a> {
             self.earlier_holds = EarlierHolds::among(operator, filter, change.note.as_deref())?;
         }
 
-        self.pass(filter, &narrower)?;
         if !self.awaits_ingest() {
-            return Ok(());
+            return self.pass(filter, &narrower);
         }
 
+        let followed = operator.followed_names(filter.source.as_deref())?;
+        let region = operator.settings.agent.region;
+        let gate = &operator.running()?.requests;
+        let _stop = gate.begin_stop(followed.clone(), narrower.clone(), region);
+        let begun = clock::mono();
+
+        self.pass(filter, &narrower)?;
+        let _ = kill::point("stop-before-wait");
         if operator.await_followed_tables(filter.source.as_deref())? {
             // The second pass finds again whatever still deserves a warning.
             self.changed.text.clear();
             self.changed.in_outboxes = 0;
             self.pass(filter, &narrower)?;
+        }
+
+        for name in &followed {
+            if !operator.has_read_since(name, begun)? {
+                self.changed.text += &format!(
+                    " The table of {name} could not be read, so its new rows are not stopped. Run this again when it is readable."
+                );
+            }
         }
         self.drop_outdated_refusals()
     }

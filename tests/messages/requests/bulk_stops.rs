@@ -7,6 +7,7 @@ use rusqlite::Connection;
 use crate::support::{Agent, World, wait};
 
 /// A paused agent with one queued message, and the application's connection to a file without WAL.
+/// A bulk stop waits after its first pass until the file `gate` exists.
 fn paused() -> (World, Agent, Connection) {
     let world = World::new();
     let path = world.path("shop.db");
@@ -19,7 +20,8 @@ fn paused() -> (World, Agent, Connection) {
         &["source", "add", "shop", path.to_str().unwrap(), "--follow"],
     );
 
-    let agent = world.start();
+    let gate = format!("stop-before-wait:{}", world.path("gate").display());
+    let agent = world.start_with(&[("WAIT_AT", &gate)]);
     world.exits(0, &["pause"]);
     world.insert("queued");
     wait("it is queued", || world.count("PENDING") == 1);
@@ -43,7 +45,7 @@ fn launch(world: &World, line: &str) -> Child {
 fn a_filter_stops_its_matches_before_the_wait_and_again_after_it() {
     for (line, status) in [
         ("hold --all --kind K", "HELD"),
-        ("cancel --all --state PENDING --yes", "CANCELLED"),
+        ("cancel --all --kind K --state PENDING --yes", "CANCELLED"),
     ] {
         let (world, _agent, application) = paused();
         world.exits(0, &["suppress", "add", "01000000003"]);
@@ -51,7 +53,15 @@ fn a_filter_stops_its_matches_before_the_wait_and_again_after_it() {
         lock(&application);
         let command = launch(&world, line);
         wait("the queued one is stopped", || world.count(status) == 1);
-        application.execute_batch("COMMIT").unwrap();
+        world.exits(0, &["resume"]);
+        let other = "INSERT INTO onceward_log (dedup_key, kind, recipient, payload) VALUES ('other', 'L', '01000000005', '{}')";
+        application
+            .execute_batch(&format!("{other}; COMMIT"))
+            .unwrap();
+        wait("only the row of another kind is sent", || {
+            ["SENT", "PENDING", "SKIPPED", "PARKED"].map(|one| world.count(one)) == [1; 4]
+        });
+        world.write("gate", "");
 
         let output = command.wait_with_output().unwrap();
         let said = String::from_utf8_lossy(&output.stdout);
@@ -64,4 +74,17 @@ fn a_filter_stops_its_matches_before_the_wait_and_again_after_it() {
             [2, 1, 1]
         );
     }
+}
+
+#[test]
+fn a_table_that_stays_locked_is_named() {
+    let (world, _agent, application) = paused();
+    world.write("gate", "");
+    lock(&application);
+
+    let said = world.exits(0, &["hold", "--all", "--kind", "K"]);
+    assert!(
+        said.contains("The table of shop could not be read"),
+        "{said}"
+    );
 }
