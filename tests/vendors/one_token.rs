@@ -222,3 +222,18 @@ fn a_plans_token_serves_one_release_and_only_while_it_is_recent() {
     world.skip(std::time::Duration::from_secs(120));
     world.exits(1, &["release", "b", "--yes"]);
 }
+
+#[test]
+fn a_plans_token_that_another_program_has_revoked_is_replaced() {
+    let vendor = OneTokenVendor::start();
+    let world = World::with(&vendor.http("one"));
+    world.insert_with("a", &[("destination", "'one'")]);
+    crate::http_destination::lookups::recover(&world);
+    world.exits(0, &["pause"]);
+    let _agent = world.start();
+
+    world.exits(0, &["release", "a", "--dry-run"]);
+    vendor.state().logins += 1;
+    world.exits(0, &["release", "a", "--yes"]);
+    assert!(vendor.state().stale > 0);
+}

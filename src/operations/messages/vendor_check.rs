@@ -318,6 +318,11 @@ impl<'a> VendorCheck<'a> {
         let dispatcher = self.operator.running().map_err(|refusal| refusal.text)?;
 
         let inquiry = fetcher.inquire(queries.as_ref(), id, dispatcher);
+        if inquiry.is_err() && self.logins.forget_plans_token(queries.as_ref()) {
+            lookups.remove(name);
+            drop(lookups);
+            return self.look_up(destination, record);
+        }
         if inquiry.as_ref().is_ok_and(|one| one.is_inconclusive) {
             self.inconclusive.borrow_mut().add(name);
         }
@@ -356,9 +361,12 @@ impl<'a> VendorCheck<'a> {
     fn fetch_all(&self, name: &str) -> Result<(), Refusal> {
         let Client { queries, fetcher } = self.connect(name)?;
         for _ in 0..PAGES_MAX {
-            let page = fetcher
-                .fetch_page(queries.as_ref(), self.operator.running()?)
-                .map_err(|refused| Refusal::unavailable(refused.reason))?;
+            let page = fetcher.fetch_page(queries.as_ref(), self.operator.running()?);
+            if page.is_err() && self.logins.forget_plans_token(queries.as_ref()) {
+                return self.fetch_all(name);
+            }
+
+            let page = page.map_err(|refused| Refusal::unavailable(refused.reason))?;
             // A short page does not prove that it was the last one.
             if page.receipts.is_empty() && !page.more {
                 return Ok(());

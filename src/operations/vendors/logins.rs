@@ -8,7 +8,7 @@
 //! # Invariant
 //!
 //! **Only a token passes from the plan to the action,** once, and only while it is recent. The action
-//! polls and looks up again.
+//! polls and looks up again. If a query with that token fails, the action logs in after all.
 
 use std::cell::RefCell;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -30,6 +30,7 @@ struct Login {
     /// The adapter that holds the token.
     adapter: Arc<dyn Queries>,
     at: Instant,
+    is_from_plan: bool,
 }
 
 #[derive(Default)]
@@ -51,7 +52,13 @@ impl Logins {
         let mut of_plans = of_plans();
         let own = of_plans.extract_if(.., |(plan, _)| plan.who == by.who && plan.did == by.did);
         Self {
-            made: RefCell::new(own.map(|(_, login)| login).collect()),
+            made: RefCell::new(
+                own.map(|(_, login)| Login {
+                    is_from_plan: true,
+                    ..login
+                })
+                .collect(),
+            ),
             plan_of: None,
         }
     }
@@ -64,11 +71,22 @@ impl Logins {
             .any(|login| login.is_recent() && pass_token(login.adapter.as_ref(), adapter))
     }
 
+    /// Forgets the plan's token for this adapter's account, which another program may have revoked.
+    /// Returns whether there was one.
+    pub(in crate::operations) fn forget_plans_token(&self, adapter: &dyn Queries) -> bool {
+        let mut made = self.made.borrow_mut();
+        let forgotten = made.extract_if(.., |login| {
+            login.is_from_plan && login.has_account_of(adapter)
+        });
+        forgotten.count() > 0
+    }
+
     /// Records a new login, and forgets the tokens that it may have revoked.
     pub(super) fn add(&self, adapter: Arc<dyn Queries>) {
         let login = Login {
             adapter,
             at: clock::mono(),
+            is_from_plan: false,
         };
 
         let mut of_plans = of_plans();
@@ -89,7 +107,11 @@ impl Login {
     }
 
     fn may_revoke(&self, other: &Self) -> bool {
-        let both = self.adapter.token_login().zip(other.adapter.token_login());
+        self.has_account_of(other.adapter.as_ref())
+    }
+
+    fn has_account_of(&self, adapter: &dyn Queries) -> bool {
+        let both = self.adapter.token_login().zip(adapter.token_login());
         both.is_some_and(|(own, other)| own.account == other.account)
     }
 }
