@@ -194,7 +194,10 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
         .reason
         .as_deref()
         .map(words::reason)
-        .or(message.delivery.as_deref());
+        .or(message.delivery.as_deref())
+        .or(message
+            .probably_undelivered
+            .then_some("probably not delivered: no credit"));
     let agent = message
         .agent
         .as_deref()

@@ -16,6 +16,7 @@ use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request, Selection};
 use crate::policy::{consent, number};
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record, SourceKind};
 
 const LIMIT_MAX: u32 = 1_000;
@@ -140,6 +141,9 @@ impl Request for QueueSelection {
 
         for message in &mut page.messages {
             message.explain_wait(&snapshot, &obstacles)?;
+            message.probably_undelivered = message.status == Status::Sent
+                && message.delivery.is_none()
+                && lost_fallback::applies_to(&snapshot, &message.message_id)?;
         }
         for message in &mut page.messages {
             message.add_sheet_row(&snapshot)?;

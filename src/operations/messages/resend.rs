@@ -140,6 +140,7 @@ impl Resend {
             lost_fallbacks_max: self.lost_fallbacks_max.unwrap_or(0),
             corrected: Vec::new(),
             already_copied: 0,
+            failed_copies: 0,
             cancelled: 0,
             superseded: 0,
             handled: 0,
@@ -258,6 +259,8 @@ struct Run<'a> {
     /// Named messages that are copied although they have a correction.
     corrected: Vec<String>,
     already_copied: u32,
+    /// Copies that have failed too, and that a filter passes over.
+    failed_copies: u32,
     /// Matches of a filter that were cancelled.
     cancelled: u32,
     /// Matches of a filter with a released correction.
@@ -317,6 +320,9 @@ impl Run<'_> {
                 let reader = self.operator.read()?;
                 // A skipped copy is named only if the same filter lists it as a problem.
                 if !filter.is_listing && self.rule.skips_as_copy(&reader, &record)? {
+                    let is_open = is_advisable(&reader, &record, Proof::WithoutFallback)?
+                        && !is_handled(&reader, &record)?;
+                    self.failed_copies += u32::from(is_open);
                     continue;
                 }
 
@@ -385,6 +391,13 @@ impl Run<'_> {
         };
         let before = eligibility(&*operator.read()?, record, least_proof)?;
         if !before.allows_copy() {
+            // The advice to answer a question would lead nowhere, if the filter skips it anyway.
+            if matches!(before, Eligibility::Refused(Objection::FallbackUnreported))
+                && record.delivery.is_none()
+                && self.skips(&*operator.read()?, record)?
+            {
+                return Ok(None);
+            }
             self.count(record, None, &before)?;
             return Ok(None);
         }
@@ -399,14 +412,7 @@ impl Run<'_> {
 
         // `prepare` may have stored reports, which can change these answers.
         let reader = operator.read()?;
-        if self.is_bulk
-            && let Some(skip) =
-                self.changed
-                    .skips(self.rule, &reader, record, &operator.settings)?
-        {
-            if matches!(skip, Skip::OutOfDate(_)) {
-                self.out_of_date.push(id.to_owned());
-            }
+        if self.skips(&reader, record)? {
             return Ok(None);
         }
 
@@ -420,6 +426,21 @@ impl Run<'_> {
             inherits_age: self.is_bulk,
             proof,
         }))
+    }
+
+    /// Whether a filter leaves the message to a person, which is then counted.
+    fn skips(&mut self, reader: &Connection, record: &Record) -> Result<bool, Refusal> {
+        if !self.is_bulk {
+            return Ok(false);
+        }
+
+        let skip = self
+            .changed
+            .skips(self.rule, reader, record, &self.operator.settings)?;
+        if matches!(skip, Some(Skip::OutOfDate(_))) {
+            self.out_of_date.push(record.message.message_id.to_string());
+        }
+        Ok(skip.is_some())
     }
 
     /// A filter also matches a message whose loss is only inferred. That must not fail a command, so it
@@ -511,6 +532,7 @@ impl Run<'_> {
             corrected,
             is_bulk,
             already_copied,
+            failed_copies,
             cancelled,
             superseded,
             handled,
@@ -562,6 +584,12 @@ impl Run<'_> {
             );
         } else if changed.changed + changed.left + skipped == 0 {
             changed.text += " No rejected or undelivered message matches.";
+        }
+        if failed_copies > 0 {
+            let copies = words::count(failed_copies, "copy has", "copies have");
+            changed.text += &format!(
+                " {copies} failed too. To resend one, name its ID from `onceward queue --trouble`."
+            );
         }
         if changed.may_repeat > 0 {
             let held = words::count(changed.may_repeat, "copy starts", "copies start");

@@ -66,6 +66,9 @@ pub struct Summary {
     /// For a message from a list, until its text is wiped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sheet_row: Option<SheetRow>,
+    /// In a list: it has no result yet, but the account could not pay for its fallback.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) probably_undelivered: bool,
 }
 
 impl From<&Record> for Summary {
@@ -94,6 +97,7 @@ impl From<&Record> for Summary {
             opted_out: false,
             waits_for: None,
             sheet_row: None,
+            probably_undelivered: false,
         }
     }
 }

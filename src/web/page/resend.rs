@@ -4,8 +4,10 @@
 use minijinja::{Value, context};
 use onceward_wire::Answer;
 
+use super::trials::trial_url;
 use super::words::full_stop;
 use super::{Visit, redirect, url_encode};
+use crate::engine::destination::NextTrial;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::resend::{Resent, has_correction};
 use crate::operations::messages::show::Story;
@@ -89,8 +91,19 @@ impl Visit<'_> {
         };
         let stopped = self.words.all_stopped(&self.overview).map(full_stop);
 
+        // The card has only this button, so whoever resends nothing still needs a way to a trial.
+        let may_resend_none = changed.changed == resent.lost_fallbacks;
+        let can_try = |to: &&str| matches!(self.next_trial(to), Some(NextTrial::OnRequest(_)));
+        let trial = self
+            .field("to")
+            .filter(|_| may_resend_none)
+            .filter(can_try)
+            .map(trial_url);
+
         context! {
             stopped, back, is_for_account,
+            only_trial => trial,
+            held => changed.may_repeat,
             kinds => Vec::from_iter(kinds),
             destinations => Vec::from_iter(resent.destinations.keys().cloned()),
             count => changed.changed,

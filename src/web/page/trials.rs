@@ -153,8 +153,8 @@ impl Visit<'_> {
             ),
             NextTrial::Due => say!(
                 words,
-                "The next message goes at once, as a trial.",
-                "다음 메시지로 바로 시험 발송합니다."
+                "The next message goes as a trial, as soon as it is due.",
+                "다음 메시지를 보낼 때가 되면 자동으로 시험 발송합니다."
             ),
             NextTrial::Awaited(moment) => {
                 let awaited = words.say(

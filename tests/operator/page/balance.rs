@@ -175,7 +175,8 @@ fn a_copy_that_went_before_the_top_up_is_offered_again_but_only_on_the_page() {
     pass_time_until(world, "UNDELIVERED", 2);
 
     world.faults(&[PHONE_IS_OFF]);
-    world.exits(0, &["resend", "--undelivered"]);
+    let said = world.exits(0, &["resend", "--undelivered"]);
+    assert!(said.contains("1 copy has failed too"), "{said}");
     world.exits(0, &["resend", "--undelivered", "--trouble"]);
     assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox"), "2");
 

@@ -152,3 +152,40 @@ fn a_refused_poll_is_not_blamed_on_the_deadline() {
         assert!(!screen.contains("deadline") && !screen.contains("Nothing more"));
     }
 }
+
+#[test]
+fn a_lists_lost_alimtalks_are_shown_and_a_trial_needs_no_resend() {
+    let page = branch();
+    let world = &page.world;
+    add_setting(world, "rate = ''", "kakao_channel = 'shop'");
+    let template = "[[template]]\nname = 'ready'\ntext = 'Ready'\nalimtalk = { template = 'READY', text = 'Ready' }";
+    edit_settings(world, "[alert]", &format!("{template}\n[alert]"));
+    world.exits(0, &["reload"]);
+
+    world.faults(&["report=9070"]);
+    world.write("list.csv", "Phone\n010-2000-0001\n");
+    let file = world.path("list.csv");
+    world.exits(
+        0,
+        &[
+            "send",
+            file.to_str().unwrap(),
+            "--batch=week",
+            "--template=ready",
+            "--yes",
+        ],
+    );
+    world.hurry("it is reported", || {
+        world.rows("inbox", "SELECT count(*) FROM report") == "1"
+    });
+
+    let browser = page.log_in(&[]);
+    let question = browser.get(&format!("{RESEND}&to=biz"));
+    assert!(question.contains("Only start a trial"), "{question}");
+
+    let list = browser.get("/batches?batch=week");
+    assert!(
+        list.contains("1 probably did not arrive") && list.contains("Send the failed ones again"),
+        "{list}"
+    );
+}

@@ -153,3 +153,20 @@ fn a_delivered_fallback_needs_no_corrected_number() {
         "{shown}"
     );
 }
+
+#[test]
+fn an_unclear_report_after_the_answer_stops_the_copy() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let id = send(&world, "a", ALIMTALK);
+    world.exits(0, &["pause"]);
+    fail_on_kakao(&world, &id, 9070);
+    let listed = world.exits(0, &["queue", "--trouble"]);
+    assert!(listed.contains("probably not delivered"), "{listed}");
+
+    on_terminal(&world, &["resend", "a"], "y");
+    report(&world, &id, 4999);
+    world.exits(0, &["resume"]);
+    world.hurry("the copy is cancelled", || world.count("CANCELLED") == 1);
+    assert_eq!(world.vendor.ledger().totals().arrived, 1);
+}

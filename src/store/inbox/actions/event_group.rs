@@ -258,6 +258,10 @@ impl Lineage {
         self.records.iter().any(|own| own.id == record.id)
     }
 
+    pub(super) fn ancestors(&self) -> &[Record] {
+        &self.records[..self.records.len() - 1]
+    }
+
     pub(crate) fn delivered(&self) -> Option<&Record> {
         self.records.iter().find(|record| record.is_delivered())
     }

@@ -27,6 +27,7 @@ use crate::policy::{consent, route};
 use crate::store::db::Lossy;
 use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
+use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption,
     records, reports,
@@ -280,7 +281,7 @@ impl Turn<'_> {
         Ok(copy)
     }
 
-    /// The reason to cancel a copy, if one of its ancestors was delivered after all.
+    /// The reason to cancel a copy, if one of its ancestors was delivered after all, or may have been.
     pub(crate) fn needless_copy(
         &self,
         id: i64,
@@ -293,9 +294,21 @@ impl Turn<'_> {
             return Ok(None);
         };
 
-        Ok(Lineage::of(self, &record)?
-            .delivered()
-            .map(|original| delivered_after_all(&original.message.message_id)))
+        let lineage = Lineage::of(self, &record)?;
+        if let Some(original) = lineage.delivered() {
+            return Ok(Some(delivered_after_all(&original.message.message_id)));
+        }
+
+        for ancestor in lineage.ancestors() {
+            let id = ancestor.message.message_id.as_str();
+            if lost_fallback::is_contradicted(self, id)? {
+                let why = format!(
+                    "the vendor has since reported on the fallback of {id}, so the customer may have it"
+                );
+                return Ok(Some(ReasonCode::Cancel.with(why)));
+            }
+        }
+        Ok(None)
     }
 
     /// Cancels the waiting copies of a delivered message. A copy in flight is checked again if it

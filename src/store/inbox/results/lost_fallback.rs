@@ -41,6 +41,16 @@ pub(in crate::store::inbox) fn without_result_sql(inbox: &Connection) -> Result<
     ))
 }
 
+/// How many of those rows have a key like this GLOB pattern, and no copy.
+pub(crate) fn count(inbox: &Connection, keys: &str) -> Result<u32> {
+    let sql = format!(
+        "SELECT count(*) FROM inbox WHERE {} AND +dedup_key GLOB ?1
+            AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key AND copy.role = 'COPY')",
+        without_result_sql(inbox)?
+    );
+    inbox.query_row(&sql, [keys], |row| row.get(0))
+}
+
 /// Whether the message has such a loss, however long ago. A report from a vendor from which it has
 /// failed over says nothing about its last request.
 pub(crate) fn applies_to(inbox: &Connection, message_id: &str) -> Result<bool> {
@@ -56,4 +66,16 @@ pub(crate) fn applies_to(inbox: &Connection, message_id: &str) -> Result<bool> {
         *IS_UNPAID
     );
     formats::prepare(inbox, &sql)?.exists([message_id, Fact::FailedOver.as_str()])
+}
+
+/// Whether a later report has put such a loss in doubt, without proving the failure. A person has
+/// waived only a missing report, so the copy must not go.
+pub(in crate::store::inbox) fn is_contradicted(
+    inbox: &Connection,
+    message_id: &str,
+) -> Result<bool> {
+    let sql = "SELECT 1 FROM report JOIN inbox USING (message_id) WHERE message_id = ?1 AND status = 'SENT'
+                GROUP BY message_id HAVING max(account_trouble) AND max(final_failure) IS NOT TRUE";
+    let was_inferred = inbox.prepare_cached(sql)?.exists([message_id])?;
+    Ok(was_inferred && !applies_to(inbox, message_id)?)
 }

@@ -10,6 +10,7 @@ use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
 use crate::operations::messages::lift::OperatorHold;
 use crate::operations::{Action, Change, ChangeSelection, Filter, Kind, Refusal};
+use crate::store::inbox::results::lost_fallback;
 use crate::web::page::{Visit, redirect, url_encode};
 
 const ROWS_PER_PAGE: u32 = 100;
@@ -146,6 +147,8 @@ impl Visit<'_> {
             key: Some(BatchName::pattern(batch)?),
             ..Filter::default()
         };
+        let probably_lost =
+            lost_fallback::count(&*self.operator.read()?, &BatchName::pattern(batch)?)?;
         let mut reasons = BTreeMap::<String, u32>::new();
         for (reason, count) in &progress.failures {
             *reasons.entry(self.words.reason(Some(reason))).or_default() += count;
@@ -170,7 +173,8 @@ impl Visit<'_> {
             query => format!("batch={}", url_encode(&progress.batch.name)),
             stopped => self.words.all_stopped(&self.overview),
             failed => progress.failed,
-            can_resend => progress.failed > 0 && self.can_resend_some(&filter)?,
+            probably_lost,
+            can_resend => progress.failed + probably_lost > 0 && self.can_resend_some(&filter)?,
             can_release => progress.counts.held > 0 && self.can_continue(filter)?,
             partly => self.field("partly").is_some(),
         };
