@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use regex_lite::Regex;
+
 use crate::support::{manual, programs};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -40,12 +42,10 @@ fn the_program_and_every_crate_have_the_changelogs_version() {
             .expect("text")
             .parse()
             .expect("TOML");
-        assert_eq!(
-            manifest["package"]["version"].as_str(),
-            Some(VERSION),
-            "{}",
-            path.display()
-        );
+        for key in ["version", "edition", "license"] {
+            let is_inherited = manifest["package"][key].get("workspace").is_some();
+            assert!(is_inherited, "{key} in {}", path.display());
+        }
     }
 }
 
@@ -63,7 +63,6 @@ fn every_earlier_release_has_its_pins_fixtures_and_notes() {
                 "tests/repository/api/mod.rs",
                 format!("include!(\"release_{}.rs\");", release.replace('.', "_")),
             ),
-            ("tests/support/build-release", format!("{release}) commit=")),
             (
                 "docs/administrators/upgrades.md",
                 format!("\n| {release} |"),
@@ -75,6 +74,14 @@ fn every_earlier_release_has_its_pins_fixtures_and_notes() {
         ] {
             assert!(read(file).contains(&text), "{file} lacks {text:?}");
         }
+
+        // `tests/support/build-release` reads the commit from this row.
+        let row = Regex::new(&format!(r"(?m)^\| {release} \|.* `[0-9a-f]{{40}}` \|$")).unwrap();
+        assert!(
+            row.is_match(&read("docs/administrators/upgrades.md")),
+            "the table of format versions lacks the commit of {release}"
+        );
+
         let fixture = manual::path(&format!(
             "tests/upgrade/fixtures/{release}/state/inbox/inbox.db"
         ));
