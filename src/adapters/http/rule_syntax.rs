@@ -15,7 +15,7 @@ use crate::settings::values::{integer, list, text, yes_or_no};
 pub(super) fn read_rule(rule: &Section<'_>, default_statuses: &'static str) -> Vec<Match> {
     let status = rule.get("status", default_statuses, list(status));
     let pointer = rule.optional("json", "", json_pointer);
-    let values = rule.optional("equals", "", list(json_value));
+    let values = rule.optional("equals", "", list(expected_value));
     let more_fields = rule.optional("all", "", fields).unwrap_or_default();
 
     let fields = pointer.zip(values).into_iter().chain(more_fields);
@@ -130,7 +130,7 @@ fn fields(value: &DeValue<'_>) -> Result<Vec<(String, Vec<Value>)>, String> {
         let pointer = json_pointer(&DeValue::String(pointer.get_ref().clone()));
         let pointer = pointer.map_err(|what| format!("has a key that {what}"))?;
         let values =
-            list(json_value)(values.get_ref()).map_err(|what| format!("{pointer:?} {what}"))?;
+            list(expected_value)(values.get_ref()).map_err(|what| format!("{pointer:?} {what}"))?;
         fields.push((pointer, values));
     }
     Ok(fields)
@@ -151,6 +151,16 @@ fn status(value: &DeValue<'_>) -> Result<RangeInclusive<u16>, String> {
             "a status from 200 to 599, or \"2xx\" to \"5xx\"",
         )),
     }
+}
+
+/// Parses an entry of `equals` or `all`. Whoever writes `[]` or `{}` there wants to test for emptiness.
+fn expected_value(value: &DeValue<'_>) -> Result<Value, String> {
+    json_value(value).map_err(|what| match value {
+        DeValue::Array(_) | DeValue::Table(_) => format!(
+            "{what}; use json with present = false for a field that is empty or missing, or with present = true for one that has content"
+        ),
+        _ => what,
+    })
 }
 
 pub(super) fn json_value(value: &DeValue<'_>) -> Result<Value, String> {

@@ -59,3 +59,20 @@ fn a_present_field_does_not_retry_a_message_that_was_accepted() {
     check_with(&settings, 200, r#"{"error":"x"}"#, "not sent Refused");
     check_with(&settings, 200, r#"{"error":"x","id":1}"#, "unknown");
 }
+
+#[test]
+fn comparing_with_an_array_or_a_table_leads_to_present() {
+    for (test, expected) in [
+        ("json = '/errors', equals = [[]]", true),
+        ("json = '/errors', equals = [{}]", true),
+        ("all = { '/errors' = [[]] }", true),
+        ("json = '/errors', equals = [1.5]", false),
+    ] {
+        let text = format!(
+            "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\naccepted = {{ {test} }}"
+        );
+
+        let error = text.parse::<super::Settings>().unwrap_err().to_string();
+        assert_eq!(error.contains("present = false"), expected, "{error}");
+    }
+}
