@@ -13,7 +13,8 @@ use crate::model::content::{self, Native};
 use crate::model::message::Message;
 use crate::model::recipient::{self, frozen};
 
-pub(super) const DESCRIPTION: &str = "08:00 to 20:50, Korean time";
+/// The hours in which a message can be claimed.
+pub(super) const DESCRIPTION: &str = "08:00 to 20:40, Korean time";
 
 /// Whether the vendor gets a brand part of this rendered message, for a customer in Korea.
 pub(super) fn apply_to(settings: &Settings, message: &Message) -> bool {

@@ -199,7 +199,7 @@ impl Policy {
                 } else {
                     format!(
                         "advertising is sent only from {}",
-                        self.advertising.describe()
+                        self.advertising.describe_starts()
                     )
                 };
                 Verdict::Wait {

@@ -89,6 +89,13 @@ impl Window {
         )
     }
 
+    /// The hours in which a message can be claimed, for display: `08:00 to 20:40`.
+    pub(super) fn describe_starts(&self) -> String {
+        let first = self.settings.opens.strftime("%H:%M");
+        let last = self.settings.relay_until.strftime("%H:%M");
+        format!("{first} to {last}")
+    }
+
     /// Resolves an ambiguous or skipped local time to the later instant.
     fn begins(&self, day: Date, time: Time) -> i64 {
         let moment = self
