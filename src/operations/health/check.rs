@@ -73,7 +73,7 @@ impl Request for Check {
                 }
                 verdicts.add_problem(&problem);
             }
-            settings_warnings::check_destination(&mut verdicts, known);
+            settings_warnings::check_destination(&mut verdicts, settings, known);
             settings_warnings::check_secrets_of(&mut verdicts, settings, name);
             return Ok(verdicts);
         }
@@ -134,7 +134,7 @@ impl Request for Check {
         }
 
         for known in &settings.destinations {
-            settings_warnings::check_destination(&mut verdicts, known);
+            settings_warnings::check_destination(&mut verdicts, settings, known);
         }
         settings_warnings::check_values(&mut verdicts, settings);
         settings_warnings::check_routes(&mut verdicts, settings);

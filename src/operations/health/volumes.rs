@@ -48,7 +48,7 @@ fn is_trial(settings: &Settings) -> bool {
     is_scratch && !is_installed && settings.destinations.iter().all(is_mock)
 }
 
-fn is_loopback(url: &str) -> bool {
+pub(super) fn is_loopback(url: &str) -> bool {
     let Ok(uri) = url.parse::<Uri>() else {
         return false;
     };
