@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::operations::messages::parked;
+use crate::operations::messages::{parked, rerouted};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::agent::ReloadError;
@@ -74,11 +74,10 @@ impl Request for Reload {
             lines.push(format!("{many} now in ERROR, because only the same account would recognise the repeat. See `onceward queue --trouble`."));
         }
 
-        // The reload has succeeded, whether or not the parked messages can be read.
-        if let Some(reloaded) = operator.successor()
-            && let Ok(Some(line)) = parked::can_go_now(&reloaded, clock::wall_ms())
-        {
-            lines.push(line);
+        // The reload has succeeded, whether or not the messages can be read.
+        if let Some(reloaded) = operator.successor() {
+            lines.extend(rerouted::left_behind(&operator.settings, &reloaded).unwrap_or_default());
+            lines.extend(parked::can_go_now(&reloaded, clock::wall_ms()).unwrap_or_default());
         }
 
         Ok(Reloaded { lines })

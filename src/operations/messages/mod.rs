@@ -25,6 +25,7 @@ pub(crate) mod other_sources;
 pub(crate) mod parked;
 pub(crate) mod queue;
 pub(crate) mod replace;
+pub(crate) mod rerouted;
 pub(crate) mod reschedule;
 pub(crate) mod resend;
 mod run;

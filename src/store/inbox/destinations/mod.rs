@@ -6,7 +6,7 @@ pub(crate) mod named;
 pub(crate) mod names;
 pub(crate) mod trials;
 
-use rusqlite::{OptionalExtension, params};
+use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::model::condition::DestinationCondition;
 use crate::model::message::DestinationName;
@@ -23,6 +23,32 @@ pub struct DestinationState {
     pub until_ms: Option<i64>,
     /// Why its reports cannot be fetched.
     pub reports: Option<String>,
+}
+
+/// The PENDING, HELD and PARKED messages of one kind at one destination.
+pub(crate) struct QueuedGroup {
+    pub(crate) destination: String,
+    pub(crate) kind: String,
+    pub(crate) count: u32,
+}
+
+/// Reads the whole backlog, but none of the history.
+pub(crate) fn queued_by_kind(inbox: &Connection) -> rusqlite::Result<Vec<QueuedGroup>> {
+    inbox.prepare(
+            "SELECT destination, kind, count(*) AS count
+               FROM (SELECT destination, kind FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING'
+                     UNION ALL SELECT destination, kind FROM inbox INDEXED BY inbox_not_sent WHERE status = 'HELD'
+                     UNION ALL SELECT destination, kind FROM inbox INDEXED BY inbox_not_sent WHERE status = 'PARKED')
+              GROUP BY destination, kind",
+        )?
+        .query_map([], |row| {
+            Ok(QueuedGroup {
+                destination: row.get("destination")?,
+                kind: row.get("kind")?,
+                count: row.get("count")?,
+            })
+        })?
+        .collect()
 }
 
 impl Turn<'_> {
