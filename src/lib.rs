@@ -4,6 +4,18 @@
 //!
 //! # The agent inside your program
 //!
+//! The crates are not published, so depend on a clone of the repository:
+//!
+//! ```toml
+//! [dependencies]
+//! onceward = { path = "/path/to/onceward" }
+//! rusqlite = "0.43" # only to read results
+//! serde_json = "1"
+//! ```
+//!
+//! To pin a commit, write `git = "file:///path/to/onceward"`, or your clone's remote URL, in place of
+//! `path`. Another version of `rusqlite` does not resolve, because a program can link only one SQLite.
+//!
 //! Write a settings file, or let `onceward init --dir DIR` write one. Then:
 //!
 //! ```no_run
@@ -34,6 +46,20 @@
 //!   outcome.
 //! - Open the state's files and the sources only through `rusqlite`. Closing one in any other way
 //!   releases this process's locks on it.
+//!
+//! # Reading results
+//!
+//! [`Embedded`] has no method for results. Open `inbox/inbox.db` in the state directory with `rusqlite`
+//! and `OpenFlags::SQLITE_OPEN_READ_ONLY`, and query the stable views of `docs/operators/sql.md`:
+//!
+//! ```sql
+//! SELECT status, delivery FROM v_record WHERE dedup_key = 'ORDER_READY:1842'
+//! ```
+//!
+//! The row appears once the agent has ingested the message. To be told of each result instead, use
+//! the result events of `docs/developers/api.md`.
+//!
+//! # Other interfaces
 //!
 //! To queue a message in your own transaction, use the crate `onceward-client`.
 //! The hidden modules keep working for programs that use them. ARCHITECTURE.md is the guide to the

@@ -97,8 +97,7 @@ fn the_front_page_shows_the_code_of_the_example() {
     let (page, example) = (read("src/lib.rs"), read("examples/embedded.rs"));
     let code = page
         .split("```")
-        .nth(1)
-        .unwrap()
-        .trim_start_matches("no_run");
+        .find_map(|block| block.strip_prefix("no_run"))
+        .unwrap();
     assert!(example.contains(&code.replace("//! ", "").replace("//!", "")));
 }
