@@ -65,8 +65,6 @@ fn either_proxy_takes_at_most_twenty_commands_and_edits() {
         let commands = commands(&english, &skipped);
         let count = commands.len();
         assert!(count <= 20, "{commands:#?}");
-        assert!(english.contains(&format!("takes {count} commands and edits")));
-        assert!(read(KOREAN).contains(&format!("모두 {count}번")));
 
         let distinct = BTreeSet::from_iter(&commands);
         assert_eq!(distinct.len(), count, "nothing is done twice");

@@ -1,11 +1,12 @@
 //! Recovery drills on the shop of "A safe branch", judged by the vendor's count. `procedures.rs`
-//! follows the manual, and the other modules follow what the program says.
+//! and `routine.rs` follow the manual, and the other modules follow what the program says.
 
 mod advice;
 mod history;
 mod procedures;
 mod rebuilt;
 mod reverted;
+mod routine;
 mod shop;
 
 /// Whether a text has these words, however `status` has wrapped them.

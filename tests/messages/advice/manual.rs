@@ -11,9 +11,25 @@ use crate::support::manual;
 
 const OPERATING: &str = "docs/operators/operating.md";
 const JOBS: &str = "docs/administrators/other-software.md";
+const ROUTINE: &str = "docs/administrators/routine-changes.md";
 
 /// The blocks that are not run here: a page, words that only this block has, and why.
-const EXCUSED: [(&str, &str, &str); 8] = [
+const EXCUSED: [(&str, &str, &str); 11] = [
+    (
+        ROUTINE,
+        "release --all",
+        "tests/failures/drills/routine.rs runs it",
+    ),
+    (
+        ROUTINE,
+        "cancel - --dry-run",
+        "tests/failures/drills/routine.rs runs it",
+    ),
+    (
+        ROUTINE,
+        "cancel - --note",
+        "tests/failures/drills/routine.rs runs it",
+    ),
     (
         "docs/administrators/backup.md",
         "onceward settle --from",
