@@ -87,7 +87,7 @@ fn restics_variables_must_not_belong_to_the_agent() {
            done
            test -z "$(ls repository)"
 
-           sh -ec "$(sed 's/.*`sudo \(.*\)`/\1/' said)"
+           sh -ec "$(sed -n '1s/.*`sudo \(.*\)`/\1/p' said)"
            onceward backup --offsite"#,
     );
 }

@@ -134,7 +134,8 @@ fn a_second_users_side_files_are_named_and_the_advice_ends_the_lockout() {
         is_quiet
 
         owner=$(stat -c %u $db)
-        chown nobody $db
+        echo web:x:54324:54324::/:/bin/false >> /etc/passwd
+        chown web $db
         onceward check | grep 'owner is not in that group.*usermod -aG'
         chown $owner $db
 

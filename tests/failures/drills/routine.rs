@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
@@ -129,8 +130,8 @@ fn set(shop: &Shop, keys: &str) {
 }
 
 fn write_secret(shop: &Shop, name: &str, text: &str) {
-    fs::copy(shop.path("password"), shop.path(name)).unwrap(); // for its mode
     fs::write(shop.path(name), text).unwrap();
+    fs::set_permissions(shop.path(name), fs::Permissions::from_mode(0o600)).unwrap();
 }
 
 fn shop_at_bizppurio() -> Shop {
