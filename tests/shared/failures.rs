@@ -360,14 +360,15 @@ fn a_program_that_never_commits_holds_no_agent_up() {
 #[ignore = "needs PostgreSQL and PgBouncer"]
 fn messages_that_may_not_go_yet_keep_no_others_back() {
     let server = Server::start();
+    server.insert("old", 1);
+    server.sql("UPDATE onceward.outbox SET status = 'SENT', updated_at_ms = 1");
     let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://VENDOR/send'";
     let worlds = agents(1, server.port, other);
     let agent = worlds[0].start();
     assert_eq!(worlds[0].command(&["pause", "other"]).code, 0);
 
     // A relay's first round of retention reads the whole table, and must not count as a claim.
-    server.insert("first", 1);
-    wait("the relay has started", || server.count("SENT") == 1);
+    wait("the old row is deleted", || server.count("SENT") == 0);
 
     // The triggers would take long, and disabling them on the table would be schema drift.
     for (kind, destination, not_before_ms) in [("LATER", "", "9e15"), ("PAUSED", "other", "NULL")] {
@@ -380,7 +381,7 @@ fn messages_that_may_not_go_yet_keep_no_others_back() {
     let before = rows_read(&server);
     for number in 1..=20 {
         server.insert(&format!("order:{number}"), 1);
-        wait("it is sent", || worlds[0].count("SENT") == number + 1);
+        wait("it is sent", || worlds[0].count("SENT") == number);
     }
     let rows = rows_read(&server) - before;
     assert!(
