@@ -138,7 +138,12 @@ impl<'a> Run<'a> {
             return self.pass(filter, &narrower);
         }
 
-        let followed = operator.followed_names(filter.source.as_deref())?;
+        // A filter that takes no queued message must not block one.
+        let followed = if narrower.states.contains(&Status::Pending) {
+            operator.followed_names(filter.source.as_deref())?
+        } else {
+            Vec::new()
+        };
         let region = operator.settings.agent.region;
         let gate = &operator.running()?.requests;
         let _stop = gate.begin_stop(followed.clone(), narrower.clone(), region);

@@ -73,6 +73,11 @@ fn a_filter_stops_its_matches_before_the_wait_and_again_after_it() {
             [status, "SKIPPED", "PARKED"].map(|one| world.count(one)),
             [2, 1, 1]
         );
+
+        if status == "HELD" {
+            world.exits(0, &["release", "--operator-hold", "--yes"]);
+            wait("no block has stayed", || world.count("SENT") == 3);
+        }
     }
 }
 
@@ -87,4 +92,15 @@ fn a_table_that_stays_locked_is_named() {
         said.contains("The table of shop could not be read"),
         "{said}"
     );
+}
+
+#[test]
+fn a_filter_that_takes_no_queued_message_does_not_concern_new_rows() {
+    let (world, _agent, application) = paused();
+    world.exits(0, &["hold", "queued"]);
+    world.write("gate", "");
+    lock(&application);
+
+    let said = world.exits(0, &["hold", "--all", "--state", "HELD"]);
+    assert!(!said.contains("new rows are not stopped"), "{said}");
 }
