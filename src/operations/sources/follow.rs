@@ -108,10 +108,7 @@ impl Request for FollowSource {
             if is_forgotten && is_adopted && !is_followed {
                 let rules = CopyRules::read(&*operator.read()?, &operator.settings)?;
                 while !kept.copy_page(&mut log, &rules)?.is_complete {}
-                lines.push(
-                    "Its rows since the loss are on hold. `onceward status` has the next steps."
-                        .into(),
-                );
+                lines.push("`onceward status` has the next steps for its held messages.".into());
             }
 
             let line = if is_adopted {

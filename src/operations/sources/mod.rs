@@ -81,7 +81,7 @@ impl Request for RemoveSource {
 
         if was_forgotten {
             return Ok(format!(
-                "Removed the source {}. Its table is not read, so its unread cancellations and messages are lost. Check each of its held messages before you release it.",
+                "Removed the source {}. Its table is not read, so its unread cancellations and messages are lost. Check each of its held messages before you release it. If you have added its table under another name, cancel them instead, or they go twice.",
                 self.name
             ));
         }

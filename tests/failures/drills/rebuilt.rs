@@ -65,7 +65,7 @@ fn removing_the_source_ends_the_block_with_a_warning() {
 
     has(
         &shop.run("onceward source remove orders"),
-        &["unread cancellations"],
+        &["unread cancellations", "under another name"],
     );
     lacks(&shop.exits(0, &["status"]), COMMAND);
     shop.run("onceward release reminder");
@@ -168,4 +168,22 @@ fn another_file_under_the_old_name_is_questioned() {
     has(&declined.text(), &["wrong file"]);
 
     shop.answer(ADD, "n").exited(0);
+}
+
+#[test]
+fn what_may_have_gone_under_a_wrong_name_is_not_released_under_the_right_one() {
+    let mut shop = rebuilt();
+    shop.start_agent();
+    shop.run(&format!("{WRONG}\nonceward adopt"));
+    for cause in ["RESTORE", "RETRY"] {
+        shop.remind(cause, CUSTOMER);
+        let doubt = "INSERT INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, ?1 FROM inbox WHERE dedup_key = ?1";
+        shop.open("inbox").execute(doubt, [cause]).unwrap();
+    }
+
+    shop.run(&format!(
+        "onceward source remove shop\n{ADD}\nonceward release --restored"
+    ));
+    let states = "SELECT status FROM inbox WHERE source = 'orders' AND dedup_key GLOB 'RE*' ORDER BY dedup_key";
+    assert_eq!(shop.rows("inbox", states), "HELD\nCANCELLED");
 }

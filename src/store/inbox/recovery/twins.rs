@@ -5,6 +5,7 @@ use rusqlite::{Connection, Result};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
+use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{By, Did, Move, Record, Turn, records};
 
 /// The rows of one event that was read under both names.
@@ -39,22 +40,20 @@ impl Turn<'_> {
             return Ok(false);
         };
 
-        let has_request = matches!(
-            wrong.status,
-            Status::Sending | Status::Sent | Status::Failed | Status::Error
-        );
+        // A message that waits for a safe retry may have arrived, and only its own id is deduplicated.
+        let has_request = wrong.doubt == Some(Cause::Retry)
+            || matches!(
+                wrong.status,
+                Status::Sending | Status::Sent | Status::Failed | Status::Error
+            );
         let is_cancelled = if has_request {
             self.cancel_twin(&right, &wrong, by)?
         } else {
             self.cancel_twin(&wrong, &right, by)?
         };
 
-        // That person may have meant the event, or only its duplicate.
-        if !has_request && was_changed(&wrong, &right) {
-            let why = format!(
-                "it was cancelled, held or rescheduled in the source {}",
-                wrong.source
-            );
+        if !has_request && let Some(what) = open_question(&wrong, &right) {
+            let why = format!("it {what} in the source {}", wrong.source);
             self.hold(&[right.id], &ReasonCode::Hold.with(why))?;
         }
 
@@ -86,6 +85,17 @@ impl Turn<'_> {
 
 fn cancel_reason(kept: &Record) -> String {
     ReasonCode::Cancel.with(format!("the source {} has the same message", kept.source))
+}
+
+/// What a person must consider before the message under the right name goes.
+fn open_question(wrong: &Record, right: &Record) -> Option<&'static str> {
+    // A lookup of the right name's id would not find that request.
+    if wrong.doubt == Some(Cause::Restore) {
+        return Some("may have been sent");
+    }
+
+    // Whoever did that may have meant the event, or only its duplicate.
+    was_changed(wrong, right).then_some("was cancelled, held or rescheduled")
 }
 
 /// Whether somebody has cancelled, held or rescheduled the message under the wrong name.
