@@ -13,8 +13,8 @@
 //! serde_json = "1"
 //! ```
 //!
-//! To pin a commit, write `git = "file:///path/to/onceward"`, or your clone's remote URL, in place of
-//! `path`. Another version of `rusqlite` does not resolve, because a program can link only one SQLite.
+//! To pin a commit, write `git = "file:///path/to/onceward", rev = "COMMIT"` in place of `path`. A remote
+//! URL works too. Another version of `rusqlite` does not resolve, because a program can link only one SQLite.
 //!
 //! Write a settings file, or let `onceward init --dir DIR` write one. Then:
 //!

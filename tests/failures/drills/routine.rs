@@ -183,6 +183,8 @@ fn a_new_password() {
 
 #[test]
 fn another_vendor_with_messages_queued() {
+    const OPTED_OUT: &str = "01012345678";
+
     let mut blocks = Blocks::of(PAGE, "Change the vendor");
     let mut shop = shop_at_bizppurio();
     shop.sell("before");
@@ -205,12 +207,24 @@ fn another_vendor_with_messages_queued() {
     });
     lacks(&shop.exits(0, &["reload"]), "old destination");
 
+    shop.exits(0, &["suppress", "add", OPTED_OUT, "--dest", "bizppurio"]);
+    shell(&shop, 0, &blocks.take());
+
     set(&shop, &blocks.take());
     has(
         &shell(&shop, 0, &blocks.take()),
         &["2 queued messages keep the old destination bizppurio"],
     );
     shop.sell("after");
+    let recipient = format!("'{OPTED_OUT}'");
+    let id = shop.insert_with(
+        "opted-out",
+        &[
+            ("recipient", &recipient),
+            ("payload", r#"'{"text": "Hi"}'"#),
+        ],
+    );
+    shop.ends(&id, "SKIPPED", 0);
 
     edit(&shop, |all| {
         all["destination"].as_array_mut().unwrap().remove(0);
@@ -222,6 +236,8 @@ fn another_vendor_with_messages_queued() {
     shell(&shop, 0, &blocks.take());
     assert_eq!(shop.rows("inbox", due), due_before);
     assert_eq!(shop.count("HELD"), 1);
+    shell(&shop, 0, &blocks.take());
+    lacks(&shop.exits(0, &["suppress", "list"]), "bizppurio");
 
     shop.exits(0, &["release", "reminder", "held", "--now"]);
     wait("all are sent", || shop.count("SENT") == 4);
