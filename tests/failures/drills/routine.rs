@@ -249,12 +249,18 @@ fn another_vendor_with_messages_queued() {
 fn a_rename_leaves_no_message_behind_but_a_swap_with_the_fallback_does() {
     let mut shop = shop_at_bizppurio();
     shop.remind("reminder", CUSTOMER);
+    shop.exits(
+        0,
+        &["suppress", "add", "01012345678", "--dest", "bizppurio"],
+    );
 
     set(
         &shop,
         "[[route]]\ndestination = 'biz'\n[[destination]]\nname = 'biz'",
     );
-    lacks(&shop.exits(0, &["reload"]), "old destination");
+    let renamed = shop.exits(0, &["reload"]);
+    lacks(&renamed, "old destination");
+    lacks(&renamed, "cover only");
 
     edit(&shop, |all| {
         let mut second = all["destination"][0].clone();
@@ -268,7 +274,10 @@ fn a_rename_leaves_no_message_behind_but_a_swap_with_the_fallback_does() {
     set(&shop, "[[route]]\ndestination = 'second'\nfallback = 'biz'");
     has(
         &shop.exits(0, &["reload"]),
-        &["1 queued message keeps the old destination biz"],
+        &[
+            "1 queued message keeps the old destination biz",
+            "opt-outs cover only biz,",
+        ],
     );
 }
 

@@ -6,6 +6,8 @@ pub(crate) mod named;
 pub(crate) mod names;
 pub(crate) mod trials;
 
+use std::collections::BTreeMap;
+
 use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::model::condition::DestinationCondition;
@@ -32,23 +34,25 @@ pub(crate) struct QueuedGroup {
     pub(crate) count: u32,
 }
 
-/// Reads the whole backlog, but none of the history.
+/// Reads the whole backlog, but none of the history. `GROUP BY` would sort all of it in memory.
 pub(crate) fn queued_by_kind(inbox: &Connection) -> rusqlite::Result<Vec<QueuedGroup>> {
-    inbox.prepare(
-            "SELECT destination, kind, count(*) AS count
-               FROM (SELECT destination, kind FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING'
-                     UNION ALL SELECT destination, kind FROM inbox INDEXED BY inbox_not_sent WHERE status = 'HELD'
-                     UNION ALL SELECT destination, kind FROM inbox INDEXED BY inbox_not_sent WHERE status = 'PARKED')
-              GROUP BY destination, kind",
-        )?
-        .query_map([], |row| {
-            Ok(QueuedGroup {
-                destination: row.get("destination")?,
-                kind: row.get("kind")?,
-                count: row.get("count")?,
-            })
-        })?
-        .collect()
+    let mut select = inbox.prepare(
+        "SELECT destination, kind FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING'
+         UNION ALL SELECT destination, kind FROM inbox INDEXED BY inbox_not_sent WHERE status = 'HELD'
+         UNION ALL SELECT destination, kind FROM inbox INDEXED BY inbox_not_sent WHERE status = 'PARKED'",
+    )?;
+
+    let mut counts = BTreeMap::<(String, String), u32>::new();
+    for pair in select.query_map([], |row| Ok((row.get(0)?, row.get(1)?)))? {
+        *counts.entry(pair?).or_default() += 1;
+    }
+
+    let group = |((destination, kind), count)| QueuedGroup {
+        destination,
+        kind,
+        count,
+    };
+    Ok(counts.into_iter().map(group).collect())
 }
 
 impl Turn<'_> {

@@ -1,7 +1,7 @@
 //! Finds opt-outs that can never match a message. Each distinct [`Shape`] is checked once, so more
 //! rows do not make this slower.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
@@ -25,6 +25,12 @@ pub(super) struct Shape {
 }
 
 impl Shape {
+    /// The current name of the destination that the opt-out is limited to. Empty if it covers all.
+    fn destination(&self, names: &Names) -> String {
+        let written = self.scope.destination.trim().to_ascii_lowercase();
+        names.current(&written).to_owned()
+    }
+
     /// The value for `opt_out.shape`. `None` if the row is valid under any settings.
     pub(super) fn stored(&self) -> Option<String> {
         let is_general =
@@ -92,25 +98,13 @@ pub(crate) fn defective_rows(
     settings: &Settings,
 ) -> rusqlite::Result<Vec<DefectiveRows>> {
     let names = Names::under(inbox, settings)?;
-    let mut next_shape = inbox
-        .prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
     let mut ids = inbox.prepare_cached("SELECT id FROM opt_out WHERE shape = ?1 LIMIT ?2")?;
 
     let mut found = BTreeMap::<Defect, Vec<i64>>::new();
-    let mut stored = String::new();
-    for _ in 0..SHAPES_MAX {
-        let Some(next) = next_shape
-            .query_row([&stored], |row| row.get(0))
-            .optional()?
-        else {
-            break;
-        };
-        stored = next;
-
+    for stored in stored_shapes(inbox)? {
         let shape_defect = match serde_json::from_str::<Shape>(&stored) {
             Ok(mut shape) => {
-                let written = shape.scope.destination.trim().to_ascii_lowercase();
-                shape.scope.destination = names.current(&written).to_owned();
+                shape.scope.destination = shape.destination(&names);
                 defect(shape.kind, &shape.scope, settings)
             }
             Err(_) => Some(Defect::Unreadable),
@@ -134,4 +128,34 @@ pub(crate) fn defective_rows(
             is_shared,
         })
         .collect())
+}
+
+/// The destinations that have opt-outs of their own, which stop matching once a route leaves them.
+pub(crate) fn limited_to(
+    inbox: &Connection,
+    settings: &Settings,
+) -> rusqlite::Result<BTreeSet<String>> {
+    let names = Names::under(inbox, settings)?;
+    Ok(stored_shapes(inbox)?
+        .iter()
+        .filter_map(|stored| serde_json::from_str::<Shape>(stored).ok())
+        .map(|shape| shape.destination(&names))
+        .filter(|name| !name.is_empty())
+        .collect())
+}
+
+/// The distinct values of `opt_out.shape`.
+fn stored_shapes(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
+    let mut select = inbox
+        .prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
+
+    let mut shapes = Vec::new();
+    while shapes.len() < SHAPES_MAX {
+        let last = shapes.last().map_or("", String::as_str);
+        let Some(next) = select.query_row([last], |row| row.get(0)).optional()? else {
+            break;
+        };
+        shapes.push(next);
+    }
+    Ok(shapes)
 }

@@ -13,7 +13,7 @@ mod wiped;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
-pub(crate) use self::defects::defective_rows;
+pub(crate) use self::defects::{defective_rows, limited_to};
 pub(crate) use self::row::{Entry, Identity, OptOutRow};
 use super::destinations::names::Names;
 use super::{By, Turn};
