@@ -1,7 +1,7 @@
 //! Response rules and lookups that are valid, but decide less, or more, than they seem to.
 
 use super::HttpSettings;
-use super::matching::{RuleSet, Verdict};
+use super::matching::{Rule, RuleSet, Verdict};
 use super::template::warnings::has_variable_path;
 
 pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
@@ -16,10 +16,28 @@ pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
     let mut warnings = Vec::from_iter(warnings.into_iter().flatten());
 
     warnings.extend(only_absence("", &settings.rules()));
+    warnings.extend(without_values("", &settings.rules()));
     if let Some(lookup) = &settings.lookup {
         warnings.extend(only_absence("lookup.", &lookup.rules()));
+        warnings.extend(without_values("lookup.", &lookup.rules()));
     }
     warnings
+}
+
+/// `equals = []` looks like a test for an empty array.
+fn without_values(prefix: &str, all_rules: &[RuleSet<'_>]) -> Option<String> {
+    fn has_empty_list(rule: Rule<'_>) -> bool {
+        let mut fields = rule.parts.iter().filter_map(|part| part.json.as_ref());
+        fields.any(|(_, values)| values.is_empty())
+    }
+
+    let rules = all_rules
+        .iter()
+        .find(|rules| !rules.only(has_empty_list).is_empty())?;
+    Some(format!(
+        "a rule of `{prefix}{}` lists no value, so it never matches. To test whether a field is empty, use json with present",
+        rules.verdict.key()
+    ))
 }
 
 /// A rule for a refusal's body shows that the vendor refuses with a status of success.

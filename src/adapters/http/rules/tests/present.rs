@@ -76,3 +76,17 @@ fn comparing_with_an_array_or_a_table_leads_to_present() {
         assert_eq!(error.contains("present = false"), expected, "{error}");
     }
 }
+
+#[test]
+fn a_rule_without_a_value_gets_a_warning() {
+    for (test, expected) in [
+        ("json = '/errors', equals = []", true),
+        ("all = { '/errors' = [] }", true),
+        ("json = '/errors', equals = [0]", false),
+    ] {
+        let settings = with_rules(&format!("accepted = {{ status = [200], {test} }}"));
+
+        let warnings = crate::adapters::http::rule_warnings::all(&settings, "").concat();
+        assert_eq!(warnings.contains("lists no value"), expected, "{test}");
+    }
+}
