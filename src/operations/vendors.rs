@@ -10,7 +10,7 @@ use super::Operator;
 use crate::adapters;
 use crate::adapters::contract::Queries;
 use crate::config::DestinationSettings;
-use crate::model::message::Outcome;
+use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason;
 
 /// A successful probe.
@@ -64,7 +64,9 @@ impl Operator {
             return Ok(own.clone());
         };
 
-        if !logins.reuse_for(own.as_ref()) {
+        let prefers_login =
+            destination.capabilities().lookup_by_rules && logins.has_waited(own.as_ref());
+        if prefers_login || !logins.reuse_for(own.as_ref()) {
             let result = match &self.reloader {
                 Some(agent) => agent.with_adapters(|running| {
                     running.log_in_beside(&destination.name, &login, || own.ready())
@@ -73,6 +75,8 @@ impl Operator {
             };
             match result.map_err(|reply| reply.outcome) {
                 Ok(()) => logins.add(own.clone()),
+                Err(Outcome::NotSent { kind, code, .. })
+                    if is_refusal(&kind, code.as_deref()) && logins.reuse_for(own.as_ref()) => {}
                 Err(Outcome::NotSent { reason, .. }) => {
                     return Err(reason::detail(&reason).to_owned());
                 }
@@ -87,4 +91,11 @@ impl Operator {
         };
         Ok(shared.unwrap_or_else(|| own.clone()))
     }
+}
+
+/// Whether the vendor has refused a login with this HTTP status. After another failure, such as a
+/// timeout, it may have issued a token, and revoked the last.
+fn is_refusal(kind: &NotSentKind, status: Option<&str>) -> bool {
+    *kind == NotSentKind::Denied
+        || status.is_some_and(|status| status.starts_with('4') || status == "503")
 }

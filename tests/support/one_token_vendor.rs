@@ -32,6 +32,10 @@ pub struct State {
     pub queries: u32,
     /// The requests that had another token.
     pub stale: u32,
+    /// Whether lookups find every message, except that another token gets a 404.
+    pub hides_records: bool,
+    /// Whether a login revokes the token, but its response is a gateway's timeout.
+    pub loses_logins: bool,
     /// The bodies of the accepted messages.
     pub accepted: Vec<String>,
     /// Whether a request waits for [`OneTokenVendor::release`], as a message with the word `slow` does.
@@ -115,12 +119,13 @@ impl OneTokenVendor {
 
         if head.header("Authorization") != Some(&format!("Bearer {}", state.logins)) {
             state.stale += 1;
-            return Answer::json(400, r#"{"code": 3002}"#);
+            let status = if state.hides_records { 404 } else { 400 };
+            return Answer::json(status, r#"{"code": 3002}"#);
         }
 
         state.queries += u32::from(head.method == "GET" || head.path().starts_with("/v1/result"));
         if head.method == "GET" {
-            return Answer::json(404, "{}");
+            return Answer::json(if state.hides_records { 200 } else { 404 }, "{}");
         }
         if body.contains("unclear") && state.unclear.insert(body.to_owned()) {
             return Answer::json(500, "{}");
@@ -140,6 +145,10 @@ impl State {
         }
 
         self.logins += 1;
+        if self.loses_logins {
+            return Answer::json(504, "{}");
+        }
+
         let token = self.logins.to_string();
         Answer::json(
             200,

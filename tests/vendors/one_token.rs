@@ -213,6 +213,7 @@ fn a_plans_token_serves_one_release_and_only_while_it_is_recent() {
 
     world.exits(0, &["release", "a", "--dry-run"]);
     vendor.state().refuses_logins = true;
+    world.skip(std::time::Duration::from_secs(5));
     world.exits(0, &["release", "a", "--yes"]);
     world.exits(1, &["release", "b", "--yes"]);
 
@@ -235,5 +236,27 @@ fn a_plans_token_that_another_program_has_revoked_is_replaced() {
     world.exits(0, &["release", "a", "--dry-run"]);
     vendor.state().logins += 1;
     world.exits(0, &["release", "a", "--yes"]);
-    assert!(vendor.state().stale > 0);
+    assert_eq!(world.count("HELD"), 0);
+}
+
+#[test]
+fn a_token_that_was_revoked_during_the_question_proves_no_absence() {
+    for (loses_logins, status) in [(false, "SENT"), (true, "HELD")] {
+        let vendor = OneTokenVendor::start();
+        let world = World::with(&vendor.http("one"));
+        let id = world.insert_with("a", &[("destination", "'one'")]);
+        crate::http_destination::lookups::recover(&world);
+        world.exits(0, &["pause"]);
+        let _agent = world.start();
+        world.hurry("the agent has logged in", || vendor.state().queries > 0);
+
+        world.exits(0, &["release", "a", "--dry-run"]);
+        world.skip(std::time::Duration::from_secs(5));
+        vendor.state().loses_logins = loses_logins;
+        vendor.state().logins += 1;
+        vendor.state().hides_records = true;
+
+        world.exits(1, &["release", "a", "--yes"]);
+        assert_eq!(world.status(&id), status);
+    }
 }
