@@ -90,7 +90,14 @@ impl MarkHandled {
 
         let mut unknown = 0;
         for ids in ids.chunks(BATCH) {
-            let records = inbox::records(&*operator.read()?, ids)?;
+            let mut records = inbox::records(&*operator.read()?, ids)?;
+            for record in records.extract_if(.., |record| self.skips(record, &open)) {
+                changed.count_skip(
+                    &record,
+                    &"its fallback has no report yet. To mark it as handled, name it",
+                );
+            }
+
             unknown += records
                 .iter()
                 .filter(|record| record.status == Status::Error)
@@ -118,6 +125,16 @@ impl MarkHandled {
             );
         }
         Ok(changed)
+    }
+
+    /// A command's filter leaves out a loss that is only inferred, as a script's `resend` does. The
+    /// mark would also hide the later result. The page names the problem that a person has seen.
+    fn skips(&self, record: &Record, open: &Problems) -> bool {
+        let is_inferred = record.delivery.is_none()
+            && open
+                .get(&record.id)
+                .is_some_and(|problems| problems.contains(&ProblemKind::Undelivered));
+        is_inferred && self.all.is_some() && self.problems.is_empty()
     }
 
     /// Ends the entries of unused input that have this key, or all. Returns their number.

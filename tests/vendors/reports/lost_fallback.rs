@@ -52,6 +52,16 @@ fn it_needs_attention_at_once_until_its_fallback_is_reported() {
         fail_on_kakao(&world, id, code);
     }
     assert_eq!(attention(&world), "a\nb");
+
+    // A script cannot resend them, so its cleanup must not hide them.
+    assert!(
+        world
+            .exits(0, &["handled", "--undelivered"])
+            .contains("skipped")
+    );
+    world.exits(0, &["handled", "--all"]);
+    assert_eq!(attention(&world), "a\nb");
+
     assert!(
         world
             .exits(0, &["queue", "--trouble", "--undelivered"])
