@@ -11,7 +11,6 @@ use super::bizppurio::settings::BizPpurioSettings;
 use super::{Capabilities, destination_type};
 use crate::adapters::contract::Adapter;
 use crate::adapters::http::{self, HttpSettings};
-use crate::base::name_lookup;
 use crate::model::recipient::Region;
 use crate::net::client::date::server_of;
 use crate::net::sandbox_mark;
@@ -44,6 +43,8 @@ pub struct DestinationSettings {
     pub timeout: Duration,
     /// Timeout for connecting.
     pub connect_timeout: Duration,
+    /// The default of `connect_timeout`, which a slow name lookup may extend. `None` if it was set.
+    pub(crate) default_connect_timeout: Option<Duration>,
     /// Maximum concurrent requests.
     pub threads: usize,
     /// Maximum request rate.
@@ -129,7 +130,7 @@ impl DestinationSettings {
         let timeout = section.get("timeout", "'15s'", duration("1s", "5m"));
         let connect_timeout = section.optional(
             "connect_timeout",
-            "three quarters of timeout, at most 8s",
+            "a third of timeout, at most 5s",
             duration("100ms", "5m"),
         );
         let third = (timeout / 3).min(Duration::from_secs(5));
@@ -152,8 +153,8 @@ impl DestinationSettings {
             },
             region,
             timeout,
-            connect_timeout: connect_timeout
-                .unwrap_or(name_lookup::connect_timeout(timeout, third)),
+            connect_timeout: connect_timeout.unwrap_or(third),
+            default_connect_timeout: connect_timeout.is_none().then_some(third),
             threads: threads_here.unwrap_or(threads) as usize,
             rate: section.get(
                 "rate",

@@ -70,9 +70,12 @@ impl BizPpurio {
             token_url: format!("{base}/v1/token"),
             message_url: format!("{base}/v3/message"),
             settings: settings.clone(),
-            client: Client::new(client)?.for_adapter(),
+            client: Client::new(client)?
+                .for_adapter()
+                .with_lookup_retry(destination.default_connect_timeout),
             results: Client::new(&report_client)?
                 .for_adapter()
+                .with_lookup_retry(destination.default_connect_timeout)
                 .with_answers_up_to(results::ANSWER_BYTES_MAX),
             tokens: Tokens::default(),
             link: Link::default(),

@@ -90,7 +90,8 @@ impl Http {
         Ok(Self {
             name: destination.name.clone(),
             client: Client::with_certificate(client, settings.loaded_certificate().cloned())?
-                .for_adapter(),
+                .for_adapter()
+                .with_lookup_retry(destination.default_connect_timeout),
             url: destination.url.clone(),
             region: destination.region,
             settings: settings.clone(),

@@ -34,6 +34,7 @@ impl Api {
         Ok(Self {
             client: Client::new(client)?
                 .for_adapter()
+                .with_lookup_retry(destination.default_connect_timeout)
                 .with_answers_up_to(ANSWER_BYTES_MAX),
             url: destination.url.trim_end_matches('/').to_owned(),
             link,

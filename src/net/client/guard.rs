@@ -58,6 +58,8 @@ pub(super) struct Wire {
     probe: bool,
     /// Deadline for DNS, connect and TLS.
     connect_by: Option<Instant>,
+    /// The most time that connect and TLS may take after DNS.
+    after_lookup: Option<Duration>,
     /// Deadline for the first request byte.
     begin_before: Option<Instant>,
     /// Whether the first write was refused because `begin_before` had passed.
@@ -118,6 +120,11 @@ impl Call {
         call
     }
 
+    /// Limits connect and TLS, even if a quick lookup leaves more time.
+    pub(super) fn limit_after_lookup(&self, timeout: Duration) {
+        wire(|w| w.after_lookup = Some(timeout.min(CONNECT_TIMEOUT_MAX)));
+    }
+
     /// Sets the deadline for the first request byte.
     pub(super) fn begin_before(&self, moment: Option<Instant>) {
         wire(|w| w.begin_before = moment);
@@ -169,6 +176,15 @@ fn refused() -> Error {
 /// The current call's deadline for DNS, connect and TLS.
 pub(super) fn connect_by() -> Option<Instant> {
     wire(|w| w.connect_by)
+}
+
+/// Applies [`Call::limit_after_lookup`] from now on.
+pub(super) fn end_lookup() {
+    wire(|w| {
+        if let Some((deadline, timeout)) = w.connect_by.zip(w.after_lookup) {
+            w.connect_by = Some(deadline.min(Instant::now() + timeout));
+        }
+    });
 }
 
 /// Whether the current call only tests the connection.
@@ -259,8 +275,8 @@ impl Connector<()> for Guard {
 
         let transport = self.0.connect(&details, chained)?;
         // ureq lets each step overrun its timeout slightly. Our deadline is strict, and nothing is
-        // sent yet.
-        if Instant::now() >= connect_by {
+        // sent yet. The lookup of a proxy may have moved it.
+        if Instant::now() >= self::connect_by().unwrap_or(connect_by) {
             return Err(Error::Timeout(ureq::Timeout::Connect));
         }
 

@@ -56,6 +56,7 @@ pub(crate) use self::reasons::tls_reason;
 use self::resolver::CachedResolver;
 use self::tls::{HandshakeFailed, Tls};
 use crate::base::clock::{self, Role};
+use crate::base::name_lookup;
 use crate::model::message::{NotSentProof, Timing};
 use crate::model::reason::ReasonCode;
 
@@ -136,6 +137,8 @@ pub struct Client {
     /// the lock of its pool.
     agent: Mutex<Option<Agent>>,
     answer_bytes_max: u64,
+    /// The timeout for DNS, connect and TLS together. Only a slow lookup takes it beyond the setting.
+    timeout_with_lookup: Duration,
     /// What a response's `Date` counts as. `None` if an adapter decides that for each response.
     role: Option<Role>,
     /// The servers whose last `Date` has agreed with our clock.
@@ -185,6 +188,7 @@ impl Client {
             resolver: CachedResolver::default(),
             agent: Mutex::default(),
             answer_bytes_max: ANSWER_BYTES_MAX,
+            timeout_with_lookup: settings.connect_timeout.min(settings.timeout),
             role: Some(Role::Destination),
             agreeing: Mutex::default(),
         })
@@ -193,6 +197,16 @@ impl Client {
     /// Sets the size limit of response bodies, for long lists.
     pub fn with_answers_up_to(mut self, bytes: u64) -> Self {
         self.answer_bytes_max = bytes;
+        self
+    }
+
+    /// If the connect timeout is still this default, allows time for a retry of the system's resolver.
+    /// TCP and TLS get no more time, because it would be missing for the response.
+    pub(crate) fn with_lookup_retry(mut self, default: Option<Duration>) -> Self {
+        if default == Some(self.settings.connect_timeout) {
+            self.timeout_with_lookup =
+                name_lookup::connect_timeout(self.settings.timeout, self.connect_timeout());
+        }
         self
     }
 
@@ -265,7 +279,8 @@ impl Client {
     fn connect(&self, url: &str) -> Result<Duration, Option<Error>> {
         // A new agent, because reusing an idle connection would prove nothing.
         let agent = self.build_agent();
-        let call = Call::begin_probe(self.connect_timeout());
+        let call = Call::begin_probe(self.timeout_with_lookup);
+        call.limit_after_lookup(self.connect_timeout());
         let result = catch_unwind(AssertUnwindSafe(|| agent.get(url).call()));
 
         // The guard refuses a probe's first write, which ureq attempts only once it is connected.
@@ -304,7 +319,8 @@ impl Client {
         }
 
         let agent = self.agent();
-        let call = Call::begin(self.connect_timeout());
+        let call = Call::begin(self.timeout_with_lookup);
+        call.limit_after_lookup(self.connect_timeout());
         call.begin_before(begin_before);
         let mut status = None;
         // This also covers reading the body, where a panic is an unknown outcome.
@@ -361,12 +377,11 @@ impl Client {
     }
 
     fn unsent_reason(&self, error: &Error, peer: &Peer) -> String {
-        reasons::unsent(
-            error,
-            &peer.name,
-            self.proxy.is_some(),
-            self.connect_timeout(),
-        )
+        let timeout = match error {
+            Error::Timeout(ureq::Timeout::Resolve) => self.timeout_with_lookup,
+            _ => self.connect_timeout(),
+        };
+        reasons::unsent(error, &peer.name, self.proxy.is_some(), timeout)
     }
 
     fn connect_timeout(&self) -> Duration {
@@ -434,8 +449,8 @@ impl Client {
             .max_idle_connections_per_host(idle_max)
             .max_idle_age(settings.keep_alive)
             .timeout_global(Some(settings.timeout))
-            .timeout_resolve(Some(self.connect_timeout()))
-            .timeout_connect(Some(self.connect_timeout()))
+            .timeout_resolve(Some(self.timeout_with_lookup))
+            .timeout_connect(Some(self.timeout_with_lookup))
             .build();
 
         Agent::with_parts(

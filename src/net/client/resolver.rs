@@ -197,6 +197,7 @@ impl Resolver for CachedResolver {
             Some(Err(why)) => return Err(Error::Other(Box::new(LookupFailed(why)))),
             None => return Err(Error::Timeout(ureq::Timeout::Resolve)),
         };
+        super::guard::end_lookup();
 
         let family = config.ip_family();
         let wanted = family.keep_wanted(found.into_iter());

@@ -3,7 +3,7 @@
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use crate::base::{clock, name_lookup};
+use crate::base::clock;
 use crate::config::SourceSettings;
 use crate::ingest::route;
 use crate::operations::{Operator, Refusal};
@@ -37,15 +37,8 @@ impl Operator {
         };
         ask().map_err(|refusal: Refusal| {
             let now = clock::mono();
-            let waited = now.saturating_duration_since(begun);
-            if waited >= QUERY_TIMEOUT {
-                // A name lookup can take far longer than the query's timeout.
-                let backoff = if waited >= name_lookup::WITH_RETRY {
-                    4 * BACKOFF
-                } else {
-                    BACKOFF
-                };
-                backoffs().insert(name.clone(), (now + backoff, refusal.text.clone()));
+            if now.saturating_duration_since(begun) >= QUERY_TIMEOUT {
+                backoffs().insert(name.clone(), (now + BACKOFF, refusal.text.clone()));
             }
             refusal.text
         })

@@ -10,7 +10,7 @@ use crate::store::outbox::shared;
 use crate::store::outbox::sqlite::own_path;
 
 /// How long the start waits for a shared outbox. An unreachable database must not keep the local
-/// outboxes waiting for longer.
+/// outboxes waiting for longer. A slow name lookup has its own timeout, so that a pause is not missed.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Prepares `outbox.db` for sharing its opt-outs, and applies the pauses that other agents ordered.

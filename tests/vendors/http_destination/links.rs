@@ -82,3 +82,23 @@ fn after_a_failed_handshake_the_next_attempt_takes_another_address() {
             .contains("connected with TLS")
     );
 }
+
+/// The extra time for a name lookup would otherwise be missing for the response.
+#[test]
+fn a_slow_handshake_gets_only_a_third_of_the_timeout() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("https://{}/send", listener.local_addr().unwrap());
+    let world = world_for(&url, "ca_file = 'roots.pem'\ntimeout = '9s'");
+    let config = Authority::new("Root", &world.path("roots.pem")).server(Flaw::None);
+
+    std::thread::spawn(move || {
+        for mut socket in listener.incoming().flatten() {
+            std::thread::sleep(std::time::Duration::from_secs(4));
+            let mut server = rustls::ServerConnection::new(config.clone()).unwrap();
+            server.complete_io(&mut socket).ok();
+        }
+    });
+
+    let said = world.exits(1, &["check", "gateway"]);
+    assert!(said.contains("within 3 s"), "{said}");
+}
