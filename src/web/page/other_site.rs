@@ -8,7 +8,7 @@ use minijinja::context;
 use onceward_wire::{Answer, Head};
 
 use super::words::Words;
-use super::{came_from, html, is_same_origin, render, url_encode};
+use super::{came_from, html, is_same_origin, proxy, render, url_encode};
 use crate::operations::Operator;
 
 /// Screens whose GET writes nothing and calls no vendor, whatever its query is.
@@ -21,8 +21,10 @@ pub(super) fn has_begun(operator: &Operator, head: &Head) -> bool {
     }
 
     // An older browser, or a script.
-    let has_other_referrer =
-        head.header("Referer").is_some() && came_from(operator, head).is_none();
+    let has_other_referrer = head
+        .header("Referer")
+        .is_some_and(|url| url != proxy::origin(operator, head))
+        && came_from(operator, head).is_none();
     has_other_referrer || !is_same_origin(operator, head)
 }
 

@@ -124,6 +124,9 @@ fn no_screen_writes_or_calls_the_vendor() {
         );
     }
 
+    // Behind a proxy that rewrites Host, our own referrer would look foreign again.
+    assert!(ask(resend, CROSS_SITE).body.contains(r#"rel="noreferrer""#));
+
     let earlier = activity();
     assert!(
         ask(resend, "Sec-Fetch-Site: same-origin")
