@@ -1,6 +1,6 @@
 //! The settings file that `onceward init` writes.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
 
@@ -104,10 +104,12 @@ impl Preset {
         };
 
         let text = String::from_utf8_lossy(bytes);
-        match values(&text) {
-            None => text == Self::SECRET,
-            found => Self::all().any(|preset| values(&preset.settings_for(file)) == found),
-        }
+        let Some(found) = values(&text) else {
+            return text == Self::SECRET || text.trim().is_empty();
+        };
+
+        let file = as_init_spelled(file, &found).unwrap_or_else(|| file.to_owned());
+        Self::all().any(|preset| values(&preset.settings_for(&file)).as_ref() == Some(&found))
     }
 
     /// The text of the settings file.
@@ -128,6 +130,14 @@ impl Default for Preset {
     fn default() -> Self {
         Self::of(&bizppurio::TYPE)
     }
+}
+
+/// The path of a settings file as its `state_dir` spells it, perhaps with a link or `..`. `None` if the
+/// state is not beside the file.
+fn as_init_spelled(file: &Path, settings: &toml::Table) -> Option<PathBuf> {
+    let state_dir = settings.get("agent")?.get("state_dir")?.as_str()?;
+    let spelled = Path::new(state_dir).with_file_name(file.file_name()?);
+    (spelled.canonicalize().ok()? == file.canonicalize().ok()?).then_some(spelled)
 }
 
 /// The system's time zone, unless it is UTC or similar: many servers use UTC wherever their

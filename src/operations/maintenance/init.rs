@@ -220,12 +220,8 @@ fn make_top_folders(
     }
 
     let mut owner = user::owner_of(state_dir);
-    if owner.is_none() && !state_dir.join("inbox").exists() {
-        // The witness of a deleted state still belongs to its agent's user.
-        owner = user::owner_of(&witness_dir);
-        if owner.is_none() && new_owner == Owner::Service {
-            owner = user::service();
-        }
+    if owner.is_none() && new_owner == Owner::Service && !state_dir.join("inbox").exists() {
+        owner = user::service();
     }
     let Some(owner) = owner else { return Ok(()) };
 
@@ -276,6 +272,15 @@ fn make_inner_folders(state_dir: &Path) -> Result<(), Refusal> {
 /// replaced state.
 pub(crate) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
+
+    // The witness of a deleted state still belongs to its agent's user.
+    make_folder(state_dir, 0o755)?;
+    let is_unclaimed =
+        user::is_root() && user::owner_of(state_dir).is_none() && !state_dir.join("inbox").exists();
+    if is_unclaimed && let Some(owner) = user::owner_of(&inbox::witness_dir(state_dir)) {
+        give(state_dir, owner)?;
+    }
+
     make_top_folders(Owner::of(settings), state_dir, &[])?;
     user::as_owner_of(state_dir, || make_inner_folders(state_dir))
 }

@@ -23,7 +23,7 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
 
     [
         format!(
-            "the off-site snapshot {:.8} has commits that inbox.db lacks, so no snapshot is stored or pruned. Sending is not suspended, so messages may go twice or after an opt-out. While in doubt, run `onceward pause`",
+            "the off-site snapshot {:.8} has commits that inbox.db lacks, so no snapshot is stored or pruned. This does not suspend sending, so messages may go twice or after an opt-out. While in doubt, run `onceward pause`",
             ahead.snapshot
         ),
         format!(

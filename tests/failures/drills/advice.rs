@@ -232,6 +232,14 @@ fn a_restore_replaces_the_samples_of_init_but_no_real_settings_or_secrets() {
     );
     shop.run("onceward init\nonceward restore --offsite");
     assert_eq!(files(&shop), stored);
+
+    shop.run("rm -r /var/lib/onceward /etc/onceward/onceward.toml");
+    fs::write(shop.path("bizppurio.password"), "").unwrap();
+    let mut init = std::process::Command::new(crate::support::programs::onceward());
+    init.args(["init", "--dir"]).arg(shop.path("home/.."));
+    assert!(init.output().unwrap().status.success());
+    shop.run("onceward restore --offsite");
+    assert_eq!(files(&shop), stored);
 }
 
 #[test]
@@ -278,4 +286,15 @@ fn a_deleted_state_is_restored_for_the_owner_of_its_witness() {
 
     shop.run("onceward restore /var/backups/onceward/monday");
     assert_eq!(shop.database("inbox").metadata().unwrap().uid(), 65_534);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn init_does_not_give_a_new_state_to_the_owner_of_an_old_witness() {
+    let mut shop = backed_up(Shop::new());
+    shop.run("rm -r /var/lib/onceward");
+    chown(shop.path("state-witness"), Some(65_534), Some(65_534)).unwrap();
+
+    shop.run("onceward init");
+    assert_eq!(shop.database("inbox").metadata().unwrap().uid(), 0);
 }
