@@ -189,10 +189,10 @@ fn follow(context: &Context, mut request: FollowSource) -> Result<String, Refusa
     }
 }
 
-/// Warns if the name or the file does not fit a forgotten source, and asks on a terminal.
+/// Warns if the name does not fit a forgotten source, and asks on a terminal.
 fn confirm_name(context: &Context, request: &FollowSource) -> Result<(), Refusal> {
-    let FollowSource { name, path, .. } = request.clone();
-    match context.ask(&CheckSourceName { name, path }) {
+    let name = request.name.clone();
+    match context.ask(&CheckSourceName { name }) {
         Ok(Some(warning)) => input::confirm_on_terminal(&warning, false),
         // An older agent lacks this request. The next request reports any other error.
         Ok(None) | Err(_) => Ok(()),

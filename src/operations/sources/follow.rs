@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::forgotten::unblock;
+use super::forgotten::{unblock, wrong_file};
 use super::registration::{check_name, check_not_registered, real_path, with_warnings};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
@@ -85,6 +85,10 @@ impl Request for FollowSource {
         let is_adopted = !has_mirror || adopt::served_by(&mirror)?.as_ref() == Some(&agent);
         if has_mirror {
             let is_followed = followed_file(&*operator.read()?, name)?.is_some();
+            if is_forgotten && !is_followed {
+                table.warnings.extend(wrong_file(&mirror, &mut log)?);
+            }
+
             let kept = Mirror::open(&mirror)?;
             kept.dismiss_missed()?;
             if kept.accept_columns(&table.columns)? {

@@ -2,30 +2,28 @@
 //!
 //! That takes `source add` and `adopt`, in either order. Whichever comes last calls [`unblock`].
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::registration::real_path;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::recovery::{forgotten, twins};
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By};
-use crate::store::outbox::follow::{Mirror, SqliteLog, files};
+use crate::store::outbox::Source;
+use crate::store::outbox::follow::{Kinship, Mirror, SqliteLog, files};
 use crate::store::outbox::sqlite::waiting;
 
 const TWINS_PER_TURN: usize = 256;
 /// How many of the relay's rounds may pass without an ingest.
 const IDLE_ROUNDS_MAX: u32 = 10;
 
-/// Asks whether a table that is about to be followed may be a forgotten source under a wrong
-/// name, or another table under a forgotten name.
+/// Asks whether a table that is about to be followed may be a forgotten source under a wrong name.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CheckSourceName {
     pub(crate) name: String,
-    pub(crate) path: PathBuf,
 }
 
 impl Request for CheckSourceName {
@@ -37,10 +35,10 @@ impl Request for CheckSourceName {
         let reader = operator.read()?;
         let all = forgotten::unregistered(&reader)?;
         let names = Vec::from_iter(all.into_iter().map(|source| source.name));
-        if names.contains(&self.name) {
-            return self.compare_with_mirror(&operator.settings.agent.state_dir);
-        }
-        if names.is_empty() || followed_file(&reader, &self.name)?.is_some() {
+        if names.contains(&self.name)
+            || names.is_empty()
+            || followed_file(&reader, &self.name)?.is_some()
+        {
             return Ok(None);
         }
 
@@ -52,19 +50,38 @@ impl Request for CheckSourceName {
     }
 }
 
-impl CheckSourceName {
-    fn compare_with_mirror(&self, state_dir: &Path) -> Result<Option<String>, Refusal> {
-        let name = &self.name;
-        let path = real_path(&self.path, state_dir, Refusal::from)?;
-        let mirror = files::of(state_dir, name);
-        if Mirror::resembles(&mirror.path, &mut SqliteLog::new(Path::new(&path)))? {
-            return Ok(None);
-        }
-
-        Ok(Some(format!(
-            "Warning: {path} lacks the rows that the agent last read from {name}, so it may be the wrong file. With a wrong file, the application's messages and cancellations are not read, and others can be sent twice."
-        )))
+/// A warning, to follow the file's name, if this may not be the forgotten source's table.
+pub(super) fn wrong_file(mirror: &Source, log: &mut SqliteLog) -> Result<Option<String>, Refusal> {
+    if Mirror::kinship(&mirror.path, log)? != Kinship::Other {
+        return Ok(None);
     }
+
+    let name = &mirror.name;
+    Ok(Some(format!(
+        "lacks the rows that the agent last read from {name}, so it may be the wrong file. If it is, the application's cancellations are not read: release nothing, run `onceward source remove {name}`, and add the right file"
+    )))
+}
+
+/// Refuses to give up a forgotten source whose table is followed under a wrong name. Its messages
+/// could then be released under both names.
+pub(super) fn check_removal(operator: &Operator, name: &str) -> Result<(), Refusal> {
+    let mirror = files::of(&operator.settings.agent.state_dir, name);
+    if !mirror.path.exists() {
+        return Ok(());
+    }
+
+    let all = forgotten::unregistered(&*operator.read()?)?;
+    let own = all.into_iter().filter(|source| source.name == name);
+    for (newcomer, file) in own.flat_map(|source| source.newcomers) {
+        if Mirror::kinship(&mirror.path, &mut SqliteLog::new(Path::new(&file)))? == Kinship::Same {
+            let text = format!(
+                "the table of {name} is now followed as {newcomer}, so its messages could go under both names. Run `onceward source remove {newcomer}`, and then `{}`, where FILE is {file}",
+                forgotten::command(name)
+            );
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
+    }
+    Ok(())
 }
 
 /// Ends the block of a forgotten source, if it is registered. Its mirror must be adopted, and have

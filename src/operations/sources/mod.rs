@@ -63,6 +63,7 @@ impl Request for RemoveSource {
             None => "Rows of outbox_request",
         };
 
+        forgotten::check_removal(operator, &name)?;
         let was_forgotten = inbox::recovery::forgotten::contains(&*operator.read()?, &name)?;
         let by = By::new(who, Did::RemoveSource, None);
         let (removed, is_held) = operator.write(move |turn| {
@@ -81,7 +82,7 @@ impl Request for RemoveSource {
 
         if was_forgotten {
             return Ok(format!(
-                "Removed the source {}. Its table is not read, so its unread cancellations and messages are lost. Check each of its held messages before you release it. If you have added its table under another name, cancel them instead, or they go twice.",
+                "Removed the source {}. Its table is not read, so its unread cancellations and messages are lost. Check each of its held messages before you release it. If you ever follow its table under another name, cancel them instead, or they go twice.",
                 self.name
             ));
         }

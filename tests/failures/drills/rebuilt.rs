@@ -52,7 +52,7 @@ fn its_messages_are_blocked_until_the_source_is_added_again() {
     // Without `--follow`, the command would delete the mirror.
     shop.answer(ADD.trim_end_matches("--follow"), "").exited(1);
 
-    shop.run(ADD);
+    lacks(&shop.run(ADD), "wrong file");
     shop.reaches("unread", "HELD");
     shop.run("onceward release --restored");
     shop.ends_with(&WANTED);
@@ -155,19 +155,40 @@ fn what_staff_stopped_under_a_wrong_name_stays_stopped() {
 }
 
 #[test]
-fn another_file_under_the_old_name_is_questioned() {
-    let shop = rebuilt();
+fn another_file_under_the_old_name_gets_a_warning() {
+    let mut shop = rebuilt();
     let schema = shop.exits(0, &["schema", "--follow"]);
     rusqlite::Connection::open(shop.path("shop/till.db"))
         .unwrap()
         .execute_batch(&schema)
         .unwrap();
 
-    let declined = shop.answer(&ADD.replace("shop.db", "till.db"), "n");
-    declined.exited(1);
-    has(&declined.text(), &["wrong file"]);
+    let added = shop.answer(&ADD.replace("shop.db", "till.db"), "n");
+    added.exited(0);
+    has(&added.text(), &["wrong file", "source remove orders"]);
 
-    shop.answer(ADD, "n").exited(0);
+    shop.start_agent();
+    shop.run(&format!(
+        "onceward adopt\nonceward source remove orders\n{ADD}"
+    ));
+    shop.reaches("cancelled", "CANCELLED");
+    shop.run("onceward release --restored");
+    shop.ends_with(&WANTED);
+}
+
+#[test]
+fn the_old_name_cannot_be_given_up_for_a_wrong_one() {
+    let mut shop = rebuilt();
+    shop.run(&format!("{WRONG}\nonceward adopt"));
+
+    has(
+        &shop.exits(1, &["source", "remove", "orders"]),
+        &["source remove shop", COMMAND],
+    );
+
+    // Now the file is another application's.
+    shop.sql("DELETE FROM onceward_log; INSERT INTO onceward_log (id, dedup_key, action) VALUES (1, 'other', 'cancel')");
+    shop.run("onceward source remove orders");
 }
 
 #[test]

@@ -206,7 +206,7 @@ impl fmt::Display for Objection {
             Self::Copied => "it was resent, and the customer may have the copy. See `onceward show`",
             Self::Superseded => "a correction with its key has been released. Use `onceward cancel` with this ID",
             Self::Cancelled => "it was cancelled, so it cannot be sent again. See `onceward show`",
-            Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available as `onceward status` says, and run `onceward adopt`",
+            Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available, or add it again, as `onceward status` says. Then run `onceward adopt` if `status` still asks for it",
             Self::CancelledInDoubt => CANCELLED_IN_DOUBT,
             Self::FallbackUnreported => {
                 "the customer may have it: the account had no credit, but the vendor has not reported on the fallback text. To send it again anyway, \

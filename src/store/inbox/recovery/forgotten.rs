@@ -16,7 +16,7 @@ use crate::store::inbox::{Fact, Meta, meta, remove_meta, set_meta, sources};
 pub(crate) struct Forgotten {
     pub(crate) name: String,
     /// The name and the file of each table that has been followed under a new name since.
-    newcomers: Vec<(String, String)>,
+    pub(crate) newcomers: Vec<(String, String)>,
 }
 
 impl Forgotten {

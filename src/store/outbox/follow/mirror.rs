@@ -28,6 +28,15 @@ pub(crate) struct Mirror {
     retention_cursor: String,
 }
 
+/// Whether a log is the one that a mirror has read.
+#[derive(PartialEq, Eq)]
+pub(crate) enum Kinship {
+    Same,
+    Other,
+    /// The log has none of the rows that could tell.
+    Unknown,
+}
+
 impl Mirror {
     /// Creates the file unless it exists. It appears only once `fill` has succeeded.
     pub(crate) fn create(
@@ -182,17 +191,28 @@ impl Mirror {
         Ok((count.try_into().unwrap_or(u32::MAX), created_ms))
     }
 
-    /// Whether this can be the log that the mirror at `path` has read, perhaps pruned or restored.
-    pub(crate) fn resembles(path: &Path, log: &mut dyn Log) -> Result<bool, DbError> {
+    /// Whether this is the log that the mirror at `path` has read, perhaps pruned or restored.
+    pub(crate) fn kinship(path: &Path, log: &mut dyn Log) -> Result<Kinship, DbError> {
         let failed = |error| DbError::new(path, error);
         let mirror = db::open(path, Use::Reading)?;
         let last_id = Cursor::read(&mirror).map_err(failed)?.last_id;
 
         let page = log.page(last_id, 1)?;
         if page.anchors.is_empty() {
-            return Ok(page.last_assigned_id >= last_id);
+            let may_be_pruned = page.last_assigned_id >= last_id;
+            return Ok(if may_be_pruned {
+                Kinship::Unknown
+            } else {
+                Kinship::Other
+            });
         }
-        super::copy::knows_all(&mirror, &page.anchors).map_err(failed)
+
+        let is_known = super::copy::knows_all(&mirror, &page.anchors).map_err(failed)?;
+        Ok(if is_known {
+            Kinship::Same
+        } else {
+            Kinship::Other
+        })
     }
 
     /// When the log last got a row. If that row is deleted or has no usable time, this is when the

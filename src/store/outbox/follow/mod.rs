@@ -30,7 +30,7 @@ mod values;
 pub(crate) use self::copy::{Copied, CopyRules};
 pub(crate) use self::cursor::{Existing, Review};
 pub(crate) use self::ignored::Ignored;
-pub(crate) use self::mirror::Mirror;
+pub(crate) use self::mirror::{Kinship, Mirror};
 pub(crate) use self::row::LogRow;
 pub(crate) use self::sqlite::{Description, SqliteLog, TABLE};
 use crate::store::db::DbError;
