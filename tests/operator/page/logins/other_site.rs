@@ -126,6 +126,8 @@ fn no_screen_writes_or_calls_the_vendor() {
 
     // Behind a proxy that rewrites Host, our own referrer would look foreign again.
     assert!(ask(resend, CROSS_SITE).body.contains(r#"rel="noreferrer""#));
+    let own = format!("Referer: http://{}", page.address);
+    assert!(!ask("GET /opt-outs", &own).body.contains("another site"));
 
     let earlier = activity();
     assert!(
