@@ -107,6 +107,12 @@ fn lose_and_send_again(payload: &str) {
         world.rows("inbox", "SELECT count(*) FROM v_attention") == CUSTOMERS.to_string()
     });
 
+    // A nightly script can neither resend nor hide a loss that is only inferred.
+    if payload.contains("alimtalk") {
+        world.exits(0, &["resend", "--undelivered", "--yes"]);
+        world.exits(0, &["handled", "--undelivered"]);
+    }
+
     world.exits(0, &["erase", "--to", "01020001000", "--yes"]);
     let backup = world.path("backup");
     let backup = backup.to_str().expect("UTF-8");
