@@ -52,8 +52,8 @@ impl Operator {
     }
 
     /// Like [`Operator::vendor`], for queries that decide whether a message goes again. The agent's
-    /// token may be stale, and its refusal could pass for "no record", so a login comes first,
-    /// unless the action or its plan has just made one.
+    /// token may be stale, and its refusal could pass for "no record", so a login comes first.
+    /// `logins.rs` says when an earlier login is enough.
     pub(super) fn vendor_with_new_token(
         &self,
         destination: &DestinationSettings,
@@ -65,7 +65,7 @@ impl Operator {
         };
 
         let prefers_login =
-            destination.capabilities().lookup_by_rules && logins.has_waited(own.as_ref());
+            destination.capabilities().lookup_by_rules && logins.has_plans_token(own.as_ref());
         if prefers_login || !logins.reuse_for(own.as_ref()) {
             let result = match &self.reloader {
                 Some(agent) => agent.with_adapters(|running| {

@@ -213,7 +213,6 @@ fn a_plans_token_serves_one_release_and_only_while_it_is_recent() {
 
     world.exits(0, &["release", "a", "--dry-run"]);
     vendor.state().refuses_logins = true;
-    world.skip(std::time::Duration::from_secs(5));
     world.exits(0, &["release", "a", "--yes"]);
     world.exits(1, &["release", "b", "--yes"]);
 
@@ -251,7 +250,6 @@ fn a_token_that_was_revoked_during_the_question_proves_no_absence() {
         world.hurry("the agent has logged in", || vendor.state().queries > 0);
 
         world.exits(0, &["release", "a", "--dry-run"]);
-        world.skip(std::time::Duration::from_secs(5));
         vendor.state().loses_logins = loses_logins;
         vendor.state().logins += 1;
         vendor.state().hides_records = true;

@@ -10,8 +10,8 @@
 //! **Only a token passes from the plan to the action,** once, and only while it is recent. The action
 //! polls and looks up again. If a query with that token fails, the action logs in after all.
 //!
-//! While a person thinks, another program can revoke the token, and its refusal can pass for "no record".
-//! So after such a wait, a lookup by rules uses the token only if the vendor refuses a new login.
+//! Another program can revoke the token meanwhile, and a lookup by rules can take its refusal for "no
+//! record". So such a lookup uses the plan's token only if the vendor refuses a new login.
 
 use std::cell::RefCell;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -25,8 +25,6 @@ use crate::store::inbox::By;
 /// How long after its login a token is reused. A question can stay open for hours, and the refusal
 /// of a stale token could pass for "no record".
 const REUSED_FOR: Duration = Duration::from_secs(120);
-/// An action that begins later than this after its plan has waited for a person.
-const AT_ONCE: Duration = Duration::from_secs(1);
 
 static OF_PLANS: Mutex<Vec<(By, Login)>> = Mutex::new(Vec::new());
 
@@ -35,11 +33,7 @@ struct Login {
     /// The adapter that holds the token.
     adapter: Arc<dyn Queries>,
     at: Instant,
-    /// When the plan that made this login ended.
-    idle_since: Instant,
     is_from_plan: bool,
-    /// Whether the action began later than [`AT_ONCE`].
-    has_waited: bool,
 }
 
 #[derive(Default)]
@@ -53,8 +47,8 @@ impl Logins {
     pub(in crate::operations) fn of_action(by: &By, dry_run: bool) -> Self {
         if dry_run {
             return Self {
-                made: RefCell::default(),
                 plan_of: Some(by.clone()),
+                ..Self::default()
             };
         }
 
@@ -64,7 +58,6 @@ impl Logins {
             made: RefCell::new(
                 own.map(|(_, login)| Login {
                     is_from_plan: true,
-                    has_waited: clock::mono() > login.idle_since + AT_ONCE,
                     ..login
                 })
                 .collect(),
@@ -81,11 +74,11 @@ impl Logins {
             .any(|login| login.is_recent() && pass_token(login.adapter.as_ref(), adapter))
     }
 
-    /// Whether the plan's token for this adapter's account has waited for a person.
-    pub(super) fn has_waited(&self, adapter: &dyn Queries) -> bool {
+    /// Whether the token for this adapter's account is still the plan's.
+    pub(super) fn has_plans_token(&self, adapter: &dyn Queries) -> bool {
         let made = self.made.borrow();
         made.iter()
-            .any(|login| login.has_waited && login.has_account_of(adapter))
+            .any(|login| login.is_from_plan && login.has_account_of(adapter))
     }
 
     /// Forgets the plan's token for this adapter's account, which another program may have revoked.
@@ -103,9 +96,7 @@ impl Logins {
         let login = Login {
             adapter,
             at: clock::mono(),
-            idle_since: clock::mono(),
             is_from_plan: false,
-            has_waited: false,
         };
 
         let mut of_plans = of_plans();
@@ -117,20 +108,6 @@ impl Logins {
         let mut made = self.made.borrow_mut();
         made.retain(|other| !login.may_revoke(other));
         made.push(login);
-    }
-}
-
-impl Drop for Logins {
-    fn drop(&mut self) {
-        let made = self.made.get_mut();
-        for (_, login) in of_plans().iter_mut() {
-            if made
-                .iter()
-                .any(|own| Arc::ptr_eq(&own.adapter, &login.adapter))
-            {
-                login.idle_since = clock::mono();
-            }
-        }
     }
 }
 

@@ -101,4 +101,9 @@ fn a_slow_handshake_gets_only_a_third_of_the_timeout() {
 
     let said = world.exits(1, &["check", "gateway"]);
     assert!(said.contains("within 3 s"), "{said}");
+
+    world.insert("1");
+    let _agent = world.start();
+    assert!(wait_until_closed(&world).contains("within 3 s"));
+    assert_eq!(world.count("ERROR"), 0);
 }
