@@ -2,7 +2,6 @@
 //! be.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension};
@@ -12,7 +11,7 @@ use crate::support::{World, programs, side_by_side, wait};
 /// Moves or copies files as people do.
 fn shell(command: &str, arguments: &[&Path]) {
     let mut words = command.split(' ');
-    let done = Command::new(words.next().expect("a command"))
+    let done = programs::command(words.next().expect("a command"))
         .args(words)
         .args(arguments)
         .status();
@@ -447,7 +446,7 @@ fn what_root_does_belongs_to_the_owner_of_the_state_folder() {
     world.ends(&id, "SENT", 1);
     agent.stop();
     assert_eq!(world.command(&["source", "list"]).code, 0);
-    let strangers = Command::new("find")
+    let strangers = programs::command("find")
         .arg(world.path("state"))
         .args(["!", "-user", &user.to_string()])
         .output();

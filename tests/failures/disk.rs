@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::path::PathBuf;
-use std::process::Command;
 
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::process::{Pid, Signal, kill_process};
@@ -30,7 +29,7 @@ impl<'a> Disk<'a> {
         File::create(&image)
             .and_then(|file| file.set_len(size))
             .expect("a sparse file");
-        let made = Command::new(programs::find("mkfs.ext4"))
+        let made = programs::command(programs::find("mkfs.ext4"))
             .args(["-q", "-m", "0"])
             .arg(&image)
             .status();
@@ -42,7 +41,7 @@ impl<'a> Disk<'a> {
     }
 
     fn mount(&self) {
-        let mut mount = Command::new("mount");
+        let mut mount = programs::command("mount");
         mount
             .args(["-o", "loop"])
             .arg(self.world.path("disk"))
@@ -65,7 +64,7 @@ fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack('I', 2))"
             Signal::STOP,
         )
         .expect("stopped");
-        let cut = Command::new("python3")
+        let cut = programs::command("python3")
             .args(["-c", CUT])
             .arg(&self.state)
             .status();
@@ -77,7 +76,7 @@ fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack('I', 2))"
 
     fn unmount(&self) {
         assert!(
-            Command::new("umount")
+            programs::command("umount")
                 .arg(&self.state)
                 .status()
                 .expect("umount runs")
@@ -113,7 +112,7 @@ impl Drop for Disk<'_> {
     fn drop(&mut self) {
         self.world.explain();
         // If a test has failed, its agent may still be there.
-        let _ = Command::new("umount")
+        let _ = programs::command("umount")
             .arg("--lazy")
             .arg(&self.state)
             .status();

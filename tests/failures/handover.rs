@@ -3,16 +3,16 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// A program that is killed in the middle of its transaction.
 fn dies_before_its_commit(database: &Path, sql: &str) {
-    let mut program = Command::new("sqlite3")
+    let mut program = programs::command("sqlite3")
         .arg(database)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

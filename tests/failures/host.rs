@@ -4,12 +4,12 @@ use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 /// The command with which a program such as `nohup` starts the agent.
 fn run_under(world: &World, wrapper: &[&str]) -> Command {
     let agent = world.program(&["run"]);
-    let mut command = Command::new(wrapper[0]);
+    let mut command = programs::command(wrapper[0]);
     command
         .args(&wrapper[1..])
         .arg(agent.get_program())

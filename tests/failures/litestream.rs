@@ -3,7 +3,7 @@
 use std::fs::Permissions;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use rusqlite::Connection;
 
@@ -309,7 +309,7 @@ fn a_returned_or_new_replica_gets_every_commit() {
     };
     let copy = |from: &Path, to: &Path| {
         assert!(
-            Command::new("cp")
+            programs::command("cp")
                 .arg("-aT")
                 .args([from, to])
                 .status()
@@ -336,7 +336,7 @@ fn a_gap_in_the_replica_is_closed_from_the_local_files_or_refused() {
     let world = World::new();
     let _storage = litestream::mount(&world);
     let leave_only_a_snapshot = || {
-        let mut snapshot = Command::new(programs::find("litestream"));
+        let mut snapshot = programs::command(programs::find("litestream"));
         snapshot
             .args(["replicate", "-once", "-force-snapshot", "-config"])
             .arg(world.path("litestream.yml"));
@@ -435,7 +435,7 @@ fn a_replica_that_is_already_on_the_own_disk_continues_with_a_warning() {
     let mounted = std::fs::read_link(&replica).expect("a link");
     std::fs::remove_file(&replica).expect("unlinked");
     assert!(
-        std::process::Command::new("cp")
+        programs::command("cp")
             .arg("-a")
             .args([&mounted, &replica])
             .status()

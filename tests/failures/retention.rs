@@ -1,6 +1,5 @@
 //! What retention deletes is gone from the disk, and nothing is deleted early.
 
-use std::process::Command;
 use std::time::Duration;
 
 use crate::open_readers::reader;
@@ -101,11 +100,14 @@ fn erasure_waits_for_space_says_why_and_lets_sending_continue() {
     struct Mount(std::path::PathBuf);
     impl Drop for Mount {
         fn drop(&mut self) {
-            let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
+            let _ = programs::command("umount")
+                .arg("--lazy")
+                .arg(&self.0)
+                .status();
         }
     }
     let mount = |options: &str, path: &std::path::Path| {
-        let status = Command::new("mount")
+        let status = programs::command("mount")
             .args(["-t", "tmpfs", "-o", options, "tmpfs"])
             .arg(path)
             .status();

@@ -2,7 +2,7 @@
 //! status that an application sets.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use crate::support::{World, programs, side_by_side, wait};
 
@@ -19,7 +19,7 @@ struct Shell(Child);
 
 impl Shell {
     fn open(world: &World) -> Self {
-        let mut command = Command::new(programs::find("sqlite3"));
+        let mut command = programs::command(programs::find("sqlite3"));
         let command = command
             .arg("-bail")
             .arg(world.database("outbox"))

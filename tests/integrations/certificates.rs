@@ -2,7 +2,7 @@
 
 use crate::namespace;
 use crate::scripted_server::{Authority, Flaw, Security, Server, Step};
-use crate::support::World;
+use crate::support::{World, programs};
 
 /// A destination whose certificate is signed by `certs/ca.pem`.
 fn https_vendor() -> (World, Server) {
@@ -64,7 +64,7 @@ fn the_bundle_of_each_distribution_is_found() {
 #[ignore = "needs openssl"]
 fn what_openssl_makes_is_used_or_refused_with_its_cause() {
     let (world, port) = (World::new(), crate::support::ports::reserve());
-    let mut script = std::process::Command::new("bash");
+    let mut script = programs::command("bash");
     script
         .args(["-c", include_str!("certificates.sh")])
         .current_dir(world.folder.path());

@@ -2,10 +2,9 @@
 
 use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 
 use crate::postgres::Server;
-use crate::support::{World, side_by_side};
+use crate::support::{World, programs, side_by_side};
 
 const IS_INSIDE: &str = "ONCEWARD_TEST_IN_NAMESPACE";
 const SETUP: &str = r#"
@@ -26,7 +25,7 @@ fn with_a_dead_name_server(test: impl FnOnce()) {
     }
 
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new("unshare")
+    let output = programs::command("unshare")
         .args(["--mount", "--net", "sh", "-ec", SETUP])
         .args([folder.path(), &std::env::current_exe().unwrap()])
         .args([
@@ -35,7 +34,6 @@ fn with_a_dead_name_server(test: impl FnOnce()) {
             std::thread::current().name().unwrap(),
         ])
         .env(IS_INSIDE, "1")
-        .env_remove("RES_OPTIONS")
         .output()
         .expect("unshare is installed");
     let [out, error] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));

@@ -1,7 +1,7 @@
 //! Runs shell scripts as root in a private mount namespace, so that they can change `/etc` without
 //! touching the host's.
 
-use std::process::Command;
+use crate::support::programs;
 
 const SETUP: &str = r#"
 chmod 755 .
@@ -33,7 +33,7 @@ stop() { trap - EXIT; kill $agent; wait $agent; }
 pub fn run(script: &str) {
     let folder = tempfile::tempdir().unwrap();
     let vendor = onceward_sandbox::Sandbox::start(Default::default()).unwrap();
-    let output = Command::new("unshare")
+    let output = programs::command("unshare")
         .args([
             "--mount",
             "--propagation",
@@ -45,7 +45,7 @@ pub fn run(script: &str) {
         .current_dir(&folder)
         .env_clear()
         .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("PROGRAM", crate::support::programs::onceward())
+        .env("PROGRAM", programs::onceward())
         .env("VENDOR", vendor.address().to_string())
         .output()
         .expect("unshare is installed");

@@ -6,6 +6,8 @@ use std::process::{Command, Output};
 use onceward::db;
 use rusqlite::Connection;
 
+use crate::support::programs;
+
 const JOURNALS: [&str; 2] = ["WAL", "DELETE"];
 
 /// An application's file with an outbox.
@@ -79,7 +81,7 @@ fn f23_the_first_row_of_a_key_stands_whatever_statement_comes_second() {
         ] {
             let sql =
                 format!("{how} INTO outbox (dedup_key, kind, recipient, payload) VALUES {rows}");
-            let done = run(Command::new("sqlite3").arg(&path).arg(&sql));
+            let done = run(programs::command("sqlite3").arg(&path).arg(&sql));
             let said = String::from_utf8_lossy(&done.stderr);
             match counted {
                 Ok(counted) => {

@@ -15,7 +15,7 @@ fn expand(name: &str) -> BTreeSet<String> {
     if !name.starts_with('@') {
         return BTreeSet::from([name.to_owned()]);
     }
-    let mut analyze = Command::new(programs::find("systemd-analyze"));
+    let mut analyze = programs::command(programs::find("systemd-analyze"));
     let output = analyze
         .args(["syscall-filter", name])
         .output()
@@ -54,13 +54,13 @@ fn allowed_by(unit: &str) -> BTreeSet<String> {
 fn unprivileged_strace(world: &World) -> (Command, PathBuf) {
     const NOBODY: u32 = 65_534;
 
-    let mut strace = Command::new(programs::find("strace"));
+    let mut strace = programs::command(programs::find("strace"));
     let program = env!("CARGO_BIN_EXE_onceward");
     if !rustix::process::geteuid().is_root() {
         return (strace, program.into());
     }
 
-    let handed_over = Command::new("sh")
+    let handed_over = programs::command("sh")
         .args([
             "-ec",
             &format!("cp \"$0\" onceward; chown -R {NOBODY}:{NOBODY} ."),

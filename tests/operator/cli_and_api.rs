@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 
-use crate::support::World;
+use crate::support::{World, programs};
 use serde_json::{Value, json};
 
 const TOKEN: &str = "Bearer 0123456789abcdef";
@@ -308,7 +308,7 @@ fn exit_codes_are_those_of_sysexits() {
         assert_eq!(done.code, code, "{arguments:?}: {}", done.text());
     }
     for (settings, code) in [(broken, 78), (none, 66)] {
-        let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_onceward"));
+        let mut program = programs::command(env!("CARGO_BIN_EXE_onceward"));
         let status = program
             .args(["run", "--config", settings])
             .status()
@@ -333,7 +333,7 @@ fn a_guessed_command_points_to_the_one_that_does_the_job() {
 #[test]
 fn the_demo_shows_the_whole_path() {
     let folder = tempfile::tempdir().expect("a folder");
-    let demo = std::process::Command::new(env!("CARGO_BIN_EXE_onceward"))
+    let demo = programs::command(env!("CARGO_BIN_EXE_onceward"))
         .args(["demo", "--dir"])
         .arg(folder.path().join("demo"))
         .output()

@@ -3,9 +3,9 @@
 
 use std::io::Write;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 use serde_json::{Value, json};
 
 /// The value of one series.
@@ -20,7 +20,7 @@ fn value(metrics: &str, series: &str) -> f64 {
 
 /// Runs promtool, which comes with Prometheus.
 fn promtool(arguments: &[&str], input: &str) {
-    let mut command = Command::new("promtool");
+    let mut command = programs::command("promtool");
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("monitoring");
     command
         .args(arguments)

@@ -1,7 +1,6 @@
 //! `source add` of a file that the service cannot see, because it has its own `/tmp`.
 
 use std::path::Path;
-use std::process::Command;
 
 use crate::support::{World, programs, wait};
 
@@ -78,7 +77,7 @@ fn a_file_that_only_the_agent_cannot_see_is_not_called_missing() {
     create_database(&path);
 
     let run = world.program(&["run"]);
-    let mut service = Command::new(programs::find("unshare"));
+    let mut service = programs::command(programs::find("unshare"));
     service
         .args(["--mount", "sh", "-c"])
         .arg(r#"mount -t tmpfs tmpfs "$0" && exec "$@""#)

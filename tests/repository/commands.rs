@@ -1,10 +1,9 @@
 //! The reference of commands is what the program's help says.
 
 use std::fs;
-use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::support::manual;
+use crate::support::{manual, programs};
 
 const PAGE: &str = "docs/reference/commands.md";
 const INTRODUCTION: &str = "# Commands
@@ -22,7 +21,7 @@ static FILTERS: LazyLock<String> = LazyLock::new(|| {
 });
 
 fn help(command: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_onceward"))
+    let output = programs::command(env!("CARGO_BIN_EXE_onceward"))
         .args(command)
         .arg("--help")
         .env("COLUMNS", "100")

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ use onceward::config::Settings;
 use onceward_sandbox::{Options, Sandbox, magic_faults};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::{manual, ports};
+use crate::support::{manual, ports, programs};
 
 const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
 /// Each page has an agent. All at once would starve each other, and the tests beside them.
@@ -71,7 +71,7 @@ fn run(page: &Path, vendor: &str) -> Output {
     );
     fs::write(root.join("script"), script).expect("written");
     let free = ports::reserve();
-    let mut bash = Command::new("bash");
+    let mut bash = programs::command("bash");
     bash.env("PORT", free.port().to_string())
         .arg("script")
         .current_dir(root)
@@ -204,7 +204,7 @@ fn the_manual_shows_the_fields_of_the_django_recipe() {
 #[test]
 #[ignore = "needs python3 and curl"]
 fn the_shop_texts_its_customers() {
-    let mut start = Command::new("python3");
+    let mut start = programs::command("python3");
     start
         .args(["examples/shop/start.py", env!("CARGO_BIN_EXE_onceward")])
         .current_dir(REPOSITORY);
@@ -216,7 +216,7 @@ fn the_shop_texts_its_customers() {
         .last()
         .expect("the address of the shop");
     let curl = |arguments: &[&str]| {
-        let output = Command::new("curl")
+        let output = programs::command("curl")
             .arg("-sS")
             .args(arguments)
             .output()

@@ -5,10 +5,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::support::{manual, rows_as_text};
+use crate::support::{manual, programs, rows_as_text};
 
 fn run(name: &str) -> String {
-    let mut example = Command::new(manual::path(&format!("examples/{name}/run")));
+    let mut example = programs::command(manual::path(&format!("examples/{name}/run")));
     let output = example
         .arg(env!("CARGO_BIN_EXE_onceward"))
         .output()
@@ -61,7 +61,7 @@ fn loyalty_at(hour: i64, folder: &Path) -> Command {
     std::fs::write(&program, script).unwrap();
     std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
 
-    let mut example = Command::new(manual::path("examples/loyalty/run"));
+    let mut example = programs::command(manual::path("examples/loyalty/run"));
     example.arg(program);
     example
 }
@@ -117,7 +117,7 @@ fn the_consumer_recipe_sets_a_known_name_with_other_content_aside() {
         let points = rusqlite::Connection::open(folder.path().join("points.db")).unwrap();
         points.execute_batch(earlier).unwrap();
         let consume = |script: &str| {
-            let mut shell = Command::new("sh");
+            let mut shell = programs::command("sh");
             let status = shell.args(["-c", script]).current_dir(&folder).status();
             assert!(status.unwrap().success(), "{script}");
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
 use crate::support::{manual, programs};
 
@@ -21,7 +21,7 @@ fn run_with(tools: &str, rust: &str, command: &str) -> Output {
         script += &format!("{name}() {{ echo rustc {rust}; }}; export -f {name}\n");
     }
 
-    Command::new(programs::find("bash"))
+    programs::command(programs::find("bash"))
         .args(["-c", &format!("{script}packaging/{command}")])
         .current_dir(manual::path(""))
         .env("PATH", folder.path())
@@ -100,7 +100,7 @@ fn each_format_is_made_without_the_tools_of_the_other() {
              sha256sum --check SHA256SUMS
              {list}"
         );
-        let done = Command::new(programs::find("bash"))
+        let done = programs::command(programs::find("bash"))
             .args(["-ec", &script, env!("CARGO_MANIFEST_DIR")])
             .current_dir(clone.path())
             .env("PATH", bin.path())

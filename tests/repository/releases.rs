@@ -1,7 +1,6 @@
 //! The version number is true, and each release has left what later ones are tested against.
 
 use std::fs;
-use std::process::Command;
 
 use regex_lite::Regex;
 
@@ -30,7 +29,7 @@ fn the_program_and_every_crate_have_the_changelogs_version() {
         VERSION,
         "the first heading of CHANGELOG.md"
     );
-    let printed = Command::new(programs::onceward())
+    let printed = programs::command(programs::onceward())
         .arg("--version")
         .output()
         .expect("it runs")
@@ -92,7 +91,7 @@ fn every_earlier_release_has_its_pins_fixtures_and_notes() {
 #[test]
 #[ignore = "needs python3"]
 fn every_public_path_is_listed() {
-    let check = Command::new(manual::path("tests/repository/api/pin.py"))
+    let check = programs::command(manual::path("tests/repository/api/pin.py"))
         .arg("--check")
         .output()
         .expect("it runs");

@@ -4,7 +4,6 @@
 use std::fs;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
 
 use crate::support::{manual, ports, programs};
 
@@ -90,7 +89,7 @@ pub(crate) fn run(script: &str, out: &Path) -> bool {
     let home = out.join("home");
     fs::create_dir(&home).expect("created");
     // The build directory may be closed to other users.
-    let mut install = Command::new("install");
+    let mut install = programs::command("install");
     assert!(
         install
             .arg(programs::onceward())
@@ -110,7 +109,7 @@ pub(crate) fn run(script: &str, out: &Path) -> bool {
         .replace("127.0.0.1:7790", &sandbox)
         .replace("127.0.0.1:7780", &page);
 
-    let mut shell = Command::new("timeout");
+    let mut shell = programs::command("timeout");
     shell
         .args(["180", "bash", "-c", &script])
         .current_dir(&home)

@@ -1,13 +1,11 @@
 //! Copies of an agent that no witness can tell apart: whoever copies a whole machine copies its id
 //! and its witness, too. The shared outbox knows better.
 
-use std::process::Command;
-
 use onceward::outbox::Outbox;
 use onceward::outbox::postgres::PostgresOutbox;
 
 use crate::postgres::Server;
-use crate::support::{Agent, World, wait};
+use crate::support::{Agent, World, programs, wait};
 use crate::{agents, outbox, the_vendor_agrees};
 
 /// An agent that has claimed messages and cannot send them.
@@ -22,7 +20,7 @@ fn one_with_messages(server: &Server, worlds: &[World]) -> Agent {
 fn copy(from: &World, to: &World, files: &[&str]) {
     for file in files {
         let (from, to) = (from.path(file), to.path(file));
-        let done = Command::new("cp")
+        let done = programs::command("cp")
             .arg("-aT")
             .args([from, to])
             .status()

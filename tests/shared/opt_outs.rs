@@ -1,7 +1,7 @@
 //! An opt-out that one server knows binds all of them.
 
 use std::io::Write;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use onceward::outbox::Outbox;
 
@@ -40,7 +40,7 @@ fn is_skipped(server: &Server) -> bool {
 /// Runs `meanwhile` while an application holds the lock that orders the log. The application then
 /// rolls back.
 pub fn with_uncommitted_opt_out(server: &Server, meanwhile: impl FnOnce()) {
-    let mut application = Command::new(programs::postgres("psql"))
+    let mut application = programs::command(programs::postgres("psql"))
         .args([
             "-qX",
             "-h",

@@ -146,7 +146,7 @@ pub fn script(world: &World, arguments: &[&str]) -> Command {
     if !world.path("litestream.yml").exists() {
         world.write("litestream.yml", &settings(world));
     }
-    let mut command = Command::new(concat!(
+    let mut command = programs::command(concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/litestream/onceward-litestream"
     ));

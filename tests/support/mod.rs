@@ -401,7 +401,7 @@ impl World {
 
     /// The program with these settings and clocks.
     pub fn program(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(programs::onceward());
+        let mut command = programs::command(programs::onceward());
         let (ours, program) = arguments.split_at(
             arguments
                 .iter()
@@ -414,10 +414,6 @@ impl World {
             .arg(self.path("onceward.toml"))
             .args(program)
             .stdin(Stdio::null());
-        // A developer's own repository must never get a test's snapshots.
-        command
-            .env_remove("RESTIC_REPOSITORY")
-            .env_remove("RESTIC_REPOSITORY_FILE");
         for (variable, file) in [
             ("CLOCK_FILE", "clock"),
             ("SKIPPED_FILE", "skipped"),

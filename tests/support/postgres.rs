@@ -31,7 +31,7 @@ pub struct Server {
 
 /// PostgreSQL and PgBouncer refuse to run as root.
 fn as_postgres(program: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new(program);
+    let mut command = programs::command(program);
     if rustix::process::getuid().is_root() {
         command.uid(NOBODY).gid(NOBODY).current_dir("/");
     }
@@ -64,7 +64,7 @@ fn folder() -> PathBuf {
 /// The files of a new server. They take seconds to make, so all tests copy the same ones.
 fn template() -> PathBuf {
     let initdb = programs::postgres("initdb");
-    let version = run(Command::new(&initdb).arg("--version"))
+    let version = run(programs::command(&initdb).arg("--version"))
         .replace(|letter: char| !letter.is_ascii_digit(), "");
     let user = rustix::process::getuid().as_raw();
     let template = PathBuf::from(format!("/tmp/onceward-postgres-{user}-{version}"));
@@ -233,7 +233,7 @@ impl Server {
     }
 
     fn psql(&self, sql: &str) -> Command {
-        let mut psql = Command::new(programs::postgres("psql"));
+        let mut psql = programs::command(programs::postgres("psql"));
         // If a test's DDL deadlocks with an agent, the agent detects it first, and retries.
         psql.env("PGOPTIONS", "-c deadlock_timeout=10s");
         psql.args([
@@ -314,7 +314,7 @@ impl Server {
     /// A backup of the shared outbox, as SQL.
     pub fn dump(&self) -> String {
         let port = self.port.to_string();
-        let dump = run(Command::new(programs::postgres("pg_dump")).args([
+        let dump = run(programs::command(programs::postgres("pg_dump")).args([
             "-h",
             "127.0.0.1",
             "-p",

@@ -1,7 +1,77 @@
-//! Prerequisites of the tests that are marked `#[ignore = "needs ..."]`. A missing prerequisite
-//! fails the test.
+//! Starts programs, and finds the prerequisites of the tests that are marked
+//! `#[ignore = "needs ..."]`. A missing prerequisite fails the test.
 
+use std::ffi::OsStr;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::OnceLock;
+
+use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+
+/// The variables that a started program inherits. They only say where tools and files are, or
+/// configure the tests. A final `_` makes a name a prefix.
+const INHERITED: &[&str] = &[
+    "CARGO_",
+    "CLASSPATH",
+    "HOME",
+    "JAVA_HOME",
+    "LD_LIBRARY_PATH",
+    "LLVM_PROFILE_FILE",
+    "ONCEWARD_UNDER_TEST",
+    "PATH",
+    "PYENV_",
+    "RUSTUP_",
+    "TEST_",
+    "TMPDIR",
+];
+
+/// A command with a known environment and default signal handling, however the tests were started.
+/// Tests use this instead of `Command::new`.
+pub fn command(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+
+    command
+        .env_clear()
+        .envs(std::env::vars_os().filter(|(name, _)| is_inherited(name)))
+        .env("LANG", "C.UTF-8")
+        .env("PYTHONDONTWRITEBYTECODE", "1")
+        .env("TERM", "xterm");
+
+    static IGNORED: OnceLock<Vec<i32>> = OnceLock::new();
+    if IGNORED.get_or_init(catch_ignored_signals).contains(&SIGHUP) {
+        // Under `nohup`, the terminal's hangup must still not reach the program.
+        command.process_group(0);
+    }
+    command
+}
+
+fn is_inherited(name: &OsStr) -> bool {
+    let name = name.to_string_lossy();
+    INHERITED
+        .iter()
+        .any(|kept| name == *kept || kept.ends_with('_') && name.starts_with(kept))
+}
+
+/// A program inherits an ignored signal, but not a handler. So this gives each ignored signal a
+/// handler that does nothing, and returns those signals.
+fn catch_ignored_signals() -> Vec<i32> {
+    let status = std::fs::read_to_string("/proc/self/status").expect("/proc is mounted");
+    let mask = status
+        .lines()
+        .find_map(|line| line.strip_prefix("SigIgn:"))
+        .and_then(|digits| u64::from_str_radix(digits.trim(), 16).ok())
+        .expect("the mask of ignored signals");
+
+    let mut ignored = Vec::new();
+    for signal in [SIGHUP, SIGINT, SIGQUIT, SIGTERM] {
+        if mask & (1 << (signal - 1)) != 0 {
+            signal_hook::flag::register(signal, Default::default()).expect("a handler");
+            ignored.push(signal);
+        }
+    }
+    ignored
+}
 
 /// The agent. Cargo builds it only for the tests of its own package, so those of other packages
 /// need a build first. `ONCEWARD_UNDER_TEST` names another build, such as an earlier release.
@@ -110,8 +180,8 @@ fn versions(parent: &str, prefix: &str) -> Vec<PathBuf> {
 }
 
 /// Runs a command with a `/run` of its own that is in memory, as under systemd. This needs root.
-pub fn run_with_empty_run_folder(command: &std::process::Command) -> std::process::Output {
-    let mut outer = std::process::Command::new(find("unshare"));
+pub fn run_with_empty_run_folder(command: &Command) -> std::process::Output {
+    let mut outer = self::command(find("unshare"));
     let script = r#"mount -t tmpfs tmpfs /run && exec "$@""#;
     outer.args([
         "--mount",

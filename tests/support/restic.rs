@@ -45,7 +45,7 @@ impl Repository {
     }
 
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(programs::find("restic"));
+        let mut command = programs::command(programs::find("restic"));
         command.args(arguments).env_clear().envs(self.variables());
         command
     }

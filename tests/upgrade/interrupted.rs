@@ -2,7 +2,6 @@
 
 use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crate::fixture::{self, assert_requests, assert_upgrade_completes};
@@ -122,7 +121,7 @@ struct Disk(PathBuf);
 impl Disk {
     fn mount(world: &World) -> Self {
         let state = world.path("state");
-        let status = Command::new("mount")
+        let status = programs::command("mount")
             .args(["-t", "tmpfs", "-o", "size=8m,mode=750", "tmpfs"])
             .arg(&state)
             .status();
@@ -138,7 +137,7 @@ impl Disk {
 
     /// Grows the disk beyond the reserve that the agent keeps free.
     fn make_room(&self) {
-        let status = Command::new("mount")
+        let status = programs::command("mount")
             .args(["-o", "remount,size=1g"])
             .arg(&self.0)
             .status();
@@ -148,7 +147,7 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        let _ = Command::new("umount").arg(&self.0).status();
+        let _ = programs::command("umount").arg(&self.0).status();
     }
 }
 

@@ -6,7 +6,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Release {
@@ -18,7 +18,7 @@ impl Release {
     /// Like [`World::program`]. Relative paths in the arguments begin at the world's folder.
     pub fn program(self, world: &World, arguments: &[&str]) -> Command {
         let current = world.program(arguments);
-        let mut command = Command::new(match self {
+        let mut command = programs::command(match self {
             Self::Old => old_binary(),
             Self::Current => current.get_program().into(),
         });

@@ -1,8 +1,6 @@
 //! A PostgreSQL outbox keeps working at version 1, changes only through `migrate`, and can be
 //! shared with 0.1.0 agents.
 
-use std::process::Command;
-
 use crate::POSTGRES_VERSION;
 use crate::fixture::{self, assert_requests};
 use crate::postgres::Server;
@@ -49,7 +47,7 @@ pub fn old_world(settings: &str) -> World {
 
 /// The schema with its owners and privileges.
 fn schema(server: &Server) -> Vec<String> {
-    let mut pg_dump = Command::new(programs::postgres("pg_dump"));
+    let mut pg_dump = programs::command(programs::postgres("pg_dump"));
     pg_dump.args([
         "-h",
         "127.0.0.1",

@@ -25,7 +25,7 @@ use crate::scripted_server::Step::{
 use crate::scripted_server::{Authority, BlackHole, Flaw, Security, Server, Step, self_signed};
 use onceward::vendor::client::{Client, ClientSettings, Exchange};
 
-use crate::support::ports;
+use crate::support::{ports, programs};
 
 const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n{\"ok\":true}";
 /// Rows that answer must not fail because the machine is busy.
@@ -975,7 +975,7 @@ fn get_once_asks_once_under_our_name_and_a_probe_asks_nothing() {
 #[test]
 fn the_environments_proxy_is_not_used() {
     let dead = format!("http://{}", ports::reserve());
-    let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+    let mut child = programs::command(std::env::current_exe().unwrap());
     child.args([
         "--exact",
         "http_client::get_once_asks_once_under_our_name_and_a_probe_asks_nothing",

@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt, chown};
 
 use super::shop::Shop;
 use super::{has, lacks};
-use crate::support::{World, side_by_side};
+use crate::support::{World, programs, side_by_side};
 
 const DAILY: &str = "onceward restore /var/backups/onceward";
 const OFFSITE: &str = "onceward restore --offsite";
@@ -235,7 +235,7 @@ fn a_restore_replaces_the_samples_of_init_but_no_real_settings_or_secrets() {
 
     shop.run("rm -r /var/lib/onceward /etc/onceward/onceward.toml");
     fs::write(shop.path("bizppurio.password"), "").unwrap();
-    let mut init = std::process::Command::new(crate::support::programs::onceward());
+    let mut init = programs::command(programs::onceward());
     init.args(["init", "--dir"]).arg(shop.path("home/.."));
     assert!(init.output().unwrap().status.success());
     shop.run("onceward restore --offsite");

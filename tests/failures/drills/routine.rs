@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 use std::{fs, thread};
@@ -70,7 +69,7 @@ fn shell(shop: &Shop, code: i32, block: &str) -> String {
         .get_envs()
         .filter_map(|(name, value)| Some((name, value?)));
 
-    let output = Command::new("bash")
+    let output = programs::command("bash")
         .args(["-c", &format!("{PRELUDE}{script}")])
         .current_dir(shop.path(""))
         .envs(clocks)

@@ -5,14 +5,13 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::ops::Deref;
 use std::os::unix::fs::FileExt;
-use std::process::Command;
 use std::time::Duration;
 
 use rusqlite::Connection;
 use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
 
 use crate::support::restic::Repository;
-use crate::support::{Agent, Done, SOON, World, wait};
+use crate::support::{Agent, Done, SOON, World, programs, wait};
 
 pub const ADD: &str = "onceward source add orders /srv/shop/shop.db --follow";
 pub const CUSTOMER: &str = "01030000001";
@@ -133,7 +132,7 @@ impl Shop {
         let mut command = if words[0] == "onceward" {
             self.program(&arguments)
         } else {
-            let mut other = Command::new(&words[0]);
+            let mut other = programs::command(&words[0]);
             other.args(arguments);
             other
         };

@@ -1,7 +1,7 @@
 //! The application's file: what the agent does to it, and when it must not be believed.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use super::{Shop, in_both_journal_modes, insert};
@@ -21,7 +21,7 @@ impl Shop {
 
     /// The `sqlite3` shell, which has run `sql` and keeps the file open.
     fn shell(&self, sql: &str) -> Child {
-        let mut shell = Command::new(programs::find("sqlite3"));
+        let mut shell = programs::command(programs::find("sqlite3"));
         let mut shell = shell
             .arg("-bail")
             .arg(self.file())

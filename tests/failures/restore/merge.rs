@@ -3,6 +3,7 @@
 use std::os::unix::fs::FileExt;
 
 use super::*;
+use crate::support::programs;
 
 fn doubts(world: &World) -> String {
     inbox(
@@ -142,7 +143,7 @@ fn a_copy_of_restored_files_is_not_what_the_witness_confirmed() {
     back_up(&world);
     restore(&world);
     let copy = |from: &str, to: &str| {
-        let copied = std::process::Command::new("cp")
+        let copied = programs::command("cp")
             .arg("-aT")
             .arg(world.path(from))
             .arg(world.path(to))
@@ -352,7 +353,7 @@ fn a_result_in_the_backup_beats_files_that_were_reverted_with_their_witness() {
     let world = World::new();
     let copy = |from: &str, to: &str| {
         let _ = std::fs::remove_dir_all(world.path(to));
-        let copied = std::process::Command::new("cp")
+        let copied = programs::command("cp")
             .arg("-a")
             .args([from, to].map(|one| world.path(one)))
             .status();

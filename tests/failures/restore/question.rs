@@ -1,7 +1,7 @@
 //! On a terminal, `adopt` lists the steps that come before it, and asks.
 
 use std::io::Write;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use super::{back_up, has, restore};
 use crate::support::{World, programs};
@@ -13,7 +13,7 @@ const QUESTION: &str = "Continue? [y/N]";
 fn adopt(world: &World, flags: &str, answer: &str, code: i32) -> String {
     let program = programs::onceward();
     let command = format!("{} adopt {flags} --config onceward.toml", program.display());
-    let mut terminal = Command::new(programs::find("script"))
+    let mut terminal = programs::command(programs::find("script"))
         .args(["-qec", &command, "/dev/null"])
         .current_dir(world.path(""))
         .stdin(Stdio::piped())

@@ -3,7 +3,6 @@
 use std::fs::Permissions;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
-use std::process::Command;
 
 use super::edit;
 use crate::support::{World, programs, side_by_side, wait};
@@ -82,7 +81,7 @@ fn a_member_of_the_group_can_pause_despite_a_syntax_error() {
     add_template(&world, r#""""Ready"#);
 
     // The member can reach the program, the settings and the socket, but not the state.
-    let mut copy = Command::new("cp");
+    let mut copy = programs::command("cp");
     copy.arg(programs::onceward()).arg(world.path("onceward"));
     assert!(copy.status().expect("it runs").success());
     for (name, mode) in [("", 0o755), ("onceward.toml", 0o640), ("state", 0o700)] {
@@ -90,7 +89,7 @@ fn a_member_of_the_group_can_pause_despite_a_syntax_error() {
     }
     let group = world.path("socket").metadata().expect("a socket").gid();
 
-    let output = Command::new(world.path("onceward"))
+    let output = programs::command(world.path("onceward"))
         .args(["pause", "--config"])
         .arg(world.path("onceward.toml"))
         .uid(65_534)

@@ -1,8 +1,6 @@
 //! The shipped settings for Prometheus, with two real ones: an agent at the branch, and a server at
 //! the head office.
 
-use std::process::Command;
-
 use super::*;
 use crate::support::{Agent, ports, programs};
 
@@ -30,7 +28,7 @@ fn prometheus(
     );
     let flags = flags.replace(LISTEN, &format!("--web.listen-address={address}"));
     world.write(name, settings);
-    let mut command = Command::new(programs::find("prometheus"));
+    let mut command = programs::command(programs::find("prometheus"));
     command
         .current_dir(world.folder.path())
         .arg(format!("--config.file={name}"))
@@ -39,7 +37,7 @@ fn prometheus(
 }
 
 fn has_result(server: SocketAddr, query: &str) -> bool {
-    let mut curl = Command::new(programs::find("curl"));
+    let mut curl = programs::command(programs::find("curl"));
     curl.args([
         "--silent",
         "--noproxy",
@@ -67,7 +65,7 @@ fn the_head_office_gets_a_branchs_metrics_and_notices_when_it_vanishes() {
         "printf 'metrics{}",
         in_manual("printf 'metrics").replace("/etc/onceward/", "")
     );
-    let derived = Command::new("sh")
+    let derived = programs::command("sh")
         .args(["-c", &derive])
         .current_dir(world.folder.path())
         .status();

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::*;
+use crate::support::programs;
 use crate::support::restic::Repository;
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -503,7 +504,7 @@ fn a_copy_in_another_folder_begins_a_branch_of_its_own() {
     stored(&original);
     fs::remove_dir_all(copy.path("state")).unwrap();
     assert!(
-        Command::new("cp")
+        programs::command("cp")
             .arg("-a")
             .args([original.path("state"), copy.path("state")])
             .status()

@@ -1,7 +1,7 @@
 //! A row can be visible before it is durable. Confirming a duplicate must therefore make the
 //! original durable, too.
 
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use super::rabbitmq::RabbitMq;
@@ -192,7 +192,7 @@ fn a_duplicate_of_an_unsynced_sqlite_row_is_synced() {
     );
 
     let enqueue = world.program(&["enqueue"]);
-    let done = Command::new(programs::find("strace"))
+    let done = programs::command(programs::find("strace"))
         .args(["-f", "-y", "-e", "trace=fsync,fdatasync"])
         .arg(enqueue.get_program())
         .args(enqueue.get_args())

@@ -20,11 +20,11 @@ mod restore;
 use std::fs::File;
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Child;
 use std::time::Duration;
 
 use crate::postgres::{PgBouncer, Server};
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 use rabbitmq::RabbitMq;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -193,7 +193,7 @@ impl Bridge {
             .append(true)
             .open(world.path("log"))
             .expect("opens");
-        let bridge = Command::new(program)
+        let bridge = programs::command(program)
             .args(arguments)
             .env("BROKER", rabbitmq.address())
             .env("BROKER_TLS", rabbitmq.tls_address())

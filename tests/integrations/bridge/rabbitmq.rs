@@ -126,7 +126,7 @@ impl RabbitMq {
     #[track_caller]
     pub fn client(&self, arguments: &[&str]) -> String {
         // the interpreter that sees the distribution's python3-pika
-        let done = Command::new("/usr/bin/python3")
+        let done = programs::command("/usr/bin/python3")
             .args([
                 concat!(
                     env!("CARGO_MANIFEST_DIR"),
@@ -157,7 +157,7 @@ impl RabbitMq {
         // Idle schedulers would otherwise spin.
         let flags =
             "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none";
-        let mut command = Command::new(program);
+        let mut command = programs::command(program);
         if let Some(prefix) = &self.prefix {
             command.env("PATH", format!("{}/bin:/usr/bin:/bin", prefix.display()));
         }

@@ -3,7 +3,6 @@
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::PathBuf;
-use std::process::Command;
 
 use super::rabbitmq::RabbitMq;
 use super::{Bridge, MESSAGE};
@@ -96,7 +95,7 @@ fn a_fallback_to_a_plain_connection_is_logged() {
     let stranger =
         rcgen::generate_simple_self_signed(["stranger".to_owned()]).expect("a certificate");
     world.write("ca.pem", &stranger.cert.pem());
-    let bridge = Command::new(programs::onceward().with_file_name("onceward-bridge"))
+    let bridge = programs::command(programs::onceward().with_file_name("onceward-bridge"))
         .args([
             "--broker=env:BROKER",
             "--take=orders",
@@ -120,7 +119,7 @@ fn a_fallback_to_a_plain_connection_is_logged() {
 }
 
 fn psql(database: &str, sql: &str) -> String {
-    let done = Command::new(programs::postgres("psql"))
+    let done = programs::command(programs::postgres("psql"))
         .args(["-XAtc", sql, database])
         .output()
         .expect("psql runs");

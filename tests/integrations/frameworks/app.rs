@@ -40,7 +40,7 @@ impl App {
             "tests/integrations/frameworks/scripts/.",
         ]
         .map(|folder| repository.join(folder));
-        self.run(Command::new("cp").arg("-r").args(folders).arg("."));
+        self.run(programs::command("cp").arg("-r").args(folders).arg("."));
         self.write("outbox.sql", &self.onceward("schema --outbox"));
         self
     }
@@ -79,7 +79,7 @@ impl App {
 
     #[track_caller]
     pub fn shell(&self, line: &str) -> String {
-        self.run(Command::new("sh").args(["-ec", line]))
+        self.run(programs::command("sh").args(["-ec", line]))
     }
 
     #[track_caller]

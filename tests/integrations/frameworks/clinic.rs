@@ -2,11 +2,11 @@
 //! makes the run longer.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 use super::app::App;
-use crate::support::wait;
+use crate::support::{programs, wait};
 
 const SECRET: &str = "whsec_b25jZXdhcmQtY2xpbmljLXRlc3Qtc2VjcmV0";
 
@@ -26,7 +26,7 @@ fn no_transaction_fails_no_cancelled_reminder_is_sent_and_every_result_is_heard(
     app.onceward("source add shop app.db");
     app.faults(&["delay=20ms"]);
     // It ends when its standard input is closed, also after a panic here.
-    let mut django = Command::new("python3")
+    let mut django = programs::command("python3")
         .args(["busy_clinic.py", &seed.to_string()])
         .current_dir(app.folder.path())
         .env("ONCEWARD_WEBHOOK_SECRET", SECRET)

@@ -20,7 +20,7 @@ const SHOP: u32 = 54322;
 /// Runs a shell line in `data` as the application's user. Its capability to read any file reaches
 /// frameworks that are installed in root's home directory, and permits no write.
 fn as_shop(app: &App, line: &str) -> Command {
-    let mut command = Command::new(programs::find("setpriv"));
+    let mut command = programs::command(programs::find("setpriv"));
     command
         .args([format!("--reuid={SHOP}"), format!("--regid={SHOP}")])
         .args([
@@ -41,7 +41,7 @@ fn sqlite3(app: &App, sql: &str) -> String {
 
 /// The agent's user owns everything but `data`, which it can read through its group.
 fn separate_users(app: &App) {
-    let mut script = Command::new("sh");
+    let mut script = programs::command("sh");
     script
         .env("PROGRAM", programs::onceward())
         .arg("-ec")
@@ -57,7 +57,7 @@ fn separate_users(app: &App) {
 /// Runs the copy of the program, because the build directory may be closed to the agent's user.
 fn as_agent(app: &App, arguments: &[&str]) -> Command {
     let original = app.program(arguments);
-    let mut command = Command::new(app.path("onceward"));
+    let mut command = programs::command(app.path("onceward"));
     command
         .args(original.get_args())
         .stdin(Stdio::null())

@@ -32,7 +32,7 @@ fn documented_setup() -> (Server, App) {
 }
 
 fn client(server: &Server, program: &str, user: &str) -> Command {
-    let mut command = Command::new(programs::postgres(program));
+    let mut command = programs::command(programs::postgres(program));
     command.args([
         "-h",
         "127.0.0.1",

@@ -45,7 +45,7 @@ impl MySql {
     pub fn start(flavour: Flavour) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let command = |program| {
-            let mut command = Command::new(program);
+            let mut command = programs::command(program);
             command.arg("--no-defaults").env("TMPDIR", folder.path());
             command.arg(format!("--datadir={}/data", folder.path().display()));
             command.args(match flavour {
@@ -100,7 +100,7 @@ impl MySql {
     }
 
     fn as_root(&self, sql: &str) -> Command {
-        let mut command = Command::new(self.flavour.client());
+        let mut command = programs::command(self.flavour.client());
         command.args([
             "--no-defaults",
             "--user=root",

@@ -20,7 +20,7 @@ use crate::support::{Done, World, programs};
 
 /// A shell that runs `script`, in which `onceward` is the program with this world's settings.
 fn shell(world: &World, script: &str) -> Command {
-    let mut shell = Command::new("sh");
+    let mut shell = programs::command("sh");
     shell.args(["-c", &with_functions(script)]);
     prepare(world, &mut shell);
     shell
@@ -54,7 +54,7 @@ fn run(world: &World, code: i32, line: &str) -> String {
 /// Runs a command line on a terminal, where somebody types `answer`.
 #[must_use]
 fn on_terminal(world: &World, line: &str, answer: &str) -> Done {
-    let mut script = Command::new(programs::find("script"));
+    let mut script = programs::command(programs::find("script"));
     script.args(["-qec", &with_functions(line), "/dev/null"]);
     prepare(world, &mut script);
 

@@ -1,9 +1,7 @@
 //! A cursor either continues without a gap or is refused.
 
-use std::process::Command;
-
 use super::{DAY_MS, age, events, get, run, send, summary, text};
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 #[test]
 fn a_restore_invalidates_every_cursor_and_reuses_no_id() {
@@ -46,7 +44,7 @@ fn a_rollback_that_the_agent_cannot_detect_invalidates_later_cursors() {
     let world = World::new();
     let shell = |script| {
         assert!(
-            Command::new("sh")
+            programs::command("sh")
                 .args(["-ec", script])
                 .current_dir(world.path(""))
                 .status()

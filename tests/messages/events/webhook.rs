@@ -1,14 +1,13 @@
 //! `[events] webhook`: signatures, retries, crashes and restores.
 
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use super::receiver::Receiver;
 use super::{age, events, run, send, summary};
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 const SECRET: &str = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 
@@ -48,7 +47,7 @@ request = json.loads(sys.argv[2])
 event = standardwebhooks.Webhook(sys.argv[1]).verify(request['body'], request['headers'])
 assert event['id'] == request['headers']['webhook-id']";
     let verify = |request: &str| {
-        Command::new("python3")
+        programs::command("python3")
             .args(["-c", script, SECRET, request])
             .output()
             .expect("python3 runs")

@@ -2,10 +2,9 @@
 
 use std::os::unix::fs::FileExt;
 use std::os::unix::net::UnixStream;
-use std::process::Command;
 
 use super::{expect, file, fixture, sms_world, utf16};
-use crate::support::World;
+use crate::support::{World, programs};
 
 fn line(key: &str) -> String {
     format!(r#"{{"dedup_key":"{key}","kind":"K","recipient":"1","payload":{{}}}}"#)
@@ -105,7 +104,7 @@ fn a_line_larger_than_memory_is_skipped() {
     sparse
         .write_all_at(format!("\n{}", line("after")).as_bytes(), 300 << 20)
         .unwrap();
-    let output = Command::new("sh")
+    let output = programs::command("sh")
         .args([
             "-c",
             "ulimit -d 100000; exec \"$0\" --config onceward.toml enqueue input",

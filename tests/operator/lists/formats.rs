@@ -1,9 +1,7 @@
 //! The supported number formats come out as in LibreOffice, and all others are refused.
 
-use std::process::Command;
-
 use super::{clinic, codes, json, xlsx};
-use crate::support::{World, rows_as_text};
+use crate::support::{World, programs, rows_as_text};
 
 const AMOUNTS: &[f64] = &[
     0.0,
@@ -163,7 +161,7 @@ fn supported_formats_come_out_as_in_libreoffice() {
     );
     let world = clinic("");
     let book = write_book(&world, &cases);
-    let converted = Command::new("soffice")
+    let converted = programs::command("soffice")
         .arg(format!(
             "-env:UserInstallation=file://{}",
             world.path("profile").display()

@@ -1,7 +1,5 @@
 //! CSV files, the monthly report and `sql`.
 
-use std::process::Command;
-
 use calamine::{Data, Reader, Xlsx};
 
 use super::{BIZ, age, json, run, unknown};
@@ -53,7 +51,7 @@ fn a_spreadsheet_program_keeps_every_cell_as_text() {
         "list.csv",
         &run(&world, &["queue", "--csv", "--reveal", "--lang", "ko"]),
     );
-    let mut convert = Command::new(programs::find("ssconvert"));
+    let mut convert = programs::command(programs::find("ssconvert"));
     assert!(
         convert
             .args(["list.csv", "list.xlsx"])
@@ -134,7 +132,7 @@ fn sql_follows_the_zone_and_escapes_control_characters_on_a_terminal() {
         "{} --config onceward.toml sql \"{query}\"",
         env!("CARGO_BIN_EXE_onceward")
     );
-    let mut terminal = Command::new(programs::find("script"));
+    let mut terminal = programs::command(programs::find("script"));
     let output = terminal
         .args(["-qec", &command, "/dev/null"])
         .current_dir(world.path(""))

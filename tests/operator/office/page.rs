@@ -1,12 +1,10 @@
 //! Uploads to the page, encoded by curl.
 
-use std::process::Command;
-
 use super::{run, unknown};
 use crate::support::{World, programs};
 
 fn curl(world: &World, path: &str, fields: &[String]) -> String {
-    let mut curl = Command::new(programs::find("curl"));
+    let mut curl = programs::command(programs::find("curl"));
     curl.current_dir(world.path("")).args([
         "-sS",
         "--noproxy",

@@ -3,7 +3,6 @@
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 use std::time::Duration;
 
 use onceward::problem::ProblemKind::{self, *};
@@ -576,7 +575,10 @@ struct Mount(std::path::PathBuf);
 
 impl Drop for Mount {
     fn drop(&mut self) {
-        let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
+        let _ = programs::command("umount")
+            .arg("--lazy")
+            .arg(&self.0)
+            .status();
     }
 }
 
@@ -584,7 +586,7 @@ fn on_a_small_disk() -> Scene {
     programs::require_root();
     let world = World::new();
     std::fs::remove_dir_all(world.path("state-witness")).expect("removed");
-    let mount = Command::new("mount")
+    let mount = programs::command("mount")
         .args(["-t", "tmpfs", "-o", "size=80m", "tmpfs"])
         .arg(world.path("state"))
         .status();

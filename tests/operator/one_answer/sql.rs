@@ -20,7 +20,7 @@ pub(super) fn cookbook() -> Vec<String> {
 }
 
 fn sqlite3(world: &World, sql: &str) -> Command {
-    let mut command = Command::new(programs::find("sqlite3"));
+    let mut command = programs::command(programs::find("sqlite3"));
     // No answer may depend on the zone of the host.
     command
         .env("TZ", "America/Los_Angeles")
@@ -348,7 +348,7 @@ fn the_group_can_read_once_it_is_allowed_to() {
     scene.agent.take().expect("it runs").stop();
 
     let world = &scene.world;
-    answer(Command::new("chmod").args(["-R", "g+rX"]).arg(&folder));
+    answer(programs::command("chmod").args(["-R", "g+rX"]).arg(&folder));
     world.exits(0, &["status"]);
     assert!(can_read(world), "granted while the agent is stopped");
     let agent = world.start();
@@ -379,7 +379,7 @@ fn the_group_can_read_once_it_is_allowed_to() {
             == 0)
     );
 
-    answer(Command::new("chmod").args(["-R", "g-rX"]).arg(&folder));
+    answer(programs::command("chmod").args(["-R", "g-rX"]).arg(&folder));
     world.start().stop();
     assert!(!can_read(world), "revoked");
 }

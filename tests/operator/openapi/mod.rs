@@ -241,7 +241,7 @@ fn schemathesis_finds_no_difference() {
     );
 
     world.write("schemathesis.toml", include_str!("schemathesis.toml"));
-    let mut run = Command::new(programs::find("schemathesis"));
+    let mut run = programs::command(programs::find("schemathesis"));
     run.current_dir(world.folder.path())
         .args([
             "run",
@@ -287,7 +287,7 @@ fn a_generated_python_client_sends_and_reads_a_message() {
         &api.ask("GET /v1/openapi.json", "").1.to_string(),
     );
     let arguments = "generate --path openapi.json --meta none --output-path onceward_api";
-    run(Command::new(programs::find("openapi-python-client")).args(arguments.split(' ')));
+    run(programs::command(programs::find("openapi-python-client")).args(arguments.split(' ')));
     let modules = manual::files_under(&api.world.path("onceward_api/api"));
     assert_eq!(
         modules
@@ -299,7 +299,7 @@ fn a_generated_python_client_sends_and_reads_a_message() {
 
     let script = manual::path("tests/operator/openapi/generated_client.py");
     assert_eq!(
-        run(Command::new("python3")
+        run(programs::command("python3")
             .arg(script)
             .args([&format!("http://{}", api.address), TOKEN])),
         "ORDER:7\n"

@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
-use std::process::{Child, Command};
+use std::process::Child;
 
 use serde_json::json;
 
@@ -80,7 +80,7 @@ impl Proxied {
         page.world.write("Caddyfile", &caddyfile);
 
         let folder = page.world.folder.path();
-        let caddy = Command::new(programs::find("caddy"))
+        let caddy = programs::command(programs::find("caddy"))
             .arg("run")
             .current_dir(folder)
             .envs(["HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME"].map(|name| (name, folder)))
@@ -113,7 +113,7 @@ impl Proxied {
 
     /// The status of a GET, or 0 without a connection or a valid certificate.
     fn status(&self, path: &str, headers: &[&str]) -> u16 {
-        let output = Command::new("curl")
+        let output = programs::command("curl")
             .current_dir(self.page.world.folder.path())
             .args("-s --noproxy * -o /dev/null -w %{http_code}".split(' '))
             .args(["--cacert", "caddy/pki/authorities/local/root.crt"])

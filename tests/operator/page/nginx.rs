@@ -3,11 +3,11 @@
 
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
-use std::process::{Child, Command};
+use std::process::Child;
 
 use super::Page;
 use super::html::Answer;
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 /// Browsers and curl resolve this name to loopback by themselves.
 const HOST: &str = "messages.localhost";
@@ -56,7 +56,7 @@ impl Proxied {
             "nginx.conf",
             &format!("{process} http {{ access_log access.log; {temporary} {server} }}"),
         );
-        let mut command = Command::new("nginx");
+        let mut command = programs::command("nginx");
         command
             .args(["-e", "stderr", "-c", "nginx.conf", "-p"])
             .arg(world.folder.path());
@@ -89,7 +89,7 @@ impl Proxied {
 
     /// Verifies the certificate, and keeps cookies between calls.
     pub fn curl(&self, path: &str, arguments: &[&str]) -> Answer {
-        let output = Command::new("curl")
+        let output = programs::command("curl")
             .current_dir(self.page.world.folder.path())
             .args(
                 "-sSi --noproxy * --path-as-is --cacert fullchain.pem -b jar -c jar -H Expect:"

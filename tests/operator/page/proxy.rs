@@ -1,13 +1,11 @@
 //! `[listen] public_url`, through a real nginx.
 
-use std::process::Command;
-
 use onceward::config::Settings;
 
 use super::browser::Browser;
 use super::layout::faults;
 use super::nginx::{Proxied, SECRET};
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 fn documented() -> Proxied {
     Proxied::start(|server, _| server.to_owned())
@@ -32,7 +30,7 @@ fn scan(world: &World, printed: &str) -> String {
             rows.join("\n")
         ),
     );
-    let read = Command::new("zbarimg")
+    let read = programs::command("zbarimg")
         .args(["--raw", "--nodbus"])
         .arg(world.path("code.pbm"))
         .output();

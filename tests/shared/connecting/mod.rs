@@ -5,7 +5,6 @@ mod sessions;
 mod tls;
 mod urls;
 
-use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::postgres::Server;
@@ -45,7 +44,7 @@ fn both(server: &Server, url: &str, expected: Outcome) {
 #[track_caller]
 fn psql(server: &Server, url: &str, expected: Outcome) {
     let sql = "SELECT current_setting('port'), ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid() AND onceward.server_id() <> ''";
-    let mut command = Command::new(programs::postgres("psql"));
+    let mut command = programs::command(programs::postgres("psql"));
     let done = command
         .env_clear()
         .env("HOME", "/nonexistent")

@@ -1,11 +1,9 @@
 //! TLS modes, CAs, host names and client certificates.
 
-use std::process::Command;
-
 use super::Outcome::{Encrypted, Plain, Refused};
 use super::{both, ours, psql, world};
 use crate::postgres::Server;
-use crate::support::wait;
+use crate::support::{programs, wait};
 
 const HBA: &str = "
 host      all postgres all trust
@@ -23,7 +21,7 @@ impl TlsServer {
     fn start(certificate: &str) -> Self {
         let server = Server::start();
         let folder = server.sql("SHOW data_directory");
-        let made = Command::new("sh")
+        let made = programs::command("sh")
             .args(["-c", include_str!("certificates.sh")])
             .current_dir(&folder)
             .output()

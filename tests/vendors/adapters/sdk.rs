@@ -1,15 +1,14 @@
 //! The sandbox shares our reading of the manuals, so the vendors' official SDKs judge both the
 //! adapters and the sandbox.
 
-use std::process::Command;
-
 use onceward_sandbox::Request;
 
 use super::*;
+use crate::support::programs;
 
 /// Runs a script that sends the same messages, with the same ids, to the sandbox.
 fn run_sdk(script: &str, world: &World, arguments: &[&str]) -> String {
-    let output = Command::new("python3")
+    let output = programs::command("python3")
         .arg(format!(
             "{}/tests/vendors/adapters/{script}",
             env!("CARGO_MANIFEST_DIR")

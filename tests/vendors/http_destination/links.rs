@@ -1,11 +1,11 @@
 //! Links that heal without an operator: a new root certificate, and a host with a bad address.
 
 use std::net::TcpListener;
-use std::process::Command;
 
 use super::certificates::TlsServer;
 use super::{is_isolated, wait_until_closed, world_for};
 use crate::scripted_server::{Authority, Flaw, Security};
+use crate::support::programs;
 
 #[test]
 fn a_root_that_is_installed_later_is_used_without_a_reload() {
@@ -54,7 +54,7 @@ fn after_a_failed_handshake_the_next_attempt_takes_another_address() {
 
     world.write("hosts", "127.0.0.1 gateway.test\n127.0.0.2 gateway.test\n");
     world.write("host.conf", "multi on\n");
-    let mut mount = Command::new("sh");
+    let mut mount = programs::command("sh");
     mount.args([
         "-ec",
         "for name in hosts host.conf; do mount --bind $name /etc/$name; done",

@@ -30,9 +30,8 @@ mod templates;
 mod warnings;
 
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 const SECRET: &str = "hunter2&+:=";
 const SIGNING_SECRET: &str = "whsec_dGVzdC1zZWNyZXQtdGVzdC1zZWNyZXQh";
@@ -119,7 +118,7 @@ fn is_isolated() -> bool {
     }
 
     let thread = std::thread::current();
-    let output = Command::new("unshare")
+    let output = programs::command("unshare")
         .args(["--map-root-user", "--net", "--mount", "sh", "-ec"])
         .arg("ip link set lo up; exec \"$0\" \"$@\"")
         .arg(std::env::current_exe().unwrap())

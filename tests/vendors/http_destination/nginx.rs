@@ -1,14 +1,12 @@
 //! A receiver behind a real nginx: one that demands a certificate, and one that rewrites paths.
 
-use std::process::Command;
-
 use onceward_wire::Answer;
 use serde_json::json;
 
 use super::receiver::{Daemon, Receiver};
 use super::templates::{HOSTILE_KEYS, HOSTILE_PATH, send_hostile_values};
 use super::{insert_json, wait_for_status, world_for};
-use crate::support::{World, ports};
+use crate::support::{World, ports, programs};
 
 /// RSA keys, and a client certificate of X.509 version 1, as older OpenSSL issues them.
 const CERTIFICATES: &str = "
@@ -29,7 +27,7 @@ fn nginx(world: &World, address: std::net::SocketAddr, server: &str) -> Daemon {
         &format!("{process} http {{ access_log off; {temporary} server {{ {server} }} }}"),
     );
 
-    let mut command = Command::new("nginx");
+    let mut command = programs::command("nginx");
     command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]);
     Daemon::start(command.arg(world.folder.path()), address)
 }
@@ -48,7 +46,7 @@ fn korean_text_passes_an_nginx_that_demands_a_certificate() {
         let url = format!("https://{address}/send?text={{{{ payload.text }}}}");
         let world = world_for(&url, &keys("client"));
 
-        let mut openssl = Command::new("sh");
+        let mut openssl = programs::command("sh");
         openssl
             .args(["-ec", CERTIFICATES])
             .current_dir(&world.folder);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::receiver::Receiver;
 use super::{SECRET, column, edit_settings, wait_for_status, wait_until_denied, world_for};
-use crate::support::World;
+use crate::support::{World, programs};
 
 const SENS: &str = include_str!("../../../src/adapters/http/presets/sens.toml");
 const ALIGO: &str = include_str!("../../../src/adapters/http/presets/aligo.toml");
@@ -217,7 +217,7 @@ fn a_secret_in_the_body_is_neither_shown_nor_stored() {
 fn init_advises_another_url_only_for_settings_that_it_wrote() {
     let folder = tempfile::tempdir().expect("a folder");
     let init = || {
-        let output = std::process::Command::new(env!("CARGO_BIN_EXE_onceward"))
+        let output = programs::command(env!("CARGO_BIN_EXE_onceward"))
             .args(["init", "--dir"])
             .arg(folder.path())
             .output()

@@ -1,14 +1,13 @@
 //! The files in `examples/destinations`, with only their hosts replaced, against `signers.py`.
 
 use std::fs::{File, read_to_string};
-use std::process::Command;
 
 use regex_lite::Regex;
 use serde_json::{Value, json};
 
 use super::receiver::Daemon;
 use super::{wait_for_status, wait_until_denied, write_secret};
-use crate::support::{World, manual, wait};
+use crate::support::{World, manual, programs, wait};
 
 /// Both are base64, as Popbill's keys are.
 const KEY: &str = "aW52ZW50ZWQga2V5Lys/Pw==";
@@ -25,7 +24,7 @@ impl Vendor {
     fn new(file: &str) -> Self {
         let world = World::new();
         let mock = Daemon::spawn(
-            Command::new("python3")
+            programs::command("python3")
                 .arg(manual::path("tests/vendors/http_destination/signers.py"))
                 .env("KEY", KEY)
                 .stdout(File::create(world.path("mock")).unwrap()),

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 
 use onceward_wire::{Answer, Connection, Head};
 
-use crate::support::{SOON, wait};
+use crate::support::{SOON, programs, wait};
 
 pub struct Receiver {
     pub url: String,
@@ -93,7 +93,7 @@ pub struct Oracle {
 
 impl Oracle {
     pub fn command() -> Command {
-        let mut command = Command::new("python3");
+        let mut command = programs::command("python3");
         command.arg(concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/tests/vendors/http_destination/oracle.py"

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{SMS, SOLAPI, WEBHOOK, insert, report, send, state, world};
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 /// Waits for the pause after a trial to end, and returns the next trial.
 fn next_trial(world: &World) -> String {
@@ -81,7 +81,7 @@ fn many_accepted_messages_bring_the_next_poll_forward() {
 #[test]
 fn check_notices_a_new_password_and_nothing_else_with_a_relative_config() {
     let world = world(WEBHOOK);
-    let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_onceward"));
+    let mut run = programs::command(env!("CARGO_BIN_EXE_onceward"));
     run.args(["run", "--config", "onceward.toml"])
         .current_dir(world.path(""));
     let _agent = world.spawn(run);

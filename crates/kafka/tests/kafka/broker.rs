@@ -26,7 +26,7 @@ pub fn java(class: &str) -> Command {
     let jars = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/kafka/libs");
     assert!(jars.exists(), "run `.ci/install kafka-broker`");
 
-    let mut java = Command::new(programs::find("java"));
+    let mut java = programs::command(programs::find("java"));
     java.args([
         "-Xmx512m",
         "-XX:+UseSerialGC",

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -149,7 +149,7 @@ impl Cluster {
         lines: impl AsRef<[u8]>,
         options: &[impl AsRef<OsStr>],
     ) {
-        let mut kcat = Command::new(programs::find("kcat"))
+        let mut kcat = programs::command(programs::find("kcat"))
             .args([
                 "-P",
                 "-b",

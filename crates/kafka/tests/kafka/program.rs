@@ -1,13 +1,13 @@
 //! Runs `onceward-kafka` with a settings file.
 
 use std::io::Write;
-use std::process::{Child, Command};
+use std::process::Child;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::NamedTempFile;
 
 use crate::cluster::Cluster;
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 pub struct Program {
     pub settings: NamedTempFile,
@@ -49,7 +49,7 @@ impl Program {
     pub fn spawn(&self, arguments: &str) -> Process {
         let log = NamedTempFile::new().expect("a file");
         let output = || log.as_file().try_clone().expect("a descriptor");
-        let child = Command::new(env!("CARGO_BIN_EXE_onceward-kafka"))
+        let child = programs::command(env!("CARGO_BIN_EXE_onceward-kafka"))
             .args(arguments.split(' '))
             .arg("--config")
             .arg(self.settings.path())

@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 
-use crate::support::{wait, wait_limit};
+use crate::support::{programs, wait, wait_limit};
 
 pub struct Browser {
     driver: Child,
@@ -35,7 +35,7 @@ fn own_folder() -> tempfile::TempDir {
 }
 
 fn driver_command(home: &Path) -> Command {
-    let mut command = Command::new("chromedriver");
+    let mut command = programs::command("chromedriver");
     if let Some(user) = other_user() {
         command.uid(user).gid(user).current_dir(home);
         for name in [

@@ -11,7 +11,7 @@ use super::super::receiver::Daemon;
 use super::super::{column, is_isolated, wait_for_status, wait_until_denied, write_secret};
 use super::smsc::{self, State};
 use super::{block, insert, world_with_recipe};
-use crate::support::{World, reason, wait};
+use crate::support::{World, programs, reason, wait};
 
 const GROUPS: &str = "
 group = core
@@ -60,7 +60,7 @@ fn world_for(smsc: &str) -> World {
 }
 
 fn program(world: &World, name: &str) -> Command {
-    let mut command = Command::new(name);
+    let mut command = programs::command(name);
     command.current_dir(&world.folder).stdin(Stdio::null());
     command.stderr(File::create(world.path(&format!("{name}.log"))).unwrap());
     command

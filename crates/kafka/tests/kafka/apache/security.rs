@@ -1,7 +1,5 @@
 //! The manual's settings, against a broker that demands TLS, SASL and ACLs.
 
-use std::process::Command;
-
 use crate::broker::{Brokers, java, succeed};
 use crate::cluster::Cluster;
 use crate::program::Program;
@@ -20,7 +18,7 @@ struct Guarded {
 impl Guarded {
     fn start() -> Self {
         let world = World::new();
-        let mut openssl = Command::new(programs::find("openssl"));
+        let mut openssl = programs::command(programs::find("openssl"));
         openssl.args(
             "req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=kafka -addext subjectAltName=IP:127.0.0.1"
                 .split(' '),
