@@ -5,7 +5,8 @@ use std::ffi::OsStr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 
 use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 
@@ -66,7 +67,7 @@ fn catch_ignored_signals() -> Vec<i32> {
     let mut ignored = Vec::new();
     for signal in [SIGHUP, SIGINT, SIGQUIT, SIGTERM] {
         if mask & (1 << (signal - 1)) != 0 {
-            signal_hook::flag::register(signal, Default::default()).expect("a handler");
+            signal_hook::flag::register(signal, Arc::<AtomicBool>::default()).expect("a handler");
             ignored.push(signal);
         }
     }
