@@ -15,4 +15,5 @@ include!("release_0_6_0.rs");
 include!("release_0_7_0.rs");
 include!("release_0_8_0.rs");
 include!("release_0_9_0.rs");
+include!("release_0_10_0.rs");
 include!("unreleased.rs");
