@@ -29,7 +29,7 @@ pub(crate) fn code_tables() -> Vec<CodeTable> {
 #[rustfmt::skip]
 pub(super) const REFUSALS: Refusals = Refusals(&[
     ("20003 20403", Account, AccessDenied, "access denied; check account_sid, auth_token and the account's status"),
-    ("10001", Account, NoBalance, "the account is not active; check its balance at Twilio"),
+    ("10001 20005", Account, NoBalance, "the account is not active; check its balance at Twilio"),
     ("21660", Account, InvalidSender, "the sender does not belong to this account; check from"),
     ("21701 21705", Account, InvalidSender, "the account has no such Messaging Service; check from"),
     (DAILY_LIMIT, Account, AccountLimit, "the 24-hour limit has been reached; ask Twilio to raise it"),
@@ -38,7 +38,7 @@ pub(super) const REFUSALS: Refusals = Refusals(&[
     ("21212 21606 21659", Setup, InvalidSender, "the sender cannot text this number; check from"),
     ("21408", Setup, VendorRefused, "sending to this country is disabled; see the geo permissions in Twilio's console"),
     ("21211 21265 21266 21612 21614 21635", Message, InvalidRecipient, "the number is invalid or cannot receive texts"),
-    ("21608", Message, VendorRejected, "a trial account can text only verified numbers"),
+    ("21608", Message, VendorRejected, "a trial account, or one without an approved compliance profile, can text only verified numbers"),
     ("21617", Message, TooLong, "the text is too long"),
     (OPTED_OUT, Message, RecipientBlocked, "the recipient has replied STOP"),
 ]);
@@ -60,4 +60,5 @@ pub(super) const ERRORS: Results = Results(&[
     ("30005 30006", Failed, InvalidRecipient, "the number is not in service or cannot receive texts"),
     ("30007", Failed, Spam, "filtered as spam"),
     ("30008", Uncertain, DeliveryUncertain, "the network returned an unknown error"),
+    ("30034", Failed, InvalidSender, "the sender is not registered for US A2P 10DLC; register it at Twilio"),
 ]);
