@@ -317,6 +317,18 @@ fn must_be_claimed(sending: &Sending, message: &Message) {
     );
 }
 
+/// The outcome if a built-in vendor's response is a redirect. That proves nothing, whatever its body
+/// says, because a gateway may send first and redirect then.
+fn redirected(answer: &Answer) -> Option<Outcome> {
+    let status = answer.status;
+    (300..400).contains(&status).then(|| Outcome::Unknown {
+        code: Some(status.to_string()),
+        reason: ReasonCode::UnclearResponse.with(format_args!(
+            "status {status}: redirected, not followed; check `url`"
+        )),
+    })
+}
+
 /// The reason code of a refusal for which only the HTTP status is known.
 fn refusal_code(status: u16) -> ReasonCode {
     match status {

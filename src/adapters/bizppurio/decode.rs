@@ -1,14 +1,14 @@
 //! Classifies a response from `/v3/message`.
 //!
 //! The code in the body decides, because the vendor's documentation contradicts itself on the HTTP
-//! status of errors. The status matters only if the code is unlisted, or if it contradicts an
-//! acceptance.
+//! status of errors. The status matters only if it is a redirect, if the code is unlisted, or if it
+//! contradicts an acceptance.
 
 use serde_json::Value;
 
 use super::codes::{Class, Code, look_up};
 use super::pace;
-use crate::adapters::{not_sent, refusal_code, short_text};
+use crate::adapters::{not_sent, redirected, refusal_code, short_text};
 use crate::base::json;
 use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::ReasonCode;
@@ -32,6 +32,10 @@ impl From<Outcome> for Decoded {
 
 /// Classifies the response to the message whose id is `reference`.
 pub fn message(answer: &Answer, reference: &str) -> Decoded {
+    if let Some(outcome) = redirected(answer) {
+        return outcome.into();
+    }
+
     match answer.json() {
         Some(json) => with_body(answer, &json, reference),
         None => without_code(answer, None, "the response is truncated or is not JSON").into(),
@@ -99,8 +103,7 @@ fn refkey_matches(json: &Value, reference: &str) -> bool {
 }
 
 /// Classifies a response without a listed code. The status can still prove a refusal by a gateway
-/// in front of the vendor: 401 and 403 are in none of the vendor's tables, 429 is, and 307 and 308
-/// ask for the same request at another URL.
+/// in front of the vendor: 401 and 403 are in none of the vendor's tables, and 429 is.
 fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
     // A body with a duplicate key is ambiguous, so it proves nothing.
     let body = answer.utf8();
@@ -115,10 +118,6 @@ fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
         429 => (
             NotSentKind::Throttled(pace::wait_after_refusal(answer)),
             "too many requests",
-        ),
-        307 | 308 => (
-            NotSentKind::Refused,
-            "redirected, not followed; set `url` to the new address",
         ),
         _ => return unknown(answer, code, why),
     };
@@ -210,7 +209,7 @@ mod tests {
 
     #[test]
     fn a_duplicate_key_proves_no_refusal() {
-        for status in [307, 401, 403, 429] {
+        for status in [401, 403, 429] {
             assert!(said(status, "{}", true).starts_with("not sent"));
             check(status, r#"{"code":1000,"code":3002}"#, "unknown");
         }
@@ -266,7 +265,7 @@ mod tests {
             r#"{"code":1000"#,
             "\u{feff}{}",
         ] {
-            for status in [200, 302, 400, 404, 500, 502, 503] {
+            for status in [200, 302, 307, 308, 400, 404, 500, 502, 503] {
                 check(status, body, "unknown");
             }
         }
@@ -278,7 +277,6 @@ mod tests {
         check(403, "<html>", "not sent Refused");
         check(403, r#"{"code":7777}"#, "not sent Refused");
         check(429, "<html>", "not sent Throttled(None)");
-        check(307, "", "not sent Refused");
     }
 
     #[test]

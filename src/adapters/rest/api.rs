@@ -7,8 +7,8 @@ use percent_encoding::utf8_percent_encode;
 
 use crate::adapters::http::template::ENCODED;
 use crate::adapters::link::Link;
-use crate::adapters::{DestinationSettings, NoReports, is_denial, not_sent, refusal_code};
-use crate::model::message::{NotSentKind, Outcome, Reply};
+use crate::adapters::{DestinationSettings, NoReports, is_denial, redirected, refusal_code};
+use crate::model::message::{Outcome, Reply};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
 use crate::net::pace;
@@ -65,19 +65,15 @@ impl Api {
         let (exchange, timing) = self.client.post_before(begin_before, url, headers, body);
         let is_from_api = matches!(&exchange, Exchange::Answered(answer) if answer.status < 500);
 
-        let classify = |answer: &Answer| match answer.status {
-            // These two ask for the same request to be made elsewhere.
-            status @ (307 | 308) => {
-                let reason =
-                    ReasonCode::Misconfigured.with("the vendor redirected the request; check url");
-                not_sent(NotSentKind::Refused, Some(status.to_string()), reason)
+        let classify = |answer: &Answer| {
+            if let Some(outcome) = redirected(answer) {
+                return outcome;
             }
-            _ => {
-                let outcome = read(answer);
-                self.client
-                    .hear_destination(url, answer, is_denial(&outcome));
-                outcome
-            }
+
+            let outcome = read(answer);
+            self.client
+                .hear_destination(url, answer, is_denial(&outcome));
+            outcome
         };
         let mut reply = self.link.reply(exchange, timing, classify);
 

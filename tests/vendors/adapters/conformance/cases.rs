@@ -195,29 +195,15 @@ fn f09_closed_before_and_after_reading_is_unknown() {
 }
 
 #[test]
-fn f15_redirects_are_not_followed_and_only_307_and_308_prove_anything() {
+fn f15_a_redirect_is_not_followed_and_proves_nothing() {
     for_each(PATIENCE, |bench| {
         let to = format!("Location: http://{}/elsewhere\r\n", bench.server.address);
-        for status in [301, 302, 303] {
+        for status in [301, 302, 303, 307, 308] {
             bench.unknown("redirect", say(status, &to, ""), 1);
         }
-        for status in [307, 308] {
-            // Only a vendor's own documents, or a written rule, make them proof.
-            if bench.adapter.name.starts_with("http") {
-                bench.unknown("redirect", say(status, &to, ""), 1);
-                continue;
-            }
 
-            let before = bench.server.messages();
-            let reply = bench.send(say(status, &to, ""));
-            assert_eq!(
-                kind(&reply.outcome),
-                Some(NotSentKind::Refused),
-                "{} {status}",
-                bench.adapter.name
-            );
-            assert_eq!(bench.server.messages() - before, 1);
-        }
+        // BizPpurio's code for a rate limit, which permits a retry in any other response.
+        bench.unknown("redirect with a code", say(307, &to, r#"{"code":5002}"#), 1);
     });
 }
 

@@ -414,6 +414,57 @@ fn twilio_reports_by_its_message_resource_and_lists_in_pages() {
 }
 
 #[test]
+fn twilios_failures_name_a_missing_profile_and_an_unregistered_sender() {
+    let scene = Scene::new(TWILIO, |request| {
+        let body = String::from_utf8_lossy(&request.body);
+        if is_post(request) && body.contains("0002") {
+            return Some((400, json!({"code": 21608, "status": 400})));
+        }
+        if is_post(request) {
+            return Some((201, json!({"sid": "SM1", "status": "queued"})));
+        }
+
+        let resource = json!({"sid": "SM1", "status": "undelivered", "error_code": 30034});
+        request
+            .path
+            .ends_with("SM1.json")
+            .then_some((200, resource))
+    });
+    let _agent = scene.world.start();
+
+    for (to, result, cause) in [
+        ("01000000002", "FAILED", "compliance profile"),
+        (TO, "SENT UNDELIVERED", "sender is not registered"),
+    ] {
+        let id = insert(&scene.world, to, &text());
+        reaches(&scene.world, &id, result);
+
+        let sql = format!("SELECT reason FROM v_record WHERE message_id = '{id}'");
+        let reason = scene.world.rows("inbox", &sql);
+        assert!(reason.contains(cause), "{reason}");
+    }
+}
+
+#[test]
+fn a_vendor_that_sends_and_then_redirects_gets_one_request() {
+    for vendor in [BIZPPURIO, SOLAPI, NHN, TWILIO] {
+        let scene = Scene::new(vendor, |request| {
+            if request.path.starts_with("/v1/result") {
+                return Some((200, json!({"code": 1000, "report": []})));
+            }
+            is_post(request).then(|| (308, json!({})))
+        });
+        let _agent = scene.world.start();
+        insert(&scene.world, TO, &text());
+
+        let outcome = || scene.world.rows("inbox", "SELECT outcome FROM attempt");
+        wait("it is answered", || !outcome().is_empty());
+        assert_eq!(outcome(), "UNKNOWN");
+        assert_eq!(scene.field("status"), "ERROR");
+    }
+}
+
+#[test]
 fn check_understands_twilios_test_credentials() {
     let scene = Scene::new(TWILIO, |request| match is_post(request) {
         true => Some((201, json!({"sid": "SM1", "status": "queued"}))),
@@ -432,10 +483,11 @@ fn check_understands_twilios_test_credentials() {
 }
 
 #[test]
-fn twilios_daily_limit_and_a_missing_service_close_the_destination_and_cost_no_message() {
+fn twilios_refusals_of_the_account_close_the_destination_and_cost_no_message() {
     for (status, code, cause) in [
         (429, 63038, "ACCOUNT_LIMIT"),
         (400, 21701, "INVALID_SENDER"),
+        (401, 20005, "NO_BALANCE"),
     ] {
         let scene = Scene::new(TWILIO, move |request| {
             is_post(request).then(|| {
