@@ -1,6 +1,7 @@
-//! The system's real resolver, with a first name server that never answers.
+//! The system's real resolver, with a first name server that never answers. Only the lookup gets the
+//! time that this takes.
 
-use std::net::UdpSocket;
+use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::PermissionsExt;
 
 use crate::postgres::Server;
@@ -16,7 +17,7 @@ exec "$@"
 "#;
 
 /// Runs the calling test again in a network of its own, where every name is 127.0.0.1.
-fn with_a_dead_name_server(test: impl FnOnce()) {
+pub fn with_a_dead_name_server(test: impl FnOnce()) {
     if std::env::var_os(IS_INSIDE).is_some() {
         let _dead = UdpSocket::bind("127.0.0.2:53").unwrap();
         let second = UdpSocket::bind("127.0.0.3:53").unwrap();
@@ -98,6 +99,34 @@ fn a_single_call_outlasts_the_retry_unless_the_user_has_set_less() {
             assert!(said.contains(text), "{said}");
             assert_eq!(said.contains("timed out"), code != 0, "{said}");
         });
+    });
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_receiver_or_a_hook_that_is_slow_to_connect_gets_no_more_time() {
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("https://{}/", silent.local_addr().unwrap());
+    let events = format!("[events]\nwebhook = '{url}'\nsecret = 'file:key'");
+    let cases = [
+        (events.as_str(), "check"),
+        ("[alert]\nwebhook = 'file:hook'", "check --alerts"),
+    ];
+
+    side_by_side(cases, |(settings, command)| {
+        let world = World::new();
+        let key = format!("whsec_{}", "A".repeat(32));
+        for (name, secret) in [("hook", &url), ("key", &key)] {
+            world.write(name, secret);
+            std::fs::set_permissions(world.path(name), PermissionsExt::from_mode(0o600)).unwrap();
+        }
+        world.configure(settings);
+        let _agent = world.start();
+
+        let said = world
+            .command(&Vec::from_iter(command.split(' ')))
+            .unwrapped();
+        assert!(said.contains("within 5 s"), "{said}");
     });
 }
 

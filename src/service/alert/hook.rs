@@ -10,8 +10,8 @@ use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::refusal;
 use super::words::{self, Alert};
+use crate::base::clock;
 use crate::base::text::language::Language;
-use crate::base::{clock, name_lookup};
 use crate::config::{AlertSettings, Secret};
 use crate::model::reason;
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
@@ -19,6 +19,7 @@ use crate::net::pace;
 use crate::settings::proxy;
 
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_EVERY: Duration = Duration::from_millis(50);
 /// Time for a running command to finish when the agent stops. If it is killed, its alert is
 /// repeated after the restart.
@@ -165,12 +166,13 @@ impl Hook {
 pub(super) fn client(alert: &AlertSettings) -> Result<Client, String> {
     Client::new(&ClientSettings {
         timeout: WEBHOOK_TIMEOUT,
-        connect_timeout: name_lookup::connect_timeout(WEBHOOK_TIMEOUT, WEBHOOK_TIMEOUT / 2),
+        connect_timeout: CONNECT_TIMEOUT,
         keep_alive: Duration::ZERO,
         idle_max: 0,
         ca_file: alert.ca_file.clone(),
         proxy: proxy::with_password(alert.proxy.as_deref(), alert.proxy_password.as_ref()),
     })
+    .map(|client| client.with_lookup_retry(Some(CONNECT_TIMEOUT)))
     .map(|client| client.with_role(clock::Role::Hook))
 }
 

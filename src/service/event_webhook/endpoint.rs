@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::base::clock;
-use crate::base::name_lookup;
 use crate::base::standard_webhooks::SigningKey;
 use crate::config::EventWebhookSettings;
 use crate::model::reason;
@@ -38,9 +37,10 @@ impl PushError {
 
 impl Endpoint {
     pub(crate) fn new(settings: &EventWebhookSettings) -> Result<Self, String> {
+        let connect_timeout = settings.timeout / 2;
         let client = Client::new(&ClientSettings {
             timeout: settings.timeout,
-            connect_timeout: name_lookup::connect_timeout(settings.timeout, settings.timeout / 2),
+            connect_timeout,
             keep_alive: KEEP_ALIVE,
             idle_max: 1,
             ca_file: settings.ca_file.clone(),
@@ -49,6 +49,7 @@ impl Endpoint {
                 settings.proxy_password.as_ref(),
             ),
         })?
+        .with_lookup_retry(Some(connect_timeout))
         .with_role(clock::Role::Events);
 
         Ok(Self {
