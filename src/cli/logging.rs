@@ -14,7 +14,7 @@ pub static ZONE: OnceLock<TimeZone> = OnceLock::new();
 
 /// Installs the logger. `RUST_LOG` overrides the `default` level.
 pub fn start(default: &str) {
-    let in_journal = std::env::var_os("JOURNAL_STREAM").is_some();
+    let in_journal = is_stderr_the_journal();
     let filter = std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned());
 
     env_logger::Builder::new()
@@ -40,6 +40,16 @@ pub fn start(default: &str) {
             writeln!(out, "<{level}>{text}")
         })
         .init();
+}
+
+/// systemd names the journal's device and inode in `JOURNAL_STREAM`. A process whose log is
+/// redirected can still inherit that variable.
+fn is_stderr_the_journal() -> bool {
+    let Ok(journal) = std::env::var("JOURNAL_STREAM") else {
+        return false;
+    };
+    rustix::fs::fstat(std::io::stderr())
+        .is_ok_and(|stderr| journal == format!("{}:{}", stderr.st_dev, stderr.st_ino))
 }
 
 /// Log targets are module paths. This repeats each directive for a path of release 0.2.0 with the

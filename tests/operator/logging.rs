@@ -1,4 +1,6 @@
-//! `RUST_LOG`, with a level or with the module paths of any release.
+//! `RUST_LOG`, with a level or with the module paths of any release, and the form of the log's lines.
+
+use std::os::unix::fs::MetadataExt;
 
 use crate::support::{World, wait};
 
@@ -22,5 +24,26 @@ fn a_filter_may_name_a_module_by_its_released_path() {
             "{filter}: {}",
             agent.log()
         );
+    }
+}
+
+#[test]
+fn only_the_journal_itself_gets_lines_without_a_time() {
+    for is_journal in [true, false] {
+        let world = World::new();
+        world.write("log", "");
+        let stream = world.path(if is_journal { "log" } else { "onceward.toml" });
+        let stream = std::fs::metadata(stream).unwrap();
+
+        let mut command = world.program(&["run"]);
+        command.env(
+            "JOURNAL_STREAM",
+            format!("{}:{}", stream.dev(), stream.ino()),
+        );
+        let agent = world.spawn(command);
+        wait("it is ready", || agent.log().contains(" is ready"));
+
+        let start = if is_journal { "<" } else { "20" };
+        assert!(agent.log().starts_with(start), "{}", agent.log());
     }
 }
