@@ -20,6 +20,7 @@ mod events;
 mod export;
 mod filter;
 mod handled;
+mod hyphen_value;
 mod ids;
 mod import;
 mod init;
@@ -230,6 +231,7 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(mut error) => {
             suggest(&mut error);
+            hyphen_value::advise(&mut error, table(), std::env::args_os());
             print::usage(&error, std::env::args_os());
             return ExitCode::from(if error.use_stderr() {
                 Kind::Usage.codes().0

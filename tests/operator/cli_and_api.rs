@@ -344,3 +344,32 @@ fn the_demo_shows_the_whole_path() {
         String::from_utf8_lossy(&demo.stderr)
     );
 }
+
+#[test]
+fn the_error_for_a_value_with_a_leading_hyphen_names_the_form_that_works() {
+    let world = World::new();
+    let enqueue = [
+        "enqueue",
+        "--key",
+        "a",
+        "--kind",
+        "NOTE",
+        "--to",
+        "010-0000-2001",
+    ];
+
+    for text in ["-10% off", "--sale", "- first point", "--json"] {
+        let said = world.exits(64, &[&enqueue[..], &["--text", text]].concat());
+        assert!(said.contains("'--text=VALUE'"), "{said}");
+        assert!(!said.contains("'-- -"), "{said}");
+    }
+
+    let said = world.exits(64, &["hold", "a", "--note", "-5 in stock"]);
+    assert!(said.contains("'--note=VALUE'"), "{said}");
+    let said = world.exits(64, &["status", "--json", "-1"]);
+    assert!(!said.contains("=VALUE"), "{said}");
+
+    world.exits(0, &[&enqueue[..], &["--text=-10% off"]].concat());
+    let stored = world.rows("outbox", "SELECT payload ->> 'text' FROM outbox");
+    assert_eq!(stored, "-10% off");
+}
