@@ -38,7 +38,7 @@ pub fn run(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
         let later = total.next_ms.map(|next_ms| {
             let many = words::count(total.later, "message is", "messages are");
             format!(
-                "{many} scheduled for later, the first at {}.",
+                "{many} due later, the first at {}.",
                 words::time(next_ms, clock::wall_ms(), zone)
             )
         });

@@ -162,7 +162,7 @@ pub fn print_destinations<'a>(destinations: impl Iterator<Item = &'a Destination
         "STATE",
         "QUEUED",
         "OLDEST",
-        "SCHEDULED",
+        "LATER",
         "UNDECIDED",
         "TODAY",
         "REASON",

@@ -11,6 +11,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::DestinationName;
 use crate::operations::Operator;
 use crate::operations::text::days;
+use crate::store::inbox::queries::later::Later;
 use crate::store::inbox::queries::usage::{self, Results};
 use crate::store::inbox::{self, Load};
 
@@ -26,9 +27,17 @@ pub struct Count {
     pub for_clock: u32,
 }
 
+/// A [`Count`], with what that public type has no field for.
+#[derive(Clone, Debug)]
+pub(crate) struct Backlog {
+    pub(crate) count: Count,
+    /// By destination.
+    pub(crate) later: Vec<(String, Later)>,
+}
+
 /// The cached count of a large backlog, and its expiry.
 #[derive(Debug, Default)]
-pub struct LastCount(Mutex<Option<(Instant, Count)>>);
+pub struct LastCount(Mutex<Option<(Instant, Backlog)>>);
 
 /// The cached counts of a busy day, and their expiry.
 #[derive(Debug, Default)]
@@ -66,6 +75,11 @@ impl Operator {
 
     /// Counts the backlog. Concurrent callers share a cached count.
     pub fn count(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Count> {
+        Ok(self.backlog(reader, now_ms)?.count)
+    }
+
+    /// Like [`Self::count`], and also divides the messages that are due later.
+    pub(crate) fn backlog(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Backlog> {
         let mut last = self
             .last_count
             .0
@@ -81,10 +95,10 @@ impl Operator {
         };
 
         let begun = clock::mono();
-        if let Some((_, count)) = last.as_ref().filter(|(until, _)| begun < *until)
-            && !is_falsely_idle(count, reader, self, now_ms)?
+        if let Some((_, cached)) = last.as_ref().filter(|(until, _)| begun < *until)
+            && !is_falsely_idle(&cached.count, reader, self, now_ms)?
         {
-            return Ok(count.clone());
+            return Ok(cached.clone());
         }
 
         let count = Count {
@@ -97,9 +111,15 @@ impl Operator {
             .map(|(_, load)| load.waiting + load.later)
             .sum();
 
+        let mut later = Vec::new();
+        for (name, load) in &count.loads {
+            later.push((name.clone(), Later::of(reader, name, load, now_ms)?));
+        }
+        let backlog = Backlog { count, later };
+
         let until = cache_expiry(begun);
-        *last = (queued > CACHE_THRESHOLD).then(|| (until, count.clone()));
-        Ok(count)
+        *last = (queued > CACHE_THRESHOLD).then(|| (until, backlog.clone()));
+        Ok(backlog)
     }
 }
 

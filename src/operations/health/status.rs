@@ -16,6 +16,7 @@ use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::service::unused;
+use crate::store::inbox::queries::later::Later;
 use crate::store::inbox::queries::views;
 use crate::store::inbox::{self, EventWebhookStatus, Load, SourceKind};
 
@@ -88,6 +89,9 @@ pub struct Overview {
     /// What is left to do after `adopt`. `remarks` ends with these.
     #[serde(default)]
     pub(crate) steps: Vec<String>,
+    /// The parts of `total.later`, for the summary and the page.
+    #[serde(skip)]
+    pub(crate) later: Later,
 }
 
 const UNUSED_SHOWN: usize = 20;
@@ -132,10 +136,11 @@ impl Request for GetStatus {
         };
 
         let now_ms = clock::wall_ms();
+        let backlog = operator.backlog(&reader, now_ms)?;
         let Count {
             mut loads,
             for_clock,
-        } = operator.count(&reader, now_ms)?;
+        } = backlog.count;
 
         for known in &settings.destinations {
             if !loads.iter().any(|(name, _)| *name == known.name) {
@@ -184,6 +189,18 @@ impl Request for GetStatus {
                 ..obstacles.of(&name)
             });
         }
+
+        let mut all_later = Later::default();
+        for (name, later) in &backlog.later {
+            if self
+                .destination
+                .as_ref()
+                .is_none_or(|wanted| name == wanted)
+            {
+                all_later.add(later);
+            }
+        }
+
         for source in &sources {
             let SourceStatus {
                 waiting,
@@ -192,6 +209,7 @@ impl Request for GetStatus {
                 next_ms,
                 ..
             } = *source;
+            all_later.add(&Later::scheduled(later, next_ms));
             total.add(&Load {
                 waiting: waiting.unwrap_or(0),
                 oldest_ms,
@@ -239,6 +257,7 @@ impl Request for GetStatus {
             text: String::new(),
             brief: String::new(),
             steps: Vec::new(),
+            later: all_later,
             remarks: Vec::new(),
             sends: stops.is_empty() && destinations.iter().any(DestinationStatus::sends),
             paused_at_ms,

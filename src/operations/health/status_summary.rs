@@ -5,6 +5,7 @@ use crate::base::clock::Fault;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
+use crate::store::inbox::queries::later::Later;
 
 /// Returns the first line and the remarks. `stops` are the reasons why all sending is stopped, and
 /// `troubled` is the number of messages that need attention.
@@ -111,13 +112,8 @@ fn backlog(overview: &Overview, obstacles: &Obstacles<'_>, troubled: u32, now_ms
             " {}{plus} {wait} for the clock to be corrected.",
             total.later
         );
-    } else if let Some(next_ms) = total.next_ms {
-        let later = total.later;
-        let are = if total.later == 1 { "is" } else { "are" };
-        counts += &format!(
-            " {later}{plus} {are} scheduled, the first at {}.",
-            obstacles.time(next_ms)
-        );
+    } else {
+        counts += &due_later(&overview.later, plus, obstacles);
     }
     if troubled > 0 {
         counts += &format!(
@@ -126,6 +122,30 @@ fn backlog(overview: &Overview, obstacles: &Obstacles<'_>, troubled: u32, now_ms
         );
     }
     counts
+}
+
+/// The sentences on the messages that are not due now, each after a space.
+fn due_later(later: &Later, plus: &str, obstacles: &Obstacles<'_>) -> String {
+    let mut text = String::new();
+
+    for (count, cause) in [
+        (later.for_kind, "after unknown outcomes of the same kind"),
+        (later.for_clock, "for the clock to be synchronised"),
+    ] {
+        if count > 0 {
+            text += &format!(" {} {cause}.", words::count(count, "waits", "wait"));
+        }
+    }
+
+    if let Some(next_ms) = later.next_ms {
+        let count = later.scheduled;
+        let are = if count == 1 { "is" } else { "are" };
+        text += &format!(
+            " {count}{plus} {are} scheduled, the first at {}.",
+            obstacles.time(next_ms)
+        );
+    }
+    text
 }
 
 /// The remark on a problem. `None` for a notice, and for a problem that the summary has already

@@ -146,6 +146,7 @@ impl Visit<'_> {
             oldest => oldest.unwrap_or_default(),
             why => self.why_nothing_goes(),
             wait_for_clock => words.wait_for_clock(&all.total),
+            due_later => words.due_later(&all.later),
             chart => self.chart()?,
             problems => cards,
             unused => Vec::from_iter(all.unused_input.iter().map(|input| words.unused_row(input))),

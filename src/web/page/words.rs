@@ -19,6 +19,7 @@ use crate::operations::health::status::Overview;
 use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
 use crate::store::inbox::Load;
+use crate::store::inbox::queries::later::Later;
 
 /// Ends a text with one full stop, unless it ends with `?` or `!`.
 pub fn full_stop(text: &str) -> String {
@@ -165,6 +166,39 @@ impl Words {
                 "발송을 시작할 때까지 기다립니다",
             )
         })
+    }
+
+    /// The sentences on the messages that are not due now.
+    pub(super) fn due_later(&self, later: &Later) -> String {
+        let wait = |count| if count == 1 { "waits" } else { "wait" };
+        let mut sentences = Vec::new();
+
+        if let count @ 1.. = later.for_kind {
+            let wait = wait(count);
+            sentences.push(say!(
+                self,
+                "{count} {wait} after unknown outcomes of the same kind.",
+                "{count}건은 같은 종류의 메시지 결과가 확인되지 않아 기다립니다."
+            ));
+        }
+        if let count @ 1.. = later.for_clock {
+            let wait = wait(count);
+            sentences.push(say!(
+                self,
+                "{count} {wait} until the clock is confirmed.",
+                "{count}건은 서버 시각이 확인될 때까지 기다립니다."
+            ));
+        }
+        if let Some(next_ms) = later.next_ms {
+            let count = later.scheduled;
+            let at = self.at(next_ms);
+            sentences.push(say!(
+                self,
+                "{count} scheduled, the first at {at}.",
+                "발송 예정 {count}건, 다음 발송 {at}."
+            ));
+        }
+        sentences.join(" ")
     }
 
     /// Replaces the time of the next scheduled message while the clock is wrong. Waiting does not

@@ -1,5 +1,6 @@
 //! Every view gives the same answer to "what is wrong?" and "why does this message wait?".
 
+mod later;
 mod problems;
 mod replaced;
 mod sql;
