@@ -1,6 +1,9 @@
 -- Onceward uses two SQLite databases. Applications insert messages into the outbox, and the agent tracks their state in the
 -- inbox. Timestamps are Unix time in milliseconds. The outbox works with SQLite 3.26 or later, in any journal mode.
 --
+-- The README's table `onceward_log` is in schema.follow.sql. It stays in the application's database, and the agent copies its rows
+-- into an outbox of its own.
+--
 -- Where to start
 --
 -- Open inbox.db with `sqlite3 -readonly`, or use `onceward sql`. Read its views first. They are a stable interface, with a cookbook
@@ -34,7 +37,7 @@
 --    9. Unused input and jobs         unused_input, job
 --   10. Metadata                      meta
 --   11. Views of the agent            v_agent, v_problem
---   12. Internal views                known_source, ended_message, wait_reason, troubled_message
+--   12. Internal views                known_source, ended_message, wait_reason, troubled_message, replacement
 --   13. Views of messages             v_record, v_queue, v_attention, v_result, v_history, v_day
 --   14. Views of features             v_job, v_opt_out, v_batch
 --   15. Older views                   v_message, v_waiting, v_trouble, v_today
@@ -786,9 +789,11 @@ INSERT INTO meta (key, value) VALUES ('schema', '26');
 -- ==== 11. Views of the agent =====================================================================================================
 -- The views named v_* are the stable SQL interface, described in docs/operators/sql.md. All views must work in a stock sqlite3 3.37.
 -- Each computed number has a CAST, which gives it an affinity. It then also equals the text '1', as tools such as Datasette pass it.
+-- SQLite keeps only the comments inside a statement, so each view explains itself there, for those who read `.schema`.
 
--- One row: whether the agent is running, and why sending is suspended.
 CREATE VIEW v_agent AS
+  -- One row: whether the agent is running, and why sending is suspended.
+  -- To inspect a branch, also read v_problem, v_queue and v_record. Their times are in UTC.
 SELECT (SELECT value FROM meta WHERE key = 'agent') AS agent, state, strftime('%Y-%m-%dT%H:%M:%SZ', seen_ms / 1000, 'unixepoch') AS seen_at,
        CASE WHEN EXISTS (SELECT 1 FROM meta WHERE key = 'held') THEN 'NEEDS_ADOPT'
             WHEN state <> 'RUNNING' THEN 'NOT_RUNNING'
@@ -801,8 +806,8 @@ SELECT (SELECT value FROM meta WHERE key = 'agent') AS agent, state, strftime('%
           FROM (SELECT CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER) AS now_ms,
                        (SELECT CAST(value AS INTEGER) FROM meta WHERE key = 'seen') AS seen_ms));
 
--- One row per problem, with what to do about it.
 CREATE VIEW v_problem AS
+  -- What is wrong now? One row per problem, with what to do about it. v_attention lists the affected messages.
 SELECT 'NOT_RUNNING' AS kind, '' AS subject, 'critical' AS severity, seen_at AS since, CAST(NULL AS INTEGER) AS count,
        iif(state = 'STOPPED', 'The agent is not running', 'The agent has crashed, hangs, or cannot write')
          || '. The other rows may be out of date' AS what,
@@ -814,19 +819,19 @@ SELECT kind, subject, severity, strftime('%Y-%m-%dT%H:%M:%SZ', since_ms / 1000, 
 -- ==== 12. Internal views =========================================================================================================
 -- The other views are built on these. They can change in any release.
 
--- Not part of the interface. Lets a lookup by key alone use the index on (source, dedup_key).
 CREATE VIEW known_source AS
+  -- Internal view. Lets a lookup by key alone use the index on (source, dedup_key).
 WITH RECURSIVE known (name) AS (
   SELECT min(source) FROM inbox UNION ALL SELECT (SELECT min(source) FROM inbox WHERE source > name) FROM known WHERE name IS NOT NULL)
 SELECT name FROM known WHERE name IS NOT NULL;
 
--- Not part of the interface. The messages that `inbox_ended` finds by status and time.
 CREATE VIEW ended_message AS
+  -- Internal view. The messages that `inbox_ended` finds by status and time.
 SELECT * FROM inbox INDEXED BY inbox_ended WHERE status <> 'PENDING' AND status <> 'SENDING' AND status <> 'HELD' AND status <> 'PARKED';
 
--- Not part of the interface. The only definition of why a message waits: the agent runs this text too, so it must also work on every
--- earlier format. The first reason that applies is the one that will last longest.
 CREATE VIEW wait_reason AS
+  -- Internal view. The only definition of why a message waits: the agent runs this text too, so it must also work on every
+  -- earlier format. The first reason that applies is the one that will last longest.
 SELECT inbox.id, CASE
          WHEN status IN ('HELD', 'PARKED', 'ERROR') THEN 'OPERATOR'
          WHEN status = 'SENDING' THEN iif((SELECT suspension FROM v_agent) IN ('NOT_RUNNING', 'NEEDS_ADOPT'), 'SUSPENDED', 'RESPONSE')
@@ -844,12 +849,12 @@ SELECT inbox.id, CASE
          ELSE 'TURN' END AS waits_for
   FROM inbox;
 
--- Not part of the interface. The only definition of the messages that are a problem: the agent runs this text too. One that has ended
--- counts for seven days, unless `resend` has made a copy that was not cancelled or skipped.
--- If that copy fails too, it counts instead. A customer to call counts for as long as the number is kept.
--- The fact HANDLED ends the one problem that it names.
--- A message counts as undelivered at once if its fallback has no report, and the account could not pay for one.
 CREATE VIEW troubled_message AS
+  -- Internal view. The only definition of the messages that are a problem: the agent runs this text too. One that has ended
+  -- counts for seven days, unless `resend` has made a copy that was not cancelled or skipped.
+  -- If that copy fails too, it counts instead. A customer to call counts for as long as the number is kept.
+  -- The fact HANDLED ends the one problem that it names.
+  -- A message counts as undelivered at once if its fallback has no report, and the account could not pay for one.
 SELECT id, 'UNKNOWN_OUTCOME' AS problem, updated_at_ms FROM inbox WHERE status = 'ERROR'
 UNION ALL SELECT id, 'HELD', updated_at_ms FROM inbox WHERE status = 'HELD'
 UNION ALL SELECT id, 'PARKED', updated_at_ms FROM inbox WHERE status = 'PARKED'
@@ -882,10 +887,11 @@ SELECT id, problem, updated_at_ms
                       AND copy.dedup_key > ended.dedup_key || '#' AND copy.dedup_key < ended.dedup_key || '$'  -- for the index
                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED'));
 
--- Not part of the interface. The messages that did not arrive, each with the version of its key that goes instead: one that was released
--- with --replace, or a later one for the same number. Any other may be for another customer, because a key can be reused by mistake.
--- The reason counts too, because a restore can lose the fact. `origin` is the message itself, or the one that it is a copy of.
 CREATE VIEW replacement AS
+  -- Internal view. The messages that did not arrive, each with the version of its key that goes instead: one that was released
+  -- with --replace, or a later one for the same number. Any other may be for another customer, because a key can be reused by mistake.
+  -- The reason counts too, because a restore can lose the fact. An operator's note can begin with the same words, so it must name a
+  -- version of the same key, or a generated id that the inbox lacks. `origin` is the message itself, or the one that it is a copy of.
 SELECT inbox.id, coalesce(
          (SELECT named.message_id FROM fact CROSS JOIN inbox AS named ON named.message_id = fact.value
            WHERE subject = inbox.message_id AND fact.kind = 'REPLACED_BY' AND named.status NOT IN ('CANCELLED', 'SKIPPED')
@@ -897,13 +903,18 @@ SELECT inbox.id, coalesce(
              AND newer.role IN ('CONFLICT', 'SHARED_CONFLICT') AND newer.status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR')
              AND newer.role IS NOT NULL AND newer.dedup_key > coalesce(origin.parent, origin.dedup_key) || '#'  -- for the index
              AND newer.dedup_key < coalesce(origin.parent, origin.dedup_key) || '$'
-             AND (newer.phone = inbox.phone OR inbox.reason GLOB 'CANCEL: replaced by *'
+             AND (newer.phone = inbox.phone
+                  OR inbox.reason GLOB 'CANCEL: replaced by *' AND coalesce(
+                       (SELECT named.source = origin.source AND instr(named.dedup_key || '#', newer.parent || '#') = 1
+                          FROM inbox AS named WHERE named.message_id = substr(inbox.reason, 21)),
+                       inbox.reason GLOB 'CANCEL: replaced by ow-*' AND inbox.reason NOT GLOB 'CANCEL: replaced by * *')
                   OR EXISTS (SELECT 1 FROM fact AS ended CROSS JOIN fact AS released  -- in one turn, as before format 26
                               WHERE ended.subject = inbox.message_id AND ended.kind IN ('HANDLED', 'CANCELLED')
                                 AND released.subject = newer.message_id AND released.kind = 'RELEASED' AND released.at_ms = ended.at_ms))
            ORDER BY newer.delivery IS 'DELIVERED' DESC, newer.id DESC),
          (SELECT named.message_id FROM inbox AS named
-           WHERE inbox.reason GLOB 'CANCEL: replaced by *' AND named.message_id = substr(inbox.reason, 21)
+           WHERE inbox.reason GLOB 'CANCEL: replaced by *' AND named.message_id = substr(inbox.reason, 21) AND named.source = inbox.source
+             AND instr(named.dedup_key || '#', substr(inbox.dedup_key, 1, instr(inbox.dedup_key || '#', '#') - 1) || '#') = 1  -- the same key
              AND named.status NOT IN ('CANCELLED', 'SKIPPED'))) AS replaced_by
   FROM inbox
  WHERE delivery IS NOT 'DELIVERED' AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)
@@ -912,9 +923,13 @@ SELECT inbox.id, coalesce(
 -- ==== 13. Views of messages ======================================================================================================
 -- Times are in UTC, and days in the configured time zone.
 
--- One row per message, with its state and what it waits for.
--- A message that was handed back to a shared outbox belongs to another agent, so its tombstone is in no view.
 CREATE VIEW v_record AS
+  -- Was this customer told? One row per message, with its state and what it waits for. Times are in UTC.
+  -- Numbers are in international form: search for phone = '+821012345678', because '010-1234-5678' finds nothing.
+  -- SENT means only that the vendor has accepted the message. It has arrived if delivery = 'DELIVERED'.
+  -- With ERROR or in_doubt = 1, the customer may have it. With resent = 1, a resent copy has its own result, in a newer row.
+  -- replaced_by is the message_id of the correction that went instead.
+  -- A message that was handed back to a shared outbox belongs to another agent, so its tombstone is in no view.
 SELECT id, message_id, source, dedup_key, kind, destination, phone, status, delivery,
        CAST(EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS INTEGER) AS in_doubt,
        CAST(EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key AND copy.role = 'COPY'
@@ -932,19 +947,21 @@ SELECT id, message_id, source, dedup_key, kind, destination, phone, status, deli
        (SELECT replaced_by FROM replacement WHERE replacement.id = inbox.id) AS replaced_by
   FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE';
 
--- The messages that wait, are in flight, or are in ERROR.
 CREATE VIEW v_queue AS
+  -- What is waiting, and why? The messages that wait, are in flight, or are in ERROR. See waits_for, reason and created_at.
+  -- waits_for = 'OPERATOR' means that a person must decide, and `onceward show ID` says how. For 'SUSPENDED', see v_problem.
+  -- A message that the agent has not ingested yet is in no view. It is only in its outbox, or in the application's onceward_log.
 SELECT * FROM v_record
  WHERE id IN (SELECT id FROM inbox WHERE status = 'PENDING' UNION ALL SELECT id FROM inbox WHERE status = 'SENDING'
               UNION ALL SELECT id FROM inbox WHERE status = 'HELD' UNION ALL SELECT id FROM inbox WHERE status = 'PARKED'
               UNION ALL SELECT id FROM inbox WHERE status = 'ERROR');
 
--- One row per problem of a message.
 CREATE VIEW v_attention AS
+  -- Which messages need a person? One row per problem of a message.
 SELECT problem, v_record.* FROM troubled_message CROSS JOIN v_record USING (id);
 
--- The messages that have ended or are in ERROR, with their day.
 CREATE VIEW v_result AS
+  -- The messages that have ended or are in ERROR, with their day in the configured time zone. See v_record for the columns.
 SELECT calendar.day, strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixepoch') AS ended_at,
        message_id, source, dedup_key, kind, destination, phone, status, delivery,
        (SELECT in_doubt FROM v_record WHERE v_record.id = inbox.id) AS in_doubt,
@@ -955,8 +972,8 @@ SELECT calendar.day, strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixe
  WHERE status IN ('SENT', 'FAILED', 'ERROR', 'SKIPPED', 'EXPIRED', 'CANCELLED')
    AND role IS NOT 'TOMBSTONE';
 
--- One row per step of a message. Order them by `position`.
 CREATE VIEW v_history AS
+  -- One row per step of a message. Order them by `position`.
 SELECT message_id, source, dedup_key, CAST(at_ms * 10 + rank AS INTEGER) AS position,
        strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS at, step, detail
   FROM (SELECT message_id, source, dedup_key, created_at_ms AS at_ms, 0 AS rank, 'INSERTED' AS step, kind AS detail
@@ -980,8 +997,9 @@ SELECT message_id, source, dedup_key, CAST(at_ms * 10 + rank AS INTEGER) AS posi
         SELECT message_id, source, dedup_key, updated_at_ms, 6, 'STATUS', status || coalesce(': ' || reason, '')
           FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE');
 
--- Counts the rows of v_result. `tally` would not follow a change of time zone, or count messages that a restore has recovered.
 CREATE VIEW v_day AS
+  -- One row per day in the configured time zone. `delivered` and `undelivered` are parts of `sent`.
+  -- Counts the rows of v_result. `tally` would not follow a change of time zone, or count messages that a restore has recovered.
 SELECT day,
        (SELECT CAST(count(*) AS INTEGER) FROM ended_message
          WHERE status = 'SENT' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS sent,
@@ -1003,8 +1021,8 @@ SELECT day,
 
 -- ==== 14. Views of features ======================================================================================================
 
--- One row per job, with its state.
 CREATE VIEW v_job AS
+  -- One row per job, with its state.
 SELECT name, command,
        CASE WHEN failure IS NOT NULL THEN 'FAILED'
             WHEN EXISTS (SELECT 1 FROM problem WHERE kind = 'JOB_OVERDUE' AND subject = name AND since_ms = job.since_ms + overdue_ms) THEN 'OVERDUE'
@@ -1017,15 +1035,15 @@ SELECT name, command,
        failure
   FROM job;
 
--- One row per opted-out number and scope.
 CREATE VIEW v_opt_out AS
+  -- One row per opted-out number and scope. `phone` is in international form, such as '+821012345678'. A NULL scope means all.
 SELECT key AS phone, recipient, nullif(destination, '') AS destination, nullif(channel, '') AS channel, nullif(class, '') AS class, note,
        strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS since
   FROM opt_out_key CROSS JOIN opt_out USING (entry);
 
--- The messages of each list, counted by status and delivery.
--- A row of the list counts once: as its delivered version, or else as its latest copy that has not ended unsent.
 CREATE VIEW v_batch AS
+  -- The messages of each list, counted by status and delivery.
+  -- A row of the list counts once: as its delivered version, or else as its latest copy that has not ended unsent.
 SELECT substr(batch.key, 7) AS batch, latest.status, latest.delivery, CAST(count(*) AS INTEGER) AS messages
   FROM meta AS batch
  CROSS JOIN inbox AS first ON first.source IN known_source AND first.dedup_key > batch.key || ':' AND first.dedup_key < batch.key || ';'
@@ -1042,6 +1060,7 @@ SELECT substr(batch.key, 7) AS batch, latest.status, latest.delivery, CAST(count
 -- The views of release 0.1.0, with masked recipients, and times in the zone of the process that reads them.
 
 CREATE VIEW v_message AS
+  -- Older view: use v_record. This one masks the recipient, so a search for a number finds nothing.
 SELECT id, message_id, source, dedup_key, kind, destination,
        CASE WHEN length(recipient) > 8 THEN substr(recipient, 1, 3) || '****' || substr(recipient, -2) ELSE '****' END AS recipient,
        status, delivery, attempts, reason,
@@ -1050,8 +1069,8 @@ SELECT id, message_id, source, dedup_key, kind, destination,
        CAST(EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS INTEGER) AS in_doubt
   FROM inbox;
 
--- Queued and in-flight messages, and what each is waiting for.
 CREATE VIEW v_waiting AS
+  -- Older view: use v_queue. This one omits the messages that are HELD, PARKED or in ERROR.
 SELECT inbox.message_id, inbox.source, inbox.dedup_key, inbox.kind, inbox.destination,
        datetime(inbox.due_ms / 1000, 'unixepoch', 'localtime') AS due,
        CASE (SELECT waits_for FROM wait_reason WHERE wait_reason.id = inbox.id)
@@ -1068,8 +1087,9 @@ SELECT inbox.message_id, inbox.source, inbox.dedup_key, inbox.kind, inbox.destin
   FROM inbox LEFT JOIN destination AS to_it ON to_it.name = inbox.destination
  WHERE inbox.id IN (SELECT id FROM inbox WHERE status = 'PENDING' UNION ALL SELECT id FROM inbox WHERE status = 'SENDING');
 
--- Problems and the suggested action for each. Failed, skipped, expired and undelivered messages are listed for seven days.
 CREATE VIEW v_trouble AS
+  -- Older view: use v_problem and v_attention. This one omits many kinds of problem, such as a stopped agent or a failed job.
+  -- Failed, skipped, expired and undelivered messages are listed for seven days.
 SELECT 'destination' AS what, name, 'PAUSED' AS state, datetime(paused_at_ms / 1000, 'unixepoch', 'localtime') AS since,
        paused_note AS why, 'onceward resume' || CASE name WHEN 'ALL' THEN '' ELSE ' ' || name END AS to_do
   FROM destination WHERE paused_at_ms IS NOT NULL
@@ -1088,7 +1108,7 @@ SELECT 'message', message_id, iif(status = 'SENT', 'UNDELIVERED', status), since
                    WHEN 'HELD' THEN CASE WHEN in_doubt THEN 'It may have been sent. Ask the vendor, then: ' ELSE '' END
                                     || 'onceward release ' || message_id || ', or cancel'
                    WHEN 'PARKED' THEN CASE WHEN in_doubt THEN 'It may have been sent. Ask the vendor, then: ' ELSE '' END
-                                    || 'onceward release ' || message_id || ', or cancel'
+                                    || 'onceward show ' || message_id
                    WHEN 'SENT' THEN 'It was sent and did not arrive: onceward show ' || message_id
                    ELSE 'It was not sent' END
   FROM v_message
@@ -1097,7 +1117,7 @@ SELECT 'message', message_id, iif(status = 'SENT', 'UNDELIVERED', status), since
                          WHERE status IN ('SKIPPED', 'FAILED') AND (status = 'SKIPPED' OR reason GLOB 'SETTLE:*')
                            AND updated_at_ms > (SELECT (now_ms / 86400000 - 7) * 86400000 FROM v_agent));
 
--- Finished messages by status for today, or for the latest day that has any. Days follow the configured time zone.
 CREATE VIEW v_today AS
+  -- Older view: use v_day. This one counts the latest day that has finished messages, which may not be today.
 SELECT day, destination, status, count FROM tally
  WHERE day = (SELECT max(day) FROM tally WHERE day <= date('now', '+1 day')) AND day > '' AND count > 0 AND status <> 'DELIVERED';

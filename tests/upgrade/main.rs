@@ -36,6 +36,7 @@ mod rolling;
 #[cfg(feature = "postgres")]
 mod shared_outbox;
 mod too_new;
+mod views;
 
 /// The current format version of each store. Release 0.1.0 wrote version 1.
 const INBOX_VERSION: u32 = 26;

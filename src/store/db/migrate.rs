@@ -27,7 +27,7 @@ use crate::model::mark::{self, Digest};
 pub(crate) const INBOX: Store = Store {
     meta_table: "meta",
     unmarked_version: None,
-    revised_views: &["troubled_message", "v_trouble"],
+    has_views: true,
     migrations: Migrations(&[
         include_str!("migrations/inbox/0002_doubt.sql"),
         include_str!("migrations/inbox/0003_opt_outs.sql"),
@@ -66,7 +66,7 @@ pub(crate) const OUTBOX: Store = Store {
     // A framework may recreate the tables from a schema dump, without the row that holds the
     // version. Release 0.1.0 accepts such files.
     unmarked_version: Some(1),
-    revised_views: &[],
+    has_views: false,
     migrations: Migrations(&[
         include_str!("migrations/outbox/0002_conflict_index.sql"),
         SUPPRESS_LOG,
@@ -134,8 +134,8 @@ pub(crate) struct Store {
     meta_table: &'static str,
     /// The version of a file that stores none. If `None`, such a file is refused.
     unmarked_version: Option<u32>,
-    /// The views whose text has changed since the last migration. See `migrate/views.rs`.
-    revised_views: &'static [&'static str],
+    /// Whether it has the views of the part "inbox". See `migrate/views.rs`.
+    has_views: bool,
     pub(crate) migrations: Migrations,
 }
 

@@ -383,3 +383,13 @@ fn the_group_can_read_once_it_is_allowed_to() {
     world.start().stop();
     assert!(!can_read(world), "revoked");
 }
+
+#[test]
+fn the_trouble_of_a_parked_message_leads_to_show() {
+    let world = World::new();
+    let id = world.insert_with("it", &[("destination", "'nowhere'")]);
+    let scene = Scene::start(world).reaches("PARKED");
+
+    let advice = scene.sql("SELECT to_do FROM v_trouble WHERE what = 'message'");
+    assert_eq!(advice, format!("onceward show {id}"));
+}

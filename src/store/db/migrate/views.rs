@@ -17,10 +17,21 @@ pub(crate) fn select_of(view: &str) -> &'static str {
     rest.split_once(";\n").map_or(rest, |(select, _)| select)
 }
 
+/// The names of all views in `schema.sql`.
+fn names() -> impl Iterator<Item = &'static str> {
+    db::schema("inbox")
+        .lines()
+        .filter_map(|line| line.strip_prefix("CREATE VIEW ")?.strip_suffix(" AS"))
+}
+
 impl Store {
     /// Replaces the stored views that have another text. Call this in a transaction.
     pub(crate) fn revise_views(&self, connection: &Connection) -> rusqlite::Result<()> {
-        for view in self.revised_views {
+        if !self.has_views {
+            return Ok(());
+        }
+
+        for view in names() {
             let create = format!("CREATE VIEW {view} AS{}", select_of(view));
             let is_current = connection
                 .prepare("SELECT 1 FROM sqlite_schema WHERE sql = ?1")?
