@@ -14,6 +14,7 @@
 //!   - `holds.rs` tells the agent's own `HOLD`s from an operator's by their text.
 //!   - The HTTP adapter's `is_quiet_denial` and `is_from_proxy` compare a detail, because `Outcome`
 //!     is public and cannot gain a field.
+//!   - `versions.rs` and the view `replacement` read the id in a cancellation's `replaced by ID`.
 //!   - The page's timeline and `src/wording/` recognise some details, to translate them.
 //! - **Codes never change their spelling.**
 //! - **`legacy.rs` is frozen.** It classifies the prose that 0.1.0 stored without a code, and holds

@@ -12,7 +12,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::versions::is_replaced;
+use crate::store::inbox::actions::versions::{cancel_note, names_replacement, replacement_word};
 use crate::store::inbox::doubt::{CANCELLED_IN_DOUBT, Objection};
 
 /// Why an action on one message has failed, for the page.
@@ -101,6 +101,7 @@ impl Reasons {
 
 /// Why an action does not apply to the message's state, and what to do instead.
 pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
+    let note = cancel_note(record.reason.as_deref());
     let text = match record.status {
         Status::Cancelled if record.doubt.is_some() => CANCELLED_IN_DOUBT,
         Status::Sending if action == Action::Cancel => {
@@ -125,8 +126,12 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
         Status::Held => "it is already on hold",
         Status::Parked => "it is already PARKED. Use `onceward release` or `onceward cancel`",
         Status::Cancelled if action == Action::Cancel => "it is already cancelled",
-        Status::Cancelled if is_replaced(record) => {
+        Status::Cancelled if names_replacement(note) => {
             "a correction has replaced it. See `onceward show`"
+        }
+        // The word may be an id that the application has chosen, so do not advise a new message.
+        Status::Cancelled if replacement_word(note).is_some() => {
+            "it was cancelled. See `onceward show`"
         }
         Status::Skipped | Status::Expired | Status::Cancelled => {
             "it ended without being sent. To send it, insert it again with a new dedup_key"

@@ -7,7 +7,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
-use crate::store::inbox::actions::versions::REPLACED_BY;
+use crate::store::inbox::actions::versions;
 use crate::wording::{reasons, rejections};
 
 /// Whether a message was parked for something that the settings have since supplied. Whether it
@@ -25,8 +25,7 @@ pub(super) fn is_fixed(message: &Summary, can_go: bool) -> bool {
 
 /// Whether this is the note that a replacement leaves, which is English and ends with an id.
 pub(super) fn names_replacement(reason: Reason<'_>) -> bool {
-    let rest = reason.detail.strip_prefix(REPLACED_BY);
-    reason.code == ReasonCode::Cancel && rest.is_some_and(|id| id.split_whitespace().count() == 1)
+    reason.code == ReasonCode::Cancel && versions::names_replacement(reason.detail)
 }
 
 impl Words {

@@ -10,7 +10,7 @@ use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, Reason, ReasonCode, legacy};
 use crate::model::reports::Delivery;
 use crate::operations::messages::show::Story;
-use crate::store::inbox::actions::versions::REPLACED_BY;
+use crate::store::inbox::actions::versions::{cancel_note, names_replacement};
 use crate::store::inbox::lists::update::OUTDATED;
 use crate::store::inbox::{Attempt, AuditEntry, Did};
 use crate::store::outbox::OWN;
@@ -41,10 +41,7 @@ fn is_part_of_replacement(story: &Story, action: &AuditEntry) -> bool {
     };
 
     match Did::parse(&action.did) {
-        Some(Did::Cancel) => {
-            let stored = story.message.reason.as_deref().unwrap_or_default();
-            reason::detail(stored).starts_with(REPLACED_BY)
-        }
+        Some(Did::Cancel) => names_replacement(cancel_note(story.message.reason.as_deref())),
         Some(Did::LateCancel) => is_in_turn(Did::Handled),
         Some(Did::Handled) => is_in_turn(Did::LateCancel),
         _ => false,
@@ -242,10 +239,7 @@ impl Visit<'_> {
 
     fn replacement_step(&self, action: &AuditEntry) -> Step {
         let who = self.words.person(&action.who);
-        let note = action
-            .note
-            .clone()
-            .filter(|note| !note.starts_with(REPLACED_BY));
+        let note = action.note.clone().filter(|note| !names_replacement(note));
         Step {
             at_ms: action.at_ms,
             icon: "person",

@@ -111,3 +111,52 @@ fn a_version_that_is_sent_in_addition_hides_no_failure() {
     assert!(scene.told().contains("|it|SENT|UNDELIVERED|"));
     assert_eq!(scene.missed(), [WRONG]);
 }
+
+#[test]
+fn an_operators_note_is_no_replacement() {
+    let notes = [
+        "replaced by a phone call",
+        "replaced by phone",
+        "replaced by OTHER or a call",
+        "replaced by OTHER",
+    ];
+
+    crate::support::side_by_side(notes, |pattern| {
+        let scene = shop().after(&["pause"]);
+        let other = scene.world.insert("other");
+        let note = pattern.replace("OTHER", &other);
+        let first = scene.version(WRONG, "first");
+        scene.world.exits(0, &["cancel", &first, "--note", &note]);
+
+        // Only the inbox can tell this note from a replacement's, and a refusal does not ask it.
+        if pattern != "replaced by OTHER" {
+            let said = scene.world.exits(1, &["release", &first]);
+            assert!(!said.contains("correction"), "{said}");
+        }
+
+        // The key is reused for another customer.
+        let second = scene.version(RIGHT, "second");
+        scene.world.exits(0, &["release", &second, "--yes"]);
+        let told = scene.told();
+        assert!(told.contains("|it|CANCELLED|"), "{told}");
+        assert!(told.ends_with("|+821020000410|"), "{told}");
+    });
+}
+
+#[test]
+fn a_replacement_is_recognised_without_its_fact() {
+    let scene = shop().after(&["pause"]);
+    scene.version(WRONG, "first");
+    let second = scene.version(RIGHT, "second");
+    scene.world.exits(0, &["release", "--replace", &second]);
+
+    // A restore keeps only the reason, whose id the correction may no longer have.
+    let inbox = scene.world.open("inbox");
+    for loss in [
+        "DELETE FROM fact",
+        "UPDATE inbox SET reason = 'CANCEL: replaced by ow-v1' WHERE dedup_key = 'it'",
+    ] {
+        inbox.execute_batch(loss).unwrap();
+        assert!(scene.told().ends_with(&second), "{loss}");
+    }
+}

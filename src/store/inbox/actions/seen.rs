@@ -125,7 +125,7 @@ impl Seen {
 
             // A replacement counts by its release alone, so that a double click is harmless.
             let is_decided = self.has_missed(inbox, SELECT_DECISIONS, &member)?;
-            if is_decided && !versions::is_replaced(&member) {
+            if is_decided && !versions::is_replaced(inbox, &member)? {
                 news.decided.push(member.id);
             }
         }

@@ -24,14 +24,14 @@ use super::event_group::{self, Lineage};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::problem::ProblemKind;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::doubt::{has_provably_failed, was_never_requested};
 use crate::store::inbox::{
     By, Did, Fact, Record, Turn, known_key, needs_adopt, predates_adoption, records,
 };
 
-pub(crate) const REPLACED_BY: &str = "replaced by";
+const REPLACED_BY: &str = "replaced by";
 
 /// Whether the customer has a version, or will get it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -180,15 +180,52 @@ pub(crate) fn cancelled_original(inbox: &Connection, record: &Record) -> Result<
         return Ok(None);
     }
 
-    let was_replaced = is_replaced(&original) && event_group::is_superseded(inbox, &original)?;
+    let was_replaced =
+        is_replaced(inbox, &original)? && event_group::is_superseded(inbox, &original)?;
     Ok((!was_replaced).then_some(original))
 }
 
-/// Whether a cancelled message's reason names a replacement. An operator's note can look the same,
-/// so this alone decides only wording.
-pub(crate) fn is_replaced(record: &Record) -> bool {
-    let reason = record.reason.as_deref().unwrap_or_default();
-    reason.starts_with(&ReasonCode::Cancel.with(REPLACED_BY))
+/// The word that stands where a replacement's note has the id.
+pub(crate) fn replacement_word(note: &str) -> Option<&str> {
+    let word = note.strip_prefix(REPLACED_BY)?.strip_prefix(' ')?;
+    (!word.is_empty() && !word.contains(char::is_whitespace)).then_some(word)
+}
+
+/// Whether a note has the form that a replacement leaves, with a generated id. An operator can type
+/// the same, so this alone decides only wording.
+pub(crate) fn names_replacement(note: &str) -> bool {
+    replacement_word(note).is_some_and(|word| word.starts_with("ow-"))
+}
+
+/// The note of a cancelled message. Empty for any other.
+pub(crate) fn cancel_note(stored_reason: Option<&str>) -> &str {
+    let reason = Reason::parse(stored_reason.unwrap_or_default());
+    if reason.code != ReasonCode::Cancel {
+        return "";
+    }
+    reason.detail
+}
+
+/// Whether `release --replace` has cancelled the message. The view `replacement` has the same test.
+pub(super) fn is_replaced(inbox: &Connection, record: &Record) -> Result<bool> {
+    let note = cancel_note(record.reason.as_deref());
+    let Some(named_id) = replacement_word(note) else {
+        return Ok(false);
+    };
+    if Fact::ReplacedBy.is_true_of(inbox, record.message.message_id.as_str())? {
+        return Ok(true);
+    }
+
+    // A restore can lose the fact, and also the version that the note names.
+    let named: Option<i64> = inbox
+        .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
+        .query_row([named_id], |row| row.get(0))
+        .optional()?;
+    let Some(named) = records(inbox, named.as_slice())?.pop() else {
+        return Ok(names_replacement(note));
+    };
+    Ok(named.source == record.source
+        && Lineage::of(inbox, &named)?.event_key() == Lineage::of(inbox, record)?.event_key())
 }
 
 /// The version that goes instead of a message that did not arrive, as the views name it.
