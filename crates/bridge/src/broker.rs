@@ -1,18 +1,24 @@
 //! A blocking RabbitMQ client with a timeout on each operation.
 
 use std::error::Error;
+use std::net::SocketAddr;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_rs::Tokio;
+use async_rs::traits::{Reactor, RuntimeKit};
 use async_rs::util::RuntimeParts;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions};
 use lapin::protocol::{AMQPErrorKind, AMQPSoftError};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::uri::{AMQPScheme, AMQPUri};
-use lapin::{BasicProperties, Channel, Confirmation, Connection, ConnectionProperties, ErrorKind};
+use lapin::{
+    AsyncTcpStream, BasicProperties, Channel, Confirmation, Connection, ConnectionProperties,
+    ErrorKind,
+};
 use onceward::config::Secret;
 use onceward_bridge::Result;
+use tokio::net::lookup_host;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
@@ -21,8 +27,9 @@ use crate::tls::Tls;
 /// Timeout of one operation. Connecting and publishing together stay below the agent's timeout of
 /// 15 s.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// Includes the 5 s after which the system's resolver gives up on a dead name server.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
+/// Timeout of DNS and connecting together. It includes the 5 s after which the system's resolver gives
+/// up on a dead name server.
+const TIMEOUT_WITH_LOOKUP: Duration = Duration::from_secs(8);
 
 /// The broker's connection settings.
 pub struct Broker {
@@ -81,15 +88,24 @@ impl Broker {
 
     /// Opens a new connection.
     pub fn connect(&self) -> Result<Link> {
-        let properties =
-            ConnectionProperties::default().with_connection_name("onceward-bridge".into());
-        self.wait_up_to(CONNECT_TIMEOUT, async {
+        self.open()
+            .map_err(|error| format!("cannot connect to RabbitMQ: {error}").into())
+    }
+
+    /// Only a slow name lookup takes this beyond [`TIMEOUT`]. A broker that hangs must be refused
+    /// before the agent's own timeout, which would make the outcome unknown.
+    fn open(&self) -> Result<Link> {
+        let begun = Instant::now();
+        let peers = self.look_up()?;
+        let limit = TIMEOUT.min(TIMEOUT_WITH_LOOKUP.saturating_sub(begun.elapsed()));
+
+        self.wait_up_to(limit, async {
             let address = self.address.clone();
             let connection = match self.tls.clone() {
-                None => Connection::connect_uri(address, properties).await?,
+                None => handshake(address, peers, async_rs::Runtime::tokio_current()).await?,
                 Some(tls) => {
                     let runtime = RuntimeParts::new(Tokio::current(), tls).into();
-                    Connection::connect_uri_with_runtime(address, properties, runtime).await?
+                    handshake(address, peers, runtime).await?
                 }
             };
 
@@ -104,7 +120,20 @@ impl Broker {
                 is_spent: false,
             })
         })
-        .map_err(|error| format!("cannot connect to RabbitMQ: {error}").into())
+    }
+
+    /// The addresses of the broker's host.
+    fn look_up(&self) -> Result<Vec<SocketAddr>> {
+        let authority = &self.address.authority;
+        let lookup = lookup_host((authority.host.as_str(), authority.port));
+
+        let found = self
+            .block_on(async { timeout(TIMEOUT_WITH_LOOKUP, lookup).await })
+            .map_err(|_| {
+                let seconds = TIMEOUT_WITH_LOOKUP.as_secs();
+                format!("DNS did not respond within {seconds} s")
+            })?;
+        Ok(found?.collect())
     }
 
     /// Declares a quorum queue. With `None`, only checks that a queue of any type exists.
@@ -211,6 +240,25 @@ impl Broker {
             _ => Published::Unknown(error.to_string()),
         }
     }
+}
+
+/// Logs in at the first of `peers` that accepts a connection. On its own, lapin would look the host
+/// up again.
+async fn handshake<Kit: RuntimeKit + Send + Sync + Clone + 'static>(
+    address: AMQPUri,
+    peers: Vec<SocketAddr>,
+    runtime: async_rs::Runtime<Kit>,
+) -> lapin::Result<Connection> {
+    let properties = ConnectionProperties::default().with_connection_name("onceward-bridge".into());
+
+    let connect = async move |address: AMQPUri, runtime: async_rs::Runtime<Kit>| {
+        let limit = address.query.connection_timeout();
+        let stream = runtime
+            .tcp_connect_with_timeouts(peers.clone(), None, limit)
+            .await?;
+        Ok(AsyncTcpStream::Plain(stream))
+    };
+    Connection::connector(address, runtime, connect, properties).await
 }
 
 impl Link {

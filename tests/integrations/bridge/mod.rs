@@ -12,6 +12,7 @@
 //! `cargo test` does not build the bridge's binary: run `cargo build --package onceward-bridge`
 //! first.
 
+mod connecting;
 mod durability;
 mod parked;
 mod rabbitmq;
