@@ -8,7 +8,7 @@ use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::base::text::limits::UPLOAD;
-use crate::operations::messages::vendor_list::{Finding, Settlements};
+use crate::operations::messages::vendor_list::{Finding, ListMatch, Settlements};
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Refusal, SettleFromList};
 
@@ -93,12 +93,11 @@ fn print_matches(done: &Settlements, zone: &TimeZone) {
             one.message_id.clone(),
             one.recipient.clone(),
             finding.to_owned(),
-            one.row.clone(),
-            one.result.clone(),
+            row_numbers(one),
+            results(one),
             one.dedup_key.clone(),
             one.send_at_ms
-                .map(|ms| print::time(ms, zone))
-                .unwrap_or_default(),
+                .map_or_else(|| "unknown".into(), |ms| print::time(ms, zone)),
         ]
     });
 
@@ -118,6 +117,29 @@ fn print_matches(done: &Settlements, zone: &TimeZone) {
     }
 }
 
+/// Such as `2, 3, 5, 8, 9 and 4 more`.
+fn row_numbers(one: &ListMatch) -> String {
+    let mut text = one.row.clone();
+    for other in &one.other_rows {
+        text += &format!(", {}", other.row);
+    }
+    if one.more_rows > 0 {
+        text += &format!(" and {} more", one.more_rows);
+    }
+    text
+}
+
+/// The results of the named rows in their order, or the one that they share.
+fn results(one: &ListMatch) -> String {
+    let mut results = vec![one.result.as_str()];
+    results.extend(one.other_rows.iter().map(|other| other.result.as_str()));
+
+    if results.iter().all(|result| *result == one.result) {
+        results.truncate(1);
+    }
+    results.join(", ")
+}
+
 fn print_summary(done: &Settlements) {
     let sent = done.count(Finding::Sent);
     let failed = done.count(Finding::Failed);
@@ -135,7 +157,17 @@ fn print_summary(done: &Settlements) {
 
     if proposed > 0 {
         errln!(
-            "A proposed match is based on the phone number, not the ID. Check the row against the key and the send time. If it is that message, run `onceward settle ID --sent` or `--failed`, because a release would send it again. Otherwise, do not settle it."
+            "A proposed match is based on the phone number, not the ID. Check each row against the key and the send time. If one is that message, run `onceward settle ID --sent` or `--failed`, because a release would send it again. Otherwise, do not settle it."
+        );
+    }
+    if done.matches.iter().any(|one| one.send_at_ms.is_none()) {
+        errln!(
+            "A message with an unknown send time may have gone at any time in the period that the restore has lost."
+        );
+    }
+    if done.matches.iter().any(|one| one.more_rows > 0) {
+        errln!(
+            "Some messages have more possible rows than are shown. Search the file for their phone numbers, or download a shorter period."
         );
     }
     if done.mangled_ids > 0 {

@@ -1,11 +1,19 @@
 //! `settle --from` after a restore, with a history that has only numbers and times.
 
+use std::time::Duration;
+
 use jiff::Timestamp;
 use serde_json::Value;
 
 use super::has;
 use super::shop::{CUSTOMER, Shop};
-use crate::support::side_by_side;
+use crate::support::{World, side_by_side, wait};
+
+const HOUR: Duration = Duration::from_secs(3_600);
+/// A destination that can send a list.
+const TEXTS: &str =
+    "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'shop'
+    password = 'file:password'\nfrom = '0212345678'\nreports = 'off'\n";
 
 /// The keys for which a history with these ids and times has proposals.
 fn proposed(shop: &Shop, rows: &[[&str; 2]]) -> String {
@@ -65,4 +73,114 @@ fn a_confirmations_row_is_not_proposed_for_its_reminder() {
             &["KEY SEND TIME", "reminder 20"],
         );
     });
+}
+
+/// Runs a job and uploads a list. Each has one message.
+fn run_job_and_list(world: &World) {
+    let line = r#"{"dedup_key": "job", "kind": "K", "recipient": "01020000001", "payload": {}}"#;
+    world.exits(
+        0,
+        &[
+            "enqueue",
+            "--job",
+            "shipped",
+            "--overdue",
+            "9h",
+            "--",
+            "echo",
+            line,
+        ],
+    );
+
+    world.write("list.csv", "phone\n010-2000-0002\n");
+    let list = world.path("list.csv").display().to_string();
+    world.exits(
+        0,
+        &[
+            "send", &list, "--batch", "visits", "--text", "Hello", "--dest", "biz", "--yes",
+        ],
+    );
+}
+
+fn now(world: &World) -> Timestamp {
+    Timestamp::from_second(world.now_ms() / 1_000).unwrap()
+}
+
+/// For each message, the rows that are proposed from a history with each number at these times.
+fn rows_proposed(world: &World, times: &[Timestamp]) -> Vec<String> {
+    let mut history = "phone,sent at,result\n".to_owned();
+    for number in ["01020000001", "01020000002"] {
+        for time in times {
+            history += &format!("{number},{time},delivered\n");
+        }
+    }
+    world.write("history.csv", &history);
+
+    let file = world.path("history.csv").display().to_string();
+    let done = world.command(&["settle", "--from", &file, "--json"]);
+    let answer: Value = serde_json::from_str(&done.out).expect(&done.error);
+
+    let mut proposals = Vec::new();
+    for one in answer["matches"].as_array().unwrap() {
+        assert_eq!(one["finding"], "proposed");
+        assert_eq!(one["send_at_ms"], Value::Null, "the rerun's time misleads");
+        let rows = [one]
+            .into_iter()
+            .chain(one["other_rows"].as_array().unwrap());
+        proposals.push(Vec::from_iter(rows.map(|row| row["row"].as_str().unwrap())).join(" "));
+    }
+    proposals.sort();
+    proposals
+}
+
+#[test]
+fn what_a_rerun_has_created_may_have_gone_at_any_time_in_the_missing_period() {
+    let world = World::with(TEXTS);
+    let backup = world.path("backup").display().to_string();
+    let restore_and_adopt = || {
+        world.lose_disk();
+        world.exits(0, &["restore", &backup]);
+        let agent = world.start();
+        world.exits(0, &["adopt"]);
+        agent
+    };
+
+    let before_the_backup = now(&world);
+    world.skip(HOUR);
+    world.exits(0, &["backup", &backup]);
+    world.skip(HOUR);
+    let times = [before_the_backup, now(&world)];
+    world.skip(HOUR);
+
+    let agent = restore_and_adopt();
+    run_job_and_list(&world);
+    wait("both are held", || world.count("HELD") == 2);
+    assert_eq!(rows_proposed(&world, &times), ["3", "5"]);
+
+    // The start of the period is now unknown, and that of a later period says nothing about it.
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    assert_eq!(rows_proposed(&world, &times), ["3 2", "5 4"]);
+
+    agent.stop();
+    world.skip(HOUR);
+    std::fs::remove_dir_all(&backup).unwrap();
+    world.exits(0, &["backup", &backup]);
+    let _agent = restore_and_adopt();
+    assert_eq!(rows_proposed(&world, &times), ["3 2", "5 4"]);
+}
+
+#[test]
+fn no_earlier_row_is_ruled_out_if_the_period_has_no_known_start() {
+    let world = World::with(TEXTS);
+    let long_ago = now(&world);
+    world.skip(48 * HOUR);
+    world.start().stop();
+    std::fs::remove_dir_all(world.path("state/inbox")).unwrap();
+    world.exits(0, &["init"]);
+
+    let _agent = world.start();
+    world.exits(0, &["adopt"]);
+    run_job_and_list(&world);
+    wait("both are held", || world.count("HELD") == 2);
+    assert_eq!(rows_proposed(&world, &[long_ago]), ["2", "3"]);
 }

@@ -64,6 +64,13 @@ fn an_uploaded_file_is_previewed_and_applied_only_after_confirmation() {
     curl(&world, link[link.find("/login/").unwrap()..].trim(), &[]);
     let upload = |path, file| submit(&world, path, &curl(&world, path, &[]), &[file]);
 
+    let untimed = "010-5555-0000,delivered\n".repeat(7);
+    world.write("numbers.csv", &format!("phone,result\n{untimed}"));
+    let proposal = upload("/reconcile", "file=@numbers.csv");
+    for words in ["2행", "6행", "2개 더"] {
+        assert!(proposal.contains(words), "{proposal}");
+    }
+
     let preview = upload("/reconcile", "file=@large.csv");
     assert_eq!(world.status("ow-a"), "ERROR");
     submit(&world, "/reconcile", &preview, &[]);

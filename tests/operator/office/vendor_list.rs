@@ -1,7 +1,9 @@
 //! `settle --from`.
 
+use std::time::Duration;
+
 use super::{run, unknown};
-use crate::support::{Done, World};
+use crate::support::{Done, World, wait};
 
 #[must_use]
 fn settle(world: &World, list: &str, flags: &[&str]) -> Done {
@@ -184,4 +186,94 @@ fn a_result_that_its_counts_contradict_settles_nothing() {
         .exited(code);
         assert_eq!(world.status("ow-a"), status, "{cells}");
     }
+}
+
+/// The ROW column for the only message, or nothing if it is not in the list.
+fn rows_named(world: &World, list: &str) -> String {
+    let done = settle(world, list, &["--dry-run"]);
+    done.exited(0);
+    let Some((_, rest)) = done.out.split_once(" proposed  ") else {
+        assert!(done.out.contains("1 not in the list"), "{}", done.out);
+        return String::new();
+    };
+    rest.trim_start().split("  ").next().unwrap().to_owned()
+}
+
+fn in_seoul(world: &World) -> String {
+    let seoul = jiff::tz::TimeZone::get("Asia/Seoul").unwrap();
+    let now = onceward::clock::local(world.now_ms(), &seoul);
+    now.strftime("%F %T").to_string()
+}
+
+#[test]
+fn only_a_readable_send_time_rules_a_row_out() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+    let now = in_seoul(&world);
+
+    for (headings, cells, rows) in [
+        ("발송일시", "2020-01-01 09:00", ""),
+        ("Sent at", "2020-01-01 09:00", ""),
+        ("time", "20200101090000", ""),
+        ("발송일자,발송시간", "2020-01-01,09:00", ""),
+        ("발송일시,예약일시", "2020-01-01 09:00,NOW", ""),
+        ("요청일시,발송일시", "NOW,2020-01-01 09:00", "2"),
+        ("발송일시,예약일시", "27.01.02 21:07,2031-02-03 14:00", "2"),
+        ("발송일시,내용", ",2031-02-03 14:00", "2"),
+        ("발송일시", "2020-01-01 00:00:00", "2"),
+        ("발송일시(UTC)", "2020-01-01 09:00", "2"),
+        ("수신일시", "2020-01-01 09:00", "2"),
+        ("time,처리일시", "2020-01-01 09:00,", "2"),
+    ] {
+        let list = format!("{headings},수신번호,결과\n{cells},010-5555-0000,성공");
+        assert_eq!(
+            rows_named(&world, &list.replace("NOW", &now)),
+            rows,
+            "{list}"
+        );
+    }
+}
+
+#[test]
+fn every_row_that_could_be_the_message_is_named_or_counted() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+    let list = |rows: usize, last: &str| {
+        let unreadable = ",26.12.14 09:30,010-5555-0000,성공\n".repeat(rows);
+        format!("refkey,발송일시,수신번호,결과\n{unreadable}{last}")
+    };
+
+    assert_eq!(rows_named(&world, &list(2, "")), "2, 3");
+    assert_eq!(rows_named(&world, &list(8, "")), "2, 3, 4, 5, 6 and 3 more");
+    let timed = format!(",{},010-5555-0000,실패", in_seoul(&world));
+    assert_eq!(
+        rows_named(&world, &list(5, &timed)),
+        "7, 2, 3, 4, 5 and 1 more"
+    );
+
+    for (last, named, more) in [("", 4, 3), ("ow-a,,,성공", 0, 0)] {
+        let done = settle(&world, &list(8, last), &["--dry-run", "--json"]);
+        let answer: serde_json::Value = serde_json::from_str(&done.out).unwrap();
+        let [one] = &answer["matches"].as_array().unwrap()[..] else {
+            panic!("{answer}");
+        };
+        assert_eq!(one["other_rows"].as_array().unwrap().len(), named);
+        assert_eq!(one["more_rows"], more);
+    }
+}
+
+#[test]
+fn the_row_of_an_earlier_request_is_proposed_too() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+    let first = in_seoul(&world);
+
+    world.skip(Duration::from_secs(3_600));
+    world.faults(&["reset"]);
+    run(&world, &["settle", "ow-a", "--not-sent", "--note", "asked"]);
+    let _agent = world.start();
+    wait("it is unknown again", || world.status("ow-a") == "ERROR");
+
+    let list = format!("발송일시,수신번호,결과\n{first},010-5555-0000,성공");
+    assert_eq!(rows_named(&world, &list), "2");
 }

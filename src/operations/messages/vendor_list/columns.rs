@@ -1,11 +1,9 @@
 //! Interprets the cells of a vendor's list. Every vendor has its own layout, so columns are
 //! recognised by their headings.
 
-use jiff::ZonedDateTime;
-
+use super::times::SendTimes;
 use crate::base::text::normalize;
 use crate::base::text::pattern::{captures, is_match};
-use crate::base::text::time::{self, Towards};
 use crate::spreadsheet::table::{Cell, Row, Sheet};
 
 /// How many rows at the top of a sheet are searched for the headings.
@@ -132,6 +130,7 @@ pub(super) struct Columns {
     roles: Vec<(u32, Role)>,
     /// Columns that count the successes or the failures of a request.
     counts: Vec<(u32, Verdict)>,
+    pub send_times: SendTimes,
 }
 
 impl Columns {
@@ -159,6 +158,7 @@ impl Columns {
                 .iter()
                 .flat_map(|cell| counted(cell.text).map(|verdict| (cell.column, verdict)))
                 .collect(),
+            send_times: SendTimes::of(&row),
         });
 
         candidates
@@ -263,31 +263,8 @@ pub(super) fn is_mangled(id: &str) -> bool {
         && is_match!(r"^(\d([.,]\d+)?[Ee]\+\d+|\d{15}0+)$", id)
 }
 
-/// The times in a row. A date and a time of day may be in adjacent cells.
-pub(super) fn times_ms(row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
-    let whole = row
-        .cells
-        .iter()
-        .map(|cell| match captures!(r"^(20\d{6})(\d{6})$", cell.text) {
-            Some(parts) => format!("{}T{}", &parts[1], &parts[2]),
-            None => cell.text.to_owned(),
-        });
-    let split = row
-        .cells
-        .windows(2)
-        .map(|pair| format!("{} {}", pair[0].text, pair[1].text));
-
-    let dated = whole
-        .chain(split)
-        .filter(|text| is_match!(r"20\d\d.*(\d:\d\d|T\d{6})", text));
-    dated
-        .filter_map(|text| time::parse(&text, Towards::Past, now).ok())
-        .map(|time| time.as_millisecond())
-        .collect()
-}
-
 /// A text in lower case, with only its letters and digits.
-fn comparable(text: &str) -> String {
+pub(super) fn comparable(text: &str) -> String {
     normalize::for_parsing(text)
         .to_lowercase()
         .chars()

@@ -28,7 +28,7 @@ pub(super) fn is_within(times: &[i64], period: RangeInclusive<i64>) -> bool {
 /// Whether a message was due at one of a row's times.
 pub(super) fn was_due(message: &Unsettled, times: &[i64]) -> bool {
     // A list may omit the seconds.
-    times.iter().any(|ms| ms + 60_000 > message.send_at_ms)
+    times.iter().any(|ms| ms + 60_000 > message.due_ms)
 }
 
 /// The messages that already have a row.
@@ -54,7 +54,7 @@ impl Taken {
             if was_due(message, times)
                 && !self.is_listed(&message.message_id, message.vendor_ref.as_deref())
             {
-                periods.push((message.id, message.send_at_ms..=message.latest_ms));
+                periods.push((message.id, message.due_ms..=message.latest_ms));
             }
         }
         if let Some(message) = addressed.first() {

@@ -1,15 +1,16 @@
 //! Matches the rows of a list to unsettled messages.
 //!
-//! A row matches by an id that belongs to exactly one message, or else by its number and time. Each
-//! message keeps its strongest evidence: a match by id beats any other, and then the greatest
-//! [`Verdict`] counts.
+//! A row matches by an id that belongs to exactly one message, or else by its number and time. Of
+//! the rows with a message's id, the one with the greatest [`Verdict`] counts. A message without
+//! such a row keeps every row that could be its own, because only an operator can choose.
 
-use std::collections::{BTreeMap, HashMap};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use rusqlite::Connection;
 
 use super::SettleFromList;
-use super::columns::{Columns, Role, Verdict, is_count, is_mangled, is_no_fallback, times_ms};
+use super::columns::{Columns, Role, Verdict, is_count, is_mangled, is_no_fallback};
 use super::explained::{Taken, is_within, was_due};
 use crate::base::clock;
 use crate::config::Settings;
@@ -18,13 +19,63 @@ use crate::model::reports::Delivery;
 use crate::spreadsheet::table::{Row, Sheet};
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
 
+/// The maximum number of rows that are named for one message.
+const ROWS_NAMED_MAX: usize = 5;
+
+/// What ties a row to a message, from the weakest to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Basis {
+    Number,
+    /// A later row is stronger, so that a long history does not crowd out the recent rows.
+    NumberAndTime(i64),
+    Id,
+}
+
 /// What one row says about a message.
 pub(super) struct Evidence {
-    pub by_id: bool,
+    pub basis: Basis,
     pub verdict: Verdict,
     /// Such as `7` or `December!7`.
     pub row: String,
     pub result: String,
+}
+
+impl Evidence {
+    fn strength(&self) -> (Basis, Verdict) {
+        (self.basis, self.verdict)
+    }
+}
+
+/// The rows that match one message.
+pub(super) struct Found {
+    pub strongest: Evidence,
+    /// The next strongest. Empty if the strongest has the message's id.
+    pub others: Vec<Evidence>,
+    /// The number of rows that `others` has no room for.
+    pub unnamed: u32,
+}
+
+impl Found {
+    fn add(&mut self, evidence: Evidence) {
+        if evidence.strength() > self.strongest.strength() {
+            let former = std::mem::replace(&mut self.strongest, evidence);
+            self.others.insert(0, former);
+        } else {
+            self.others.push(evidence);
+        }
+
+        if self.strongest.basis == Basis::Id {
+            self.others.clear();
+            self.unnamed = 0;
+            return;
+        }
+
+        self.others.sort_by_key(|other| Reverse(other.strength()));
+        if self.others.len() == ROWS_NAMED_MAX {
+            self.others.pop();
+            self.unnamed += 1;
+        }
+    }
 }
 
 /// A row without a known id, to the number of a scheduled message.
@@ -45,8 +96,8 @@ pub(super) struct Matcher<'a> {
     by_recipient: HashMap<String, Vec<usize>>,
     timed_rows: Vec<TimedRow>,
     taken: Taken,
-    /// The strongest evidence, by index into `messages`.
-    pub found: BTreeMap<usize, Evidence>,
+    /// By index into `messages`.
+    pub found: BTreeMap<usize, Found>,
     pub rows: u32,
     pub mangled_ids: u32,
 }
@@ -101,11 +152,7 @@ impl<'a> Matcher<'a> {
                 self.propose(sheet, &row, columns, &ids)?;
             }
             for index in identified {
-                let evidence = Evidence {
-                    by_id: true,
-                    ..self.evidence(sheet, &row, columns, index)
-                };
-                self.keep_if_stronger(index, evidence);
+                self.keep(index, self.evidence(sheet, &row, columns, index, Basis::Id));
             }
         }
         Ok(())
@@ -131,7 +178,7 @@ impl<'a> Matcher<'a> {
                 continue;
             }
             for (index, evidence) in row.early {
-                self.keep_if_stronger(index, evidence);
+                self.keep(index, evidence);
             }
         }
         Ok(())
@@ -151,13 +198,16 @@ impl<'a> Matcher<'a> {
         }
 
         let now = clock::local(clock::wall_ms(), &self.settings.agent.timezone);
-        let times = times_ms(row, &now);
+        let times = columns.send_times.read_ms(row, &now);
+        let latest_ms = times.iter().max().copied();
+        let basis = latest_ms.map_or(Basis::Number, Basis::NumberAndTime);
+
         let mut early = Vec::new();
         let mut has_scheduled = false;
 
         for &index in &addressed {
             let message = &self.messages[index];
-            has_scheduled |= message.send_at_ms > message.earliest_ms;
+            has_scheduled |= message.due_ms > message.earliest_ms;
 
             // "Not in the list" would invite a resend, so a time that cannot be read rules nothing
             // out.
@@ -165,9 +215,9 @@ impl<'a> Matcher<'a> {
                 continue;
             }
 
-            let evidence = self.evidence(sheet, row, columns, index);
+            let evidence = self.evidence(sheet, row, columns, index, basis);
             if times.is_empty() || was_due(message, &times) {
-                self.keep_if_stronger(index, evidence);
+                self.keep(index, evidence);
             } else {
                 early.push((index, evidence));
             }
@@ -183,29 +233,39 @@ impl<'a> Matcher<'a> {
         Ok(())
     }
 
-    /// What a row says about a message whose id it lacks.
-    fn evidence(&self, sheet: &Sheet, row: &Row<'_>, columns: &Columns, index: usize) -> Evidence {
+    /// What a row says about a message.
+    fn evidence(
+        &self,
+        sheet: &Sheet,
+        row: &Row<'_>,
+        columns: &Columns,
+        index: usize,
+        basis: Basis,
+    ) -> Evidence {
         let cells = [Role::Result, Role::Fallback]
             .map(|role| columns.cells(row, role))
             .concat();
         let place = format!("{}!{}", sheet.name, row.number);
 
         Evidence {
-            by_id: false,
+            basis,
             verdict: self.verdict(row, columns, &self.messages[index]),
             row: place.trim_start_matches('!').to_owned(),
             result: cells.join(" ").chars().take(40).collect(),
         }
     }
 
-    fn keep_if_stronger(&mut self, index: usize, evidence: Evidence) {
-        let is_stronger = self
-            .found
-            .get(&index)
-            .is_none_or(|known| (known.by_id, known.verdict) < (evidence.by_id, evidence.verdict));
-        if is_stronger {
-            self.found.insert(index, evidence);
+    fn keep(&mut self, index: usize, evidence: Evidence) {
+        if let Some(found) = self.found.get_mut(&index) {
+            return found.add(evidence);
         }
+
+        let first = Found {
+            strongest: evidence,
+            others: Vec::new(),
+            unnamed: 0,
+        };
+        self.found.insert(index, first);
     }
 
     /// The messages whose ids the row has.
@@ -245,10 +305,8 @@ impl<'a> Matcher<'a> {
         let keys = cells
             .iter()
             .flat_map(|text| recipient::keys(text, self.settings.agent.region));
-        keys.filter_map(|key| self.by_recipient.get(&key))
-            .flatten()
-            .copied()
-            .collect()
+        let indexes = keys.filter_map(|key| self.by_recipient.get(&key)).flatten();
+        Vec::from_iter(BTreeSet::from_iter(indexes.copied()))
     }
 
     /// The messages with the row's number, unless the row is known to be another message.

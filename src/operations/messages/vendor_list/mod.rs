@@ -2,23 +2,27 @@
 //! causes a message to be sent.
 //!
 //! `columns.rs` finds out what the columns of each sheet mean, and `matching.rs` matches its rows
-//! to the unsettled messages. `explained.rs` keeps a row from being proposed for a later message.
+//! to the unsettled messages. `times.rs` reads a row's send time, and `explained.rs` keeps a row
+//! from being proposed for a later message.
 //!
 //! # Invariants
 //!
 //! - **Only an id settles a message.** A row with the same number and time is merely proposed to
 //!   the operator.
+//! - **A row that could be a message is never hidden.** It is named or counted, because "not in the
+//!   list" invites a second send.
 //! - **A result that is not understood, or that its row contradicts, is unclear.** It counts
 //!   neither as sent nor as failed. Only `assume_sent` takes a row without a known result for sent.
 
 mod columns;
 mod explained;
 mod matching;
+mod times;
 
 use serde::{Deserialize, Serialize};
 
 use self::columns::{Columns, Role, Verdict};
-use self::matching::{Evidence, Matcher};
+use self::matching::{Basis, Evidence, Found, Matcher};
 use crate::model::lifecycle::Status;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
@@ -70,9 +74,40 @@ pub(crate) struct ListMatch {
     pub result: String,
     #[serde(default)]
     pub dedup_key: String,
-    /// The time of its request or, if none is recorded, when it is due. UTC milliseconds.
+    /// The time of its request or, if none is recorded, when it is due. UTC milliseconds. Null if
+    /// it may have been sent at any time in a period that a restore has lost.
     #[serde(default)]
     pub send_at_ms: Option<i64>,
+    /// For a proposal, up to four more rows that could be the message.
+    #[serde(default)]
+    pub other_rows: Vec<ListRow>,
+    /// The number of such rows beyond `other_rows`.
+    #[serde(default)]
+    pub more_rows: u32,
+}
+
+#[derive(Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ListRow {
+    pub row: String,
+    /// The row's result cells.
+    pub result: String,
+}
+
+impl ListMatch {
+    fn new(message: Unsettled, finding: Finding, found: Found) -> Self {
+        let named = |Evidence { row, result, .. }| ListRow { row, result };
+        Self {
+            message_id: message.message_id.to_string(),
+            recipient: words::masked(&message.recipient),
+            finding,
+            row: found.strongest.row,
+            result: found.strongest.result,
+            dedup_key: message.dedup_key,
+            send_at_ms: message.send_at_ms,
+            other_rows: found.others.into_iter().map(named).collect(),
+            more_rows: found.unnamed,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -89,7 +124,7 @@ pub(crate) enum Finding {
 
 impl Finding {
     fn of(evidence: &Evidence) -> Self {
-        if !evidence.by_id {
+        if evidence.basis != Basis::Id {
             return Self::Proposed;
         }
 
@@ -148,7 +183,7 @@ impl Request for SettleFromList {
 
         let mut findings: Vec<_> = found
             .iter()
-            .map(|(index, evidence)| (messages[*index].clone(), Finding::of(evidence)))
+            .map(|(index, found)| (messages[*index].clone(), Finding::of(&found.strongest)))
             .collect();
         if !self.dry_run {
             for batch in findings.chunks_mut(MESSAGES_PER_TURN) {
@@ -157,17 +192,10 @@ impl Request for SettleFromList {
         }
 
         let absent = (messages.len() - found.len()) as u32;
-        let matches = findings.into_iter().zip(found.into_values()).map(
-            |((message, finding), Evidence { row, result, .. })| ListMatch {
-                message_id: message.message_id.to_string(),
-                recipient: words::masked(&message.recipient),
-                finding,
-                row,
-                result,
-                dedup_key: message.dedup_key,
-                send_at_ms: Some(message.send_at_ms),
-            },
-        );
+        let matches = findings
+            .into_iter()
+            .zip(found.into_values())
+            .map(|((message, finding), found)| ListMatch::new(message, finding, found));
         let has_result_column = layouts.iter().any(|columns| columns.has(Role::Result));
         Ok(Settlements {
             dry_run: self.dry_run,

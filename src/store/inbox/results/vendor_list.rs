@@ -2,12 +2,15 @@
 
 use rusqlite::{Connection, OptionalExtension, params};
 
+use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::doubt::{Cause, cause_sql};
 use crate::store::inbox::queries::usage::requested_ms;
-use crate::store::inbox::{By, Fact, Move, Turn, formats};
+use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::{By, Fact, Move, Turn, formats, needs_adopt};
 
 /// A message that may have been sent, and that could still be sent again.
 #[derive(Clone)]
@@ -19,11 +22,14 @@ pub(crate) struct Unsettled {
     pub recipient: String,
     pub payload: String,
     pub destination: String,
-    /// Its request began between these times.
+    /// Its requests began between these times. `earliest_ms` is `i64::MIN` if it is unknown.
     pub earliest_ms: i64,
     pub latest_ms: i64,
-    /// The time of its request or, if none is recorded, the time at which it is due.
-    pub send_at_ms: i64,
+    /// A request before this time would have been early.
+    pub due_ms: i64,
+    /// The time of its request or, if none is recorded, the time at which it is due. `None` if a
+    /// rerun may have created it after it was sent.
+    pub send_at_ms: Option<i64>,
 }
 
 /// A message that has reached the vendor, so that its history can have a row for it.
@@ -37,21 +43,124 @@ pub(crate) struct Sent {
 /// SQL: when the current `inbox` row was first due.
 const DUE_MS: &str = "max(created_at_ms, ifnull(not_before_ms, 0))";
 
+/// What the inbox has recorded about the times of a message.
+struct Recorded {
+    created_at_ms: i64,
+    taken_at_ms: i64,
+    updated_at_ms: i64,
+    not_before_ms: Option<i64>,
+    last_request_ms: Option<i64>,
+    doubt: Option<String>,
+    is_overruled: bool,
+}
+
+impl Recorded {
+    fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
+        from_row!(row => Recorded { created_at_ms, taken_at_ms, updated_at_ms, not_before_ms, last_request_ms, doubt, is_overruled })
+    }
+}
+
+/// The periods whose history restores have lost.
+struct LostHistory {
+    missing: Option<MissingPeriod>,
+    /// The last `adopt --accounted`, which forgets when its period began.
+    accounted_ms: Option<i64>,
+}
+
+impl LostHistory {
+    fn read(inbox: &Connection) -> rusqlite::Result<Self> {
+        let missing = match needs_adopt(inbox)? {
+            Some(_) => MissingPeriod::after_adopt(inbox, clock::wall_ms())?,
+            None => MissingPeriod::read(inbox)?,
+        };
+
+        // Each `adopt` gives the agent a new id, so the facts of former agents count too.
+        let sql = "SELECT max(CAST(value AS INTEGER)) FROM fact WHERE kind = ?1";
+        let accounted_ms = formats::prepare(inbox, sql)?
+            .query_row([Fact::Accounted.as_str()], |row| row.get(0))?;
+        Ok(Self {
+            missing,
+            accounted_ms,
+        })
+    }
+
+    /// The period in which a message may have been sent without a record.
+    fn period_of(&self, message: &Recorded) -> Option<MissingPeriod> {
+        let cause = message.doubt.as_deref().map(Cause::parse);
+        let is_in_doubt = cause.is_some_and(|cause| cause != Cause::Retry);
+        if !is_in_doubt && !message.is_overruled && message.last_request_ms.is_some() {
+            return None;
+        }
+
+        let accounted = self.accounted_ms.filter(|accounted_ms| {
+            let was_there = message.taken_at_ms <= *accounted_ms;
+            match self.missing {
+                Some(_) => was_there && cause != Some(Cause::Restore),
+                None => was_there || is_in_doubt,
+            }
+        });
+        let accounted = accounted.map(|until_ms| MissingPeriod {
+            from_ms: None,
+            until_ms,
+        });
+        MissingPeriod::union(self.missing, accounted)
+    }
+}
+
+impl Unsettled {
+    /// With only the times that the inbox has recorded.
+    fn from_columns(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
+        from_row!(row => Unsettled { id, message_id, dedup_key, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms, due_ms, send_at_ms })
+    }
+
+    fn read(row: &rusqlite::Row<'_>, lost: &LostHistory) -> rusqlite::Result<Self> {
+        let recorded = Recorded::read(row)?;
+        let mut message = Self::from_columns(row)?;
+        if let Some(period) = lost.period_of(&recorded) {
+            message.include(period, &recorded);
+        }
+        Ok(message)
+    }
+
+    /// Lets the message have gone at any time in a lost period. Its own times prove nothing,
+    /// because a rerun of a job, a list or a script creates the message anew.
+    fn include(&mut self, period: MissingPeriod, recorded: &Recorded) {
+        let from_ms = period.from_ms.unwrap_or(i64::MIN);
+        self.earliest_ms = self.earliest_ms.min(from_ms);
+        self.latest_ms = self
+            .latest_ms
+            .max(recorded.updated_at_ms)
+            .max(period.until_ms);
+
+        let may_be_rerun = recorded.created_at_ms > from_ms;
+        let is_scheduled = recorded.not_before_ms > Some(recorded.created_at_ms);
+        if may_be_rerun && !is_scheduled {
+            self.due_ms = from_ms.max(recorded.not_before_ms.unwrap_or(i64::MIN));
+            self.send_at_ms = recorded.last_request_ms;
+        }
+    }
+}
+
 /// Messages in ERROR or in doubt, and those requeued from either state but not yet sent.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
-    let requested = requested_ms(inbox)?;
-    let doubt = crate::store::inbox::doubt::cause_sql(inbox)?;
+    let last = requested_ms(inbox)?;
+    let doubt = cause_sql(inbox)?;
+    let lost = LostHistory::read(inbox)?;
 
     formats::prepare(inbox, &format!(
-            "SELECT id, message_id, dedup_key, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
-                    coalesce({requested}, updated_at_ms) AS latest_ms, coalesce({requested}, {DUE_MS}) AS send_at_ms
-               FROM inbox WHERE id IN (
-                 SELECT id FROM inbox WHERE status = 'ERROR'
-                 UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {doubt} IS NOT NULL
-                 UNION SELECT id FROM inbox WHERE status IN ('PENDING', 'HELD', 'PARKED') AND message_id IN (SELECT subject FROM fact WHERE kind = ?1))
+            "SELECT *, coalesce(first_request_ms, last_request_ms, created_at_ms) AS earliest_ms, coalesce(last_request_ms, updated_at_ms) AS latest_ms,
+                    coalesce(last_request_ms, {DUE_MS}) AS due_ms, coalesce(last_request_ms, {DUE_MS}) AS send_at_ms
+               FROM (SELECT id, message_id, dedup_key, vendor_ref, recipient, payload, destination, created_at_ms, taken_at_ms, updated_at_ms, not_before_ms,
+                            (SELECT min(started_at_ms) FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT') AS first_request_ms,
+                            {last} AS last_request_ms, {doubt} AS doubt,
+                            EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = ?1) AS is_overruled
+                       FROM inbox WHERE id IN (
+                         SELECT id FROM inbox WHERE status = 'ERROR'
+                         UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {doubt} IS NOT NULL
+                         UNION SELECT id FROM inbox WHERE status IN ('PENDING', 'HELD', 'PARKED') AND message_id IN (SELECT subject FROM fact WHERE kind = ?1)))
               ORDER BY id"
         ))?
-        .query_map([Fact::Overruled.as_str()], |row| from_row!(row => Unsettled { id, message_id, dedup_key, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms, send_at_ms }))?
+        .query_map([Fact::Overruled.as_str()], |row| Unsettled::read(row, &lost))?
         .collect()
 }
 
