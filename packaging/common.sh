@@ -114,6 +114,7 @@ Description: $summary
  ${description//$newline/$newline }
 END
   (cd "$root" && find usr -type f | sort | xargs -d '\n' md5sum) > "$root/DEBIAN/md5sums"
+  [ ! -e "$scripts"/before-install ] || install -m 755 "$scripts"/before-install "$root/DEBIAN/preinst"
   install -m 755 "$scripts"/after-install "$root/DEBIAN/postinst"
   install -m 755 "$scripts"/before-removal "$root/DEBIAN/prerm"
   install -m 755 "$scripts"/after-removal "$root/DEBIAN/postrm"
