@@ -177,8 +177,13 @@ pub(crate) fn groups(uid: u32) -> Vec<u32> {
 
 /// The service's user and group ids, if the package has created them.
 pub fn service() -> Option<(u32, u32)> {
-    let user = *run_id("-u", SERVICE_USER).first()?;
-    let group = *run_id("-g", SERVICE_USER).first()?;
+    ids(SERVICE_USER)
+}
+
+/// A user's id and the id of its primary group, if that user exists.
+pub(crate) fn ids(name: &str) -> Option<(u32, u32)> {
+    let user = *run_id("-u", name).first()?;
+    let group = *run_id("-g", name).first()?;
     Some((user, group))
 }
 

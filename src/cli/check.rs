@@ -16,6 +16,7 @@ use crate::operations::health::first_contact::{
     AlimtalkTrial, BeginContact, Begun, FollowContact, Followed,
 };
 use crate::operations::health::losses;
+use crate::operations::maintenance::ownership::ServiceUser;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, Show, TryAlerts};
 
@@ -104,6 +105,17 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
             "settings",
             format!("{}: {count} {destinations}", path.display()),
         );
+    }
+
+    let service = ServiceUser::of(&context.settings);
+    if let Some(obstacle) = service.and_then(|service| service.obstacle(&context.settings)) {
+        if !context.has_agent() {
+            // Every other test would run as the wrong user, and advise giving files to it.
+            all.add(Grade::Bad, "service", obstacle);
+            return print(&all, args.json);
+        }
+        // Something other than the unit may run this agent.
+        all.add(Grade::Warning, "service", obstacle);
     }
 
     if !context.has_agent() {

@@ -1,6 +1,7 @@
 //! Root's commands on a system where the package has created the user `onceward`.
 
 use crate::namespace;
+use crate::support::manual;
 
 #[test]
 #[ignore = "needs root and mount namespaces"]
@@ -135,4 +136,104 @@ fn a_service_that_would_not_start_at_boot_is_told_to_enable_it() {
            stop
            onceward status --json | grep 'systemctl enable --now onceward'"#,
     );
+}
+
+/// Defines `unit_says`, which sets what a stand-in for systemctl shows of the service.
+const UNIT: &str = r#"unit_says() { printf '#!/bin/sh\nprintf "%%s\\n" %s' "$*" > bin/systemctl; chmod 755 bin/systemctl; }
+    unit_says User=onceward Group=onceward DynamicUser=no
+"#;
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn a_new_uid_fails_check_until_its_commands_have_run_and_the_stranger_gets_no_secret() {
+    namespace::run(
+        &(UNIT.to_owned()
+            + r#"onceward init
+           sed -i s/54321/54322/g /etc/passwd /etc/group
+           echo stranger:x:54321:54321::/:/bin/false >> /etc/passwd
+           rm -r /etc/onceward
+           onceward init 2> said
+           grep 'belongs to stranger' said
+           test $(stat -c %U /etc/onceward/bizppurio.password) = root
+
+           sed -i "s/127.0.0.1:7790/$VENDOR/" /etc/onceward/onceward.toml
+           chgrp 777 /var/lib/onceward/inbox
+           if onceward check > said; then exit 1; fi
+           if grep 'chown stranger' said; then exit 1; fi
+           sh -ec "$(sed -n 's/.*, run: //p' said | sed 's/sudo //g')"
+
+           test -z "$(find /var/lib/onceward* /etc/onceward/*.password ! -user onceward)"
+           test "$(find /var/lib/onceward* ! -group onceward)" = /var/lib/onceward/inbox
+           install -d -o onceward /run/onceward
+           start; onceward check; stop
+
+           chown 54321 /var/lib/onceward-witness
+           if onceward check > said; then exit 1; fi
+           grep 'onceward-witness belongs to stranger' said"#),
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn only_the_units_actual_user_and_the_default_state_directory_are_compared() {
+    namespace::run(
+        &(UNIT.to_owned()
+            + r#"echo shop:x:1234:1234::/:/bin/false >> /etc/passwd
+           install -d -o shop /var/lib/onceward /run/onceward trial
+           unit_says User=shop Group=
+           onceward init
+           test $(stat -c %U /etc/onceward/bizppurio.password) = shop
+           sed -i "s/127.0.0.1:7790/$VENDOR/" /etc/onceward/onceward.toml
+           for unit in User=shop User=1234 User=root User= 'User=onceward DynamicUser=yes'; do
+             unit_says $unit; onceward check
+           done
+
+           unit_says User=onceward
+           start; onceward check > said; stop
+           grep 'warning .*runs as onceward' said
+
+           install -d -o shop trial/state
+           onceward init --dir trial
+           test $(stat -c %U trial/bizppurio.password) = shop"#),
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn the_services_user_restores_although_it_cannot_create_the_witness_folder() {
+    namespace::run(
+        r#"onceward init
+           as_service() { setpriv --reuid=onceward --regid=onceward --clear-groups "$@"; }
+           as_service onceward backup /var/lib/onceward/backup
+           rm -r /var/lib/onceward-witness
+           as_service onceward restore /var/lib/onceward/backup"#,
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn a_new_installation_starts_the_jobs_timers_and_an_upgrade_starts_none() {
+    // packaging/test-job has the real systemctl.
+    namespace::run(&format!(
+        r#"printf '#!/bin/sh\necho "$@" >> calls' > bin/systemctl
+           printf '#!/bin/sh' > bin/systemd-sysusers
+           chmod 755 bin/*
+           wants=/etc/systemd/system/timers.target.wants
+           mkdir -p /run/systemd/system $wants
+           before() {{ '{0}/before-install' "$@"; }}
+           starts() {{
+             expected=$1; shift; : > calls
+             '{0}/after-install' "$@"
+             test "$(sed -n 's/^start onceward-job@//p' calls | xargs)" = "$expected"
+           }}
+
+           before install; starts '' configure ''
+           ln -s /nowhere $wants/onceward-job@shipped.timer
+           ln -s /nowhere $wants/onceward-job@visits.timer
+           before install 0.10.0-1; starts 'shipped.timer visits.timer' configure 0.10.0-1
+           before upgrade 0.10.0-1; starts '' configure 0.10.0-1
+           starts 'shipped.timer visits.timer' 1
+           starts '' 2"#,
+        manual::path("packaging").display()
+    ));
 }

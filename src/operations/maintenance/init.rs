@@ -15,6 +15,7 @@ use jiff::tz::TimeZone;
 use rusqlite::Connection;
 use rustix::fs::{Mode, OFlags, open, openat};
 
+use super::ownership::ServiceUser;
 use crate::base::{clock, user};
 use crate::config::{DEFAULT_PATH, Reference, Settings};
 use crate::operations::{Kind, Refusal};
@@ -80,13 +81,16 @@ pub(crate) struct Initialised {
     pub(crate) unowned_secrets: Vec<PathBuf>,
     /// An agent has used this state folder before.
     pub(crate) had_witness: bool,
+    /// Why the service cannot use the state folder, and how to mend that.
+    pub(crate) obstacle: Option<String>,
 }
 
 /// [`init_for`] with the secret files that the settings name.
 pub(crate) fn init_with(new_owner: Owner, settings: &Settings) -> Result<Initialised, Refusal> {
     let state_dir = &settings.agent.state_dir;
     make_top_folders(new_owner, state_dir, &[])?;
-    let unowned_secrets = give_secrets(settings)?;
+    let service = ServiceUser::of(settings);
+    let unowned_secrets = give_secrets(settings, service.as_ref())?;
 
     user::become_owner_of(state_dir)?;
     let witness = inbox::witness_dir(state_dir).join("witness");
@@ -96,17 +100,22 @@ pub(crate) fn init_with(new_owner: Owner, settings: &Settings) -> Result<Initial
         made: make_databases(state_dir)?,
         unowned_secrets,
         had_witness,
+        obstacle: service.and_then(|service| service.obstacle(settings)),
     })
 }
 
-/// If run as root, gives the secret files in the settings' folder to the owner of the state folder.
-/// Returns the files that have another owner but are outside it, or have a second name that may be.
-fn give_secrets(settings: &Settings) -> Result<Vec<PathBuf>, Refusal> {
+/// If run as root, gives the secret files in the settings' folder to the owner of the state folder,
+/// unless the service runs as another user. Returns the files that have another owner but are
+/// outside the settings' folder, or have a second name that may be.
+fn give_secrets(
+    settings: &Settings,
+    service: Option<&ServiceUser>,
+) -> Result<Vec<PathBuf>, Refusal> {
     let state_dir = &settings.agent.state_dir;
     let Some((uid, gid)) = user::owner_of(state_dir) else {
         return Ok(Vec::new());
     };
-    if !user::is_root() {
+    if !user::is_root() || service.is_some_and(|service| !service.has_uid(uid)) {
         return Ok(Vec::new());
     }
 
@@ -213,8 +222,16 @@ fn make_top_folders(
     secrets: &[PathBuf],
 ) -> Result<(), Refusal> {
     make_folder(state_dir, 0o755)?;
+    make_folder(&inbox::witness_dir(state_dir), 0o700)?;
+    give_top_folders(new_owner, state_dir, secrets)
+}
+
+fn give_top_folders(
+    new_owner: Owner,
+    state_dir: &Path,
+    secrets: &[PathBuf],
+) -> Result<(), Refusal> {
     let witness_dir = inbox::witness_dir(state_dir);
-    make_folder(&witness_dir, 0o700)?;
     if !user::is_root() {
         return Ok(());
     }
@@ -281,7 +298,9 @@ pub(crate) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusa
         give(state_dir, owner)?;
     }
 
-    make_top_folders(Owner::of(settings), state_dir, &[])?;
+    // Only the agent needs this folder, and its start says how to create it.
+    let _ = make_folder(&inbox::witness_dir(state_dir), 0o700);
+    give_top_folders(Owner::of(settings), state_dir, &[])?;
     user::as_owner_of(state_dir, || make_inner_folders(state_dir))
 }
 

@@ -2,5 +2,6 @@
 
 pub(crate) mod init;
 pub(crate) mod migrate;
+pub(crate) mod ownership;
 pub(crate) mod purge;
 pub(crate) mod reload;
