@@ -4,10 +4,10 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use super::offsite;
-use super::print::outln;
+use super::print::{errln, outln};
 use super::reach::load_despite_mistakes;
 use crate::base::user;
-use crate::config::Settings;
+use crate::config::{Settings, SettingsError};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::{backup, moving, restore, rotation};
@@ -72,17 +72,24 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
              Restore that on the new server, and run `onceward adopt --moved` there. To cancel the move, do the same here.",
             folder.display()
         );
+        warn_of_damage(state_dir, folder);
         return Ok(());
     }
 
     let Some(keep) = args.keep else {
         backup::backup(state_dir, zone, folder)?;
         outln!("Backed up the databases to {}.", folder.display());
+        warn_of_damage(state_dir, folder);
         return Ok(());
     };
 
     let rotated = rotation::rotate(state_dir, zone, folder, keep)?;
-    outln!("Backed up the databases to {}.", rotated.created.display());
+    let created = rotated.created.display();
+    if rotated.damage.is_some() {
+        outln!("The backup is damaged. It was kept as {created}, and displaces no sound one.");
+    } else {
+        outln!("Backed up the databases to {created}.");
+    }
     for folder in &rotated.deleted {
         outln!("Deleted the older backup {}.", folder.display());
     }
@@ -92,13 +99,27 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
             "{backups} changed, made on another server or made before a restore, and will not be deleted automatically."
         );
     }
-    Ok(())
+    rotated.damage.map_or(Ok(()), Err)
+}
+
+/// Only warns, because somebody may be saving what is left of a failing disk.
+fn warn_of_damage(state_dir: &Path, folder: &Path) {
+    match backup::find_damage(state_dir, folder) {
+        Ok(None) => {}
+        Ok(Some(damage)) => errln!(
+            "Warning: {damage}. The backup has the same damage, so keep the older ones. `restore` rebuilds its indexes."
+        ),
+        Err(refusal) => errln!("Warning: the backup could not be tested: {refusal}"),
+    }
 }
 
 pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
-            let (settings, _) = load_despite_mistakes(settings)?;
+            let (settings, _) = load_despite_mistakes(settings).map_err(|mut refusal| {
+                explain_missing_settings(&mut refusal, settings);
+                refusal
+            })?;
             let restored = restore::from_folder(&settings, folder)?;
             outln!("{}", restored.in_words(&settings.agent.timezone));
             settings
@@ -126,13 +147,7 @@ pub fn explain_to_root(mut refusal: Refusal) -> Refusal {
 
 /// Adds the way back to an error about a lost database, or about the settings of a lost server.
 pub(super) fn explain_loss(refusal: &mut Refusal, settings: &Path) {
-    if refusal.kind == Kind::NotFound
-        && !settings.exists()
-        && settings.with_file_name(ENVIRONMENT_FILE).exists()
-    {
-        refusal.text += "\nIf the settings were lost, do not run `init`. The off-site copy has them: `sudo onceward restore --offsite`";
-        return;
-    }
+    explain_missing_settings(refusal, settings);
 
     // Root looks into the state only as its owner.
     if loss::own_files::may_be_named_in(&refusal.text) {
@@ -141,4 +156,30 @@ pub(super) fn explain_loss(refusal: &mut Refusal, settings: &Path) {
             loss::explain(&mut refusal.text, &settings);
         }
     }
+}
+
+/// `init` alone would begin a branch without the opt-outs and keys of a lost one. Nothing need be
+/// left of that branch on this machine, so the restore is always named.
+fn explain_missing_settings(refusal: &mut Refusal, settings: &Path) {
+    let missing = SettingsError::Missing(PathBuf::new()).to_string();
+    if refusal.text.ends_with(&missing) {
+        refusal.text += &format!(
+            "\nIf this server replaces another, or its settings were lost, do not run `init`. {}",
+            how_to_restore_settings(settings)
+        );
+    }
+}
+
+/// The sentences that say how to get lost settings back.
+pub(super) fn how_to_restore_settings(settings: &Path) -> String {
+    let restore = loss::command(settings, "restore --offsite");
+    let environment = settings.with_file_name(ENVIRONMENT_FILE);
+    if environment.exists() {
+        return format!("The off-site copy has the settings: `{restore}`");
+    }
+
+    format!(
+        "Put your saved {} back, and run `{restore}`. Without an off-site copy, put your own copy of the settings back",
+        environment.display()
+    )
 }

@@ -7,16 +7,20 @@ use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
+use super::data::how_to_restore_settings;
 use super::print::{errln, outln};
 use crate::base::storage;
+use crate::base::text::shell;
 use crate::config::{DEFAULT_PATH, Preset, Settings};
 use crate::operations::health::volumes;
 pub use crate::operations::maintenance::init::make_folder;
 use crate::operations::maintenance::init::{self, Made, Owner, cannot};
 use crate::operations::{Kind, Refusal};
 use crate::service::loss::{Backups, LOST_OUTBOX, WRITTEN_OUTBOXES};
+use crate::store::db::Use;
+use crate::store::db::migrate::{INBOX, OUTBOX};
 use crate::store::inbox;
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::recovery::{forgotten, progress};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
@@ -52,12 +56,17 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
 
     let preset = args.vendor.clone().unwrap_or_default();
     let writes_settings = !config.exists();
+    let mut samples = Vec::new();
     if writes_settings {
-        let is_new = write_new(&config, 0o644, &preset.settings_for(&config))?;
-        print_file(&config, is_new);
-        for secret in preset.secrets.iter().map(|name| folder.join(name)) {
-            let is_new = write_new(&secret, 0o600, Preset::SECRET)?;
-            print_file(&secret, is_new);
+        let mut write_sample = |path: PathBuf, mode, text: &str| -> Result<(), Refusal> {
+            let is_new = write_new(&path, mode, text)?;
+            print_file(&path, is_new);
+            samples.extend(is_new.then_some(path));
+            Ok(())
+        };
+        write_sample(config.clone(), 0o644, &preset.settings_for(&config))?;
+        for name in preset.secrets {
+            write_sample(folder.join(name), 0o600, Preset::SECRET)?;
         }
     } else {
         print_file(&config, false);
@@ -76,6 +85,9 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
 
     for warning in volumes::warnings(&settings) {
         errln!("\nWarning: {warning}.");
+    }
+    if let Some(obstacle) = &initialised.obstacle {
+        errln!("\nWarning: {obstacle}");
     }
     for secret in &initialised.unowned_secrets {
         outln!(
@@ -111,7 +123,35 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         let restore = Backups::of(&settings).first_command();
         outln!("Do that only if there is no backup. Otherwise, run this now: {restore}");
     }
+    if writes_settings && !made.inbox && is_used(state_dir) {
+        warn_of_lost_settings(&config, state_dir, &samples);
+    }
     Ok(())
+}
+
+/// Whether the databases have had a message or an opt-out. One that cannot be read counts as used.
+fn is_used(state_dir: &Path) -> bool {
+    let is_fresh = || -> Result<bool, Refusal> {
+        let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+        let outbox = OUTBOX.open(&sqlite::own_path(state_dir), Use::Reading)?;
+        Ok(progress::is_fresh(&inbox)? && sqlite::progress::is_fresh(&outbox)?)
+    };
+    !is_fresh().unwrap_or(false)
+}
+
+/// The samples must go first, because a restore beside used databases keeps every existing file.
+fn warn_of_lost_settings(config: &Path, state_dir: &Path, samples: &[PathBuf]) {
+    let samples = samples
+        .iter()
+        .map(|path| shell::quoted(&path.to_string_lossy()));
+    errln!(
+        "\nWarning: the databases in {} have been used, but the new settings are only a sample. Jobs that are \
+         written again with other keys would repeat their messages.\n\
+         If the settings were lost, do not start the agent. Delete what was just created: {}\n{}.",
+        state_dir.display(),
+        Vec::from_iter(samples).join(" "),
+        how_to_restore_settings(config)
+    );
 }
 
 /// Says what to do if the new databases replace lost ones.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::condition::Scope;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::model::reason;
+use crate::service::last_backup::Damage;
 use crate::store::db::migrate::Migrations;
 use crate::store::outbox::drift::Drift;
 
@@ -68,6 +69,7 @@ impl Verdicts {
             HtmlResponses if problem.severity == Severity::Critical => {
                 (Grade::Bad, format!("destination {subject}"), whole)
             }
+            OffsiteFailing if subject == Damage::SUBJECT => (Grade::Bad, "backup".into(), whole),
             OffsiteFailing if problem.severity == Severity::Critical => {
                 (Grade::Bad, "off-site copy".into(), whole)
             }

@@ -14,7 +14,7 @@ use crate::operations::maintenance::init::{cannot, make_folder};
 use crate::operations::{Kind, Refusal};
 use crate::service::last_backup;
 use crate::store::db::migrate::{INBOX, OUTBOX, Store};
-use crate::store::db::{self, DbError, Use};
+use crate::store::db::{self, DbError, Use, damage};
 use crate::store::inbox::recovery::missing;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Witnessed};
@@ -88,6 +88,19 @@ pub(super) fn copy_all(
             .map_err(|error| cannot(&path, &error))?;
     }
     Ok(())
+}
+
+/// Gives each database of a new backup the full test. The error for a damaged copy names its
+/// original, which has the same damage.
+pub(crate) fn find_damage(state_dir: &Path, folder: &Path) -> Result<Option<Refusal>, Refusal> {
+    let own = user::as_owner_of(state_dir, || Ok::<_, Refusal>(databases(state_dir)))?;
+
+    for Database { path, name, .. } in own.iter().chain(&mirrors(state_dir, folder)?) {
+        if let Some(finding) = damage::find(&folder.join(name))? {
+            return Ok(Some(DbError::unusable(path, finding).into()));
+        }
+    }
+    Ok(None)
 }
 
 pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {

@@ -25,13 +25,13 @@ impl Original {
         })
     }
 
-    /// Makes a consistent snapshot. Fails on a damaged file.
+    /// Makes a consistent snapshot. Fails on an unreadable page, but copies a stale index.
     pub(super) fn copy_rows(&self, to: &Path) -> Result<(), Refusal> {
         self.copy_with(to, || db::whole_file::copy_rows(&self.reader, to))
     }
 
     /// Like [`Self::copy_rows`], but each page keeps its place, so that two copies have most of
-    /// their bytes in common. It copies damage too.
+    /// their bytes in common. It copies any damage.
     pub(super) fn copy_pages(&self, to: &Path) -> Result<(), Refusal> {
         self.copy_with(to, || {
             // Copy in one step, because a commit between two steps would restart the copy.

@@ -3,6 +3,9 @@
 //! A backup is deleted only after a new one is on disk, and only if its manifest shows that this
 //! agent made it and that nobody has renamed it or changed its files. Backups are ordered by a
 //! counter, so a wrong clock cannot make the newest look old.
+//!
+//! Each copy gets the full integrity test. A damaged one is kept, because it has the newest data,
+//! but it displaces only an earlier damaged one.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -19,17 +22,23 @@ use super::backup;
 use crate::base::{clock, kill, user};
 use crate::operations::Refusal;
 use crate::operations::maintenance::init::{cannot, make_folder, remove};
+use crate::service::last_backup::Damage;
+use crate::service::loss::own_files;
 use crate::store::inbox::{self, Inbox};
 use crate::store::outbox::follow::files;
 
 const MANIFEST: &str = "backup.json";
 const FILES: [&str; 3] = [MANIFEST, "inbox.db", "outbox.db"];
+/// Ends the name of a backup that has failed its test.
+const DAMAGED: &str = "_damaged";
 
 pub(crate) struct Rotated {
     pub(crate) created: PathBuf,
     pub(crate) deleted: Vec<PathBuf>,
     /// The number of dated backups that were changed, or made by another agent.
     pub(crate) unmanaged: usize,
+    /// The error for a database that has failed the test.
+    pub(crate) damage: Option<Refusal>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -41,7 +50,13 @@ struct Manifest {
     sizes: BTreeMap<String, u64>,
 }
 
-/// Makes a backup in `parent`, then deletes all but the newest `keep`.
+impl Manifest {
+    fn is_damaged(&self) -> bool {
+        self.name.ends_with(DAMAGED)
+    }
+}
+
+/// Makes a backup in `parent`, then deletes those that it displaces.
 pub(crate) fn rotate(
     state_dir: &Path,
     zone: &TimeZone,
@@ -68,10 +83,12 @@ pub(crate) fn rotate(
     let number = older
         .first()
         .map_or(1, |newest| newest.number.saturating_add(1));
-    let name = free_name(parent, zone);
-    let created = parent.join(&name);
-    let made = backup::copy_both(state_dir, zone, &scratch).and_then(|()| {
+    let tested = copy_and_test(state_dir, zone, &scratch);
+    let made = tested.and_then(|damage| {
         let _ = kill::point("backup-before-publish");
+        let name = free_name(parent, zone, if damage.is_some() { DAMAGED } else { "" });
+        let created = parent.join(&name);
+
         let failed = |error: io::Error| cannot(&created, &error);
         let manifest = Manifest {
             agent,
@@ -79,19 +96,20 @@ pub(crate) fn rotate(
             number,
             sizes: sizes(&scratch).map_err(failed)?,
         };
-        publish(&scratch, parent, &manifest).map_err(failed)
+        publish(&scratch, parent, &manifest).map_err(failed)?;
+        Ok((created, damage))
     });
-    if let Err(refusal) = made {
+    let (created, damage) = made.inspect_err(|_| {
         let _ = discard(&scratch);
-        return Err(refusal);
-    }
-    backup::record_time(state_dir)?;
+    })?;
 
-    let deleted: Vec<PathBuf> = older
-        .iter()
-        .skip(keep.get() - 1)
-        .map(|manifest| parent.join(&manifest.name))
-        .collect();
+    let displaced = if damage.is_some() {
+        Vec::from_iter(older.iter().filter(|manifest| manifest.is_damaged()))
+    } else {
+        backup::record_time(state_dir)?;
+        displaced_by_sound(&older, keep)
+    };
+    let deleted = Vec::from_iter(displaced.iter().map(|manifest| parent.join(&manifest.name)));
     for folder in &deleted {
         fs::rename(folder, &scratch).map_err(|error| cannot(folder, &error))?;
         discard(&scratch)?;
@@ -101,7 +119,52 @@ pub(crate) fn rotate(
         created,
         deleted,
         unmanaged: found.len() - older.len(),
+        damage,
     })
+}
+
+/// Makes a backup, and returns its damage, if any. Records the verdict for the agent, which raises
+/// the problem.
+fn copy_and_test(
+    state_dir: &Path,
+    zone: &TimeZone,
+    folder: &Path,
+) -> Result<Option<Refusal>, Refusal> {
+    let tested = backup::copy_both(state_dir, zone, folder)
+        .and_then(|()| backup::find_damage(state_dir, folder));
+
+    user::as_owner_of(state_dir, || {
+        match &tested {
+            Ok(None) => Damage::clear(state_dir),
+            // An unreadable page already fails the copy.
+            Ok(Some(refusal)) | Err(refusal) => {
+                if own_files::is_damage(&refusal.text, state_dir) {
+                    let damage = Damage {
+                        error: refusal.text.clone(),
+                        databases: own_files::identity(state_dir),
+                    };
+                    damage.record(state_dir);
+                }
+            }
+        }
+        Ok::<_, Refusal>(())
+    })?;
+    tested
+}
+
+/// The backups that are older than the newest `keep` sound ones, of which the new backup is one.
+/// `older` has the newest first.
+fn displaced_by_sound(older: &[Manifest], keep: NonZeroUsize) -> Vec<&Manifest> {
+    let mut sound = 1;
+    let mut displaced = Vec::new();
+    for manifest in older {
+        if sound == keep.get() {
+            displaced.push(manifest);
+        } else if !manifest.is_damaged() {
+            sound += 1;
+        }
+    }
+    displaced
 }
 
 fn agent_id(state_dir: &Path) -> Result<String, Refusal> {
@@ -124,12 +187,13 @@ fn lock(state_dir: &Path) -> Result<File, Refusal> {
 
 /// An unused name from the local time. It has no colons, which the file systems of USB drives
 /// refuse.
-fn free_name(parent: &Path, zone: &TimeZone) -> String {
+fn free_name(parent: &Path, zone: &TimeZone, ending: &str) -> String {
     let time = clock::local(clock::wall_ms(), zone)
         .strftime("%Y-%m-%d_%H%M%S")
         .to_string();
     std::iter::once(time.clone())
         .chain((2_u32..).map(|count| format!("{time}_{count}")))
+        .map(|name| name + ending)
         .find(|name| parent.join(name).symlink_metadata().is_err())
         .expect("the names never run out")
 }

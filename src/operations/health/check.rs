@@ -117,9 +117,10 @@ impl Request for Check {
             verdicts.add(Grade::Warning, "volume", warning);
         }
 
-        let lacks_backup = problems
-            .iter()
-            .any(|problem| problem.kind == ProblemKind::BackupMissing);
+        let lacks_backup = problems.iter().any(|problem| match problem.kind {
+            ProblemKind::OffsiteFailing => problem.subject == last_backup::Damage::SUBJECT,
+            kind => kind == ProblemKind::BackupMissing,
+        });
         if !lacks_backup && let Some(age_ms) = last_backup::age_ms(state_dir) {
             let text = format!("the last backup was made {} ago", words::span(age_ms));
             verdicts.add(Grade::Ok, "backup", text);

@@ -18,12 +18,13 @@ pub(super) fn copy_backup(
     state_dir: &Path,
     backup: &Path,
     mirrors: Vec<Database>,
+    damage: &mut Vec<String>,
 ) -> Result<Vec<(Database, PathBuf)>, Refusal> {
     let mut copies = Vec::new();
     for mirror in mirrors {
         let new = db::beside(&mirror.path, ".new");
         make_folder(&files::folder(state_dir), files::FOLDER_MODE)?;
-        copy_file(backup, &mirror, &new)?;
+        copy_file(backup, &mirror, &new, damage)?;
         copies.push((mirror, new));
     }
     Ok(copies)

@@ -9,6 +9,7 @@
 //!   and only the last step replaces files.
 
 mod folder;
+mod indexes;
 mod merge;
 mod mirrors;
 mod report;
@@ -41,8 +42,9 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     let _lock = Lock::take(state_dir)?;
     let databases @ [outbox, inbox] = &databases(state_dir);
     let contents = user::as_caller(|| Contents::check(state_dir, folder, databases))?;
-    let [new_outbox, new_inbox] = &copy_backup(folder, databases, &contents)?;
-    let mirrors = mirrors::copy_backup(state_dir, folder, contents.mirrors)?;
+    let mut damage = Vec::new();
+    let [new_outbox, new_inbox] = &copy_backup(folder, databases, &contents, &mut damage)?;
+    let mirrors = mirrors::copy_backup(state_dir, folder, contents.mirrors, &mut damage)?;
     let mirror_databases = mirrors.iter().map(|(mirror, _)| mirror);
     for Database { path, .. } in databases.iter().chain(mirror_databases) {
         check_unused(path)?;
@@ -51,6 +53,7 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     let mut report = Restored {
         is_new_server: databases.iter().all(|database| !database.path.exists()),
         lacks_outbox: !contents.has_outbox,
+        damage,
         ..Restored::default()
     };
     let old_outbox = Replaced::read(outbox, new_outbox, &mut report)?;
@@ -154,11 +157,18 @@ impl Contents {
     }
 }
 
-/// Copies one file of a backup to `new`, in the current format.
-fn copy_file(folder: &Path, database: &Database, new: &Path) -> Result<(), Refusal> {
+/// Copies one file of a backup to `new`, in the current format. Adds a warning to `damage` if it
+/// is damaged.
+fn copy_file(
+    folder: &Path,
+    database: &Database,
+    new: &Path,
+    damage: &mut Vec<String>,
+) -> Result<(), Refusal> {
     remove(new)?;
     let original = user::as_caller(|| Original::open(&folder.join(&database.name)))?;
     original.copy_rows(new)?;
+    damage.extend(indexes::rebuild_if_damaged(new, &database.name)?);
     database
         .store
         .migrate(&mut db::open(new, Use::Application)?, new)?;
@@ -170,6 +180,7 @@ fn copy_backup(
     folder: &Path,
     databases: &[Database; 2],
     contents: &Contents,
+    damage: &mut Vec<String>,
 ) -> Result<[PathBuf; 2], Refusal> {
     let [outbox, inbox] = databases;
     let copies = databases
@@ -177,9 +188,9 @@ fn copy_backup(
         .map(|database| db::beside(&database.path, ".new"));
     let [new_outbox, new_inbox] = &copies;
 
-    copy_file(folder, inbox, new_inbox)?;
+    copy_file(folder, inbox, new_inbox, damage)?;
     if contents.has_outbox {
-        copy_file(folder, outbox, new_outbox)?;
+        copy_file(folder, outbox, new_outbox, damage)?;
     } else {
         make_outbox(new_outbox, new_inbox)?;
     }

@@ -17,6 +17,8 @@ pub(crate) struct Restored {
     pub(crate) opt_outs: usize,
     pub(crate) has_all_opt_outs: bool,
     pub(super) unread: Vec<String>,
+    /// A warning for each damaged file of the backup.
+    pub(super) damage: Vec<String>,
     /// For each unreadable source, the steps that bring it back.
     pub(super) missing_sources: Vec<String>,
     /// The masked numbers that only one of the merged files had erased.
@@ -44,6 +46,14 @@ impl Restored {
             "Restored. The previous databases were kept, with .old- in their names."
         };
         let mut lines = vec![opening.to_owned()];
+        lines.extend(self.damage.clone());
+        if self.is_final && !self.damage.is_empty() {
+            lines.push(
+                "A plain `onceward adopt` is therefore safer than `--moved`, because it holds the waiting messages for review."
+                    .into(),
+            );
+        }
+
         lines.extend(self.kept());
         if self.is_confirmed {
             lines.push(

@@ -34,6 +34,11 @@ pub(crate) fn is_outdated(error: &str, identity_then: &str, state_dir: &Path) ->
     may_be_named_in(error) && identity_then != identity(state_dir)
 }
 
+/// Whether an error says that one of the databases is damaged.
+pub(crate) fn is_damage(error: &str, state_dir: &Path) -> bool {
+    LostFile::named_in(error, state_dir).is_some_and(|file| file.fate == Fate::Damaged)
+}
+
 /// A first test that needs no settings.
 pub(crate) fn may_be_named_in(error: &str) -> bool {
     ["inbox.db: ", "outbox.db: ", ".mirror.db: ", "/inbox: "]

@@ -6,9 +6,12 @@ use super::Survey;
 use crate::base::disk;
 use crate::base::text::format;
 use crate::config::DEFAULT_PATH;
-use crate::model::problem::ProblemKind::{BackupMissing, DiskLow, ErasureIncomplete, WalBlocked};
-use crate::model::problem::Severity::{Notice, Warning};
-use crate::service::last_backup;
+use crate::model::problem::ProblemKind::{
+    BackupMissing, DiskLow, ErasureIncomplete, OffsiteFailing, WalBlocked,
+};
+use crate::model::problem::Severity::{Critical, Notice, Warning};
+use crate::service::last_backup::{self, Damage};
+use crate::service::loss::own_files;
 use crate::store::db;
 use crate::store::inbox::{self, Erasure};
 use crate::store::outbox::sqlite;
@@ -27,6 +30,7 @@ impl Survey<'_> {
         self.blocked_wal("inbox.db", &inbox::path(folder));
         self.blocked_wal("outbox.db", &sqlite::own_path(folder));
         self.missing_backup(folder);
+        self.damaged_backup(folder);
         self.incomplete_erasure(folder)
     }
 
@@ -83,6 +87,18 @@ impl Survey<'_> {
             problem
                 .advise(format!("Run `{command}` daily"))
                 .run(command);
+        }
+    }
+
+    /// The same problem as when an off-site run finds the damage. `losses.rs` adds the way back.
+    fn damaged_backup(&mut self, folder: &Path) {
+        if let Some(damage) = Damage::read(folder)
+            && !own_files::is_outdated(&damage.error, &damage.databases, folder)
+        {
+            let headline = "The daily backup has found a damaged database";
+            self.add(OffsiteFailing, Critical, Damage::SUBJECT, headline)
+                .because(damage.error)
+                .run("onceward check");
         }
     }
 

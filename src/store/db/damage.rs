@@ -33,8 +33,18 @@ pub(crate) fn is_reported_by(text: &str) -> bool {
         .any(|words| text.starts_with(words))
 }
 
-/// Reads every page, and returns the error if one is damaged. A file that cannot be opened, and a
-/// value that breaks a constraint, are left to the caller's other tests.
+/// The full test, which also compares each index with its table. Returns the words that follow the
+/// file's name in an error, if the file is damaged.
+pub(crate) fn find(path: &Path) -> Result<Option<String>, DbError> {
+    match super::check_integrity(&super::open(path, Use::Reading)?) {
+        Ok(()) => Ok(None),
+        Err(error) if is_reported_by(&error.to_string()) => Ok(Some(error.to_string())),
+        Err(error) => Err(DbError::new(path, error)),
+    }
+}
+
+/// The quick test. Reads every page, and returns the error if one is damaged. A file that cannot
+/// be opened, and a value that breaks a constraint, are left to the caller's other tests.
 pub(crate) fn scan(path: &Path) -> Option<DbError> {
     if path.metadata().ok()?.len() > SCAN_BYTES_MAX {
         return None;
@@ -43,7 +53,7 @@ pub(crate) fn scan(path: &Path) -> Option<DbError> {
     let reader = super::open(path, Use::Reading).ok()?;
     let verdict = reader.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0));
     let is_damaged = match verdict {
-        Ok(text) => text.starts_with("*** in database"),
+        Ok(text) => text.starts_with("*** in database") || text.starts_with("wrong # of entries"),
         Err(error) => is_reported_by(&error.to_string()),
     };
     is_damaged.then(|| DbError::unusable(path, DAMAGED))

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, ErrorCode, Result};
 
-/// Copies a consistent snapshot to a new file. Fails on a damaged database.
+/// Copies a consistent snapshot to a new file. Fails on an unreadable page, but copies an index
+/// that disagrees with its table.
 pub(crate) fn copy_rows(database: &Connection, to: &Path) -> Result<()> {
     database.execute("VACUUM INTO ?1", [to.to_string_lossy()])?;
     Ok(())
@@ -14,6 +15,27 @@ pub(crate) fn copy_rows(database: &Connection, to: &Path) -> Result<()> {
 /// would exceed the service's limit.
 pub(crate) fn rebuild(database: &Connection) -> Result<()> {
     database.execute_batch("PRAGMA temp_store = FILE; VACUUM")
+}
+
+/// Builds each index anew from its table. An index stays as it is if the table is damaged, or has
+/// rows that the index forbids.
+pub(crate) fn rebuild_indexes(database: &Connection) -> Result<()> {
+    let statements: Vec<String> = database
+        .prepare("SELECT format('REINDEX \"%w\"', name) FROM sqlite_schema WHERE type = 'index'")?
+        .query_map([], |row| row.get(0))?
+        .collect::<Result<_>>()?;
+
+    for statement in statements {
+        if let Err(error) = database.execute_batch(&statement)
+            && !matches!(
+                error.sqlite_error_code(),
+                Some(ErrorCode::ConstraintViolation | ErrorCode::DatabaseCorrupt)
+            )
+        {
+            return Err(error);
+        }
+    }
+    Ok(())
 }
 
 /// Copies most frames of the WAL without blocking writers.

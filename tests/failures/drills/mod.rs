@@ -3,11 +3,13 @@
 
 mod advice;
 mod history;
+mod lost_settings;
 mod procedures;
 mod rebuilt;
 mod reverted;
 mod routine;
 mod shop;
+mod stale_index;
 
 /// Whether a text has these words, however `status` has wrapped them.
 fn says(text: &str, words: &str) -> bool {
