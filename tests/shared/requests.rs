@@ -206,3 +206,24 @@ fn a_restored_agent_does_not_resend_what_was_cancelled_after_the_backup() {
         refused.text()
     );
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn one_agent_logs_a_request_that_matches_no_key() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    let running = [worlds[0].start(), worlds[1].start()];
+    let logs = || running[0].log() + &running[1].log();
+
+    commit(&server, &[book("a", 1), cancel("a"), cancel("mistyped")]);
+    assert_eq!(results(&server), "APPLIED UNKNOWN_KEY");
+    commit(&server, &[reschedule("mistyped", 1)]);
+    let ids = server.sql("SELECT string_agg(id::text, ' ') FROM onceward.outbox_request WHERE dedup_key = 'mistyped'");
+    wait("both are logged", || {
+        ids.split(' ')
+            .all(|id| logs().contains(&format!("row {id} matches no")))
+    });
+
+    assert_eq!(logs().matches("matches no").count(), 2, "{}", logs());
+    assert!(!logs().contains("mistyped"));
+}

@@ -9,11 +9,11 @@ use super::{Link, RelayError};
 use crate::base::kill;
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
-use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revised};
+use crate::store::inbox::actions::requests::{Answer, Decision, OutboxRequest, revised};
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::drift::Drift;
-use crate::store::outbox::requests::{RequestTable, Selection};
+use crate::store::outbox::requests::{RequestTable, Selection, log_unmatched, number_of_log_row};
 use crate::store::outbox::{Look, OWN, Row};
 
 const BATCH: u32 = 256;
@@ -112,6 +112,9 @@ impl Link {
         answers.retain(|answer| !answer.request.awaits_ingestion);
         let keys = answers.iter().map(|answer| &answer.request.dedup_key);
         let written = self.write_back(&answers, keys)?;
+        if written > 0 {
+            self.log_unknown_keys(&answers);
+        }
 
         if is_complete {
             self.resume_after_repair()?;
@@ -120,6 +123,22 @@ impl Link {
             self.waker.interrupt();
         }
         Ok(())
+    }
+
+    /// Call this once the answers are written, so that no request is read and logged again.
+    fn log_unknown_keys(&self, answers: &[Answer]) {
+        for Answer { request, decision } in answers {
+            if !matches!(decision, Decision::UnknownKey(_)) {
+                continue;
+            }
+
+            // A mirror numbers its rows differently from the application's table.
+            let log_row = match self.follower {
+                Some(_) => number_of_log_row(&request.request_id),
+                None => None,
+            };
+            log_unmatched(&self.source.name, log_row.unwrap_or(request.row));
+        }
     }
 
     /// Applies requests again just before ingesting. An application may have cancelled a message

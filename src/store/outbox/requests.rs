@@ -34,6 +34,20 @@ pub(super) fn id_of_log_row(id: i64, created_at_ms: i64, digest: i64) -> String 
     format!("{id:x}-{created_at_ms:x}-{digest:016x}")
 }
 
+/// The row's id in an id from [`id_of_log_row`].
+pub(crate) fn number_of_log_row(request_id: &str) -> Option<i64> {
+    let (digits, _) = request_id.split_once('-')?;
+    u64::from_str_radix(digits, 16).ok().map(u64::cast_signed)
+}
+
+/// Logs a request that was answered with UNKNOWN_KEY. Its key may contain a phone number. It is no
+/// problem, because applications also cancel what they never queued.
+pub(crate) fn log_unmatched(source: &str, row: i64) {
+    log::info!(
+        "source {source}: the request to cancel or reschedule in row {row} matches no message's key"
+    );
+}
+
 /// The creation time in an id from [`id_of_log_row`], or `i64::MAX` if the row had no valid one.
 pub(super) fn time_of_log_row(request_id: &str) -> i64 {
     let time_ms = request_id

@@ -288,3 +288,33 @@ fn an_outbox_changes_to_a_log_without_repeating_a_key() {
     shop.reports("still writes to the table outbox");
     agent.stop();
 }
+
+#[test]
+fn a_request_that_matches_no_key_is_logged_once_by_its_row() {
+    let shop = Shop::followed("WAL");
+    shop.schedule("known", DAY_MS);
+    shop.cancel("known");
+    shop.sql(&format!(
+        "INSERT INTO onceward_log (id, dedup_key, action, not_before_ms)
+         VALUES (26, 'mistyped', 'cancel', NULL), (27, 'mistyped', 'reschedule', {})",
+        shop.now_ms() + DAY_MS
+    ));
+
+    let agent = shop.start();
+    wait("both are logged", || {
+        agent.log().contains("row 27 matches no")
+    });
+    shop.order("next");
+    shop.has("known=CANCELLED next=SENT");
+
+    let log = agent.log();
+    assert!(
+        log.contains("source shop: the request to cancel or reschedule in row 26 matches no"),
+        "{log}"
+    );
+    assert_eq!(log.matches("matches no").count(), 2, "{log}");
+    assert!(
+        !log.contains("mistyped") && !log.contains("alert:"),
+        "{log}"
+    );
+}

@@ -18,7 +18,7 @@ use crate::store::inbox::Record;
 use crate::store::inbox::actions::requests::{
     Answer, AnsweredCancel, Decision, OutboxRequest, RequestedAction, Revised,
 };
-use crate::store::outbox::requests::{RequestTable, Selection};
+use crate::store::outbox::requests::{RequestTable, Selection, log_unmatched};
 
 /// The requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request,
 /// whatever the statistics.
@@ -31,6 +31,19 @@ const AWAITS_INGESTION: &str = "(status = 'PUBLISHING' AND row.message_id = requ
 /// Matches a cancellation answered TOO_LATE. The outbox row does not show it, so each agent that
 /// ingests the message applies it again.
 const IS_LATE_CANCEL: &str = "action = 'cancel' AND result = 'TOO_LATE'";
+
+/// The requests that `onceward.handle_unowned_requests` is about to read, and the newest id.
+const SELECT_UNOWNED: &str = "
+    SELECT (SELECT coalesce(max(id), 0) FROM onceward.outbox_request) AS last_id, ARRAY(
+      SELECT id FROM onceward.outbox_request AS request WHERE result IS NULL
+         AND (SELECT seen_at FROM onceward.outbox AS row JOIN onceward.agent ON agent.id = claimed_by
+               WHERE row.dedup_key = request.dedup_key) IS NULL
+       ORDER BY id LIMIT 500) AS ids";
+/// Those of them, and of later ones, that this transaction has answered with UNKNOWN_KEY. Another
+/// agent logs its own answers.
+const SELECT_UNMATCHED: &str = "
+    SELECT id FROM onceward.outbox_request
+     WHERE (id = ANY ($1) OR id > $2) AND result = 'UNKNOWN_KEY' AND xmin::text = (txid_current() % 4294967296)::text ORDER BY id";
 
 impl RequestTable for PostgresOutbox {
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError> {
@@ -122,10 +135,13 @@ impl PostgresOutbox {
     /// row must be ingested to be cancelled, and that delays new claims.
     fn handle_unowned(&mut self) -> Result<(), DbError> {
         if self.clocks_agree && self.next_unowned_requests <= clock::mono() {
-            self.server.commit(
-                "SELECT onceward.handle_unowned_requests($1)",
-                (&self.agent, Type::TEXT),
-            )?;
+            let agent = &self.agent;
+            let unmatched = self
+                .server
+                .run(async |client| answer_unowned(client, agent).await)?;
+            for row in unmatched {
+                log_unmatched(&self.server.settings.name, row);
+            }
             self.next_unowned_requests = clock::mono() + POLL;
         }
         Ok(())
@@ -215,6 +231,24 @@ impl Server {
             Ok(count)
         })
     }
+}
+
+/// Answers the requests without an owner, and returns the ids of those that match no key.
+async fn answer_unowned(client: &Client, agent: &str) -> Result<Vec<i64>, Error> {
+    client.batch_execute(BEGIN).await?;
+    let unowned = client.query_typed_one(SELECT_UNOWNED, &[]).await?;
+    let ids: Vec<i64> = unowned.try_get("ids")?;
+    let last_id: i64 = unowned.try_get("last_id")?;
+
+    let handle = "SELECT onceward.handle_unowned_requests($1)";
+    client
+        .execute_typed(handle, &[(&agent, Type::TEXT)])
+        .await?;
+
+    let range: [Parameter<'_>; 2] = [(&ids, Type::INT8_ARRAY), (&last_id, Type::INT8)];
+    let unmatched = client.query_typed(SELECT_UNMATCHED, &range).await?;
+    client.batch_execute("COMMIT").await?;
+    unmatched.iter().map(|row| row.try_get("id")).collect()
 }
 
 /// Marks requests as unanswered again if their message is unfinished in this inbox, but its outbox
