@@ -298,4 +298,6 @@ groups:
         for: 15m
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.kind }}{{ with $labels.subject }} ({{ . }}){{ end }}"
-          description: "To see the cause and what to do, run on that host: onceward check"
+          description: >-
+            {{ if match "^JOB_(FAILED|OVERDUE)$" $labels.kind }}The job's queued messages still go, even if they were cancelled meanwhile.
+            {{ end }}To see the cause and what to do, run on that host: onceward check

@@ -279,3 +279,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="OncewardDestinationClosed"}', value: 1}
           - {labels: '{alertname="OncewardProblem", subject="e"}', value: 1}
+
+  - name: only a failed or overdue job says that its messages still go
+    interval: 1m
+    input_series:
+      - {series: 'onceward_problem{instance="a", kind="JOB_OVERDUE", subject="visits", severity="warning"}', values: 1x20}
+      - {series: 'onceward_problem{instance="a", kind="JOB_GAP", subject="ready", severity="warning"}', values: 1x20}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardProblem
+        exp_alerts:
+          - exp_labels: {instance: a, kind: JOB_OVERDUE, subject: visits, severity: warning}
+            exp_annotations:
+              summary: "a: JOB_OVERDUE (visits)"
+              description: >-
+                The job's queued messages still go, even if they were cancelled meanwhile.
+                To see the cause and what to do, run on that host: onceward check
+          - exp_labels: {instance: a, kind: JOB_GAP, subject: ready, severity: warning}
+            exp_annotations:
+              summary: "a: JOB_GAP (ready)"
+              description: "To see the cause and what to do, run on that host: onceward check"

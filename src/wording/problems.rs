@@ -36,6 +36,10 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
 
     let cause = cause(language, problem);
     let tell = tell_administrator(language);
+    let still_go = language.say(
+        "Its queued messages still go, even if they were cancelled meanwhile.",
+        "이미 대기 중인 메시지는 그사이에 예약이나 주문이 취소되었더라도 그대로 발송됩니다.",
+    );
     let ask_admin = |title: String| (title, format!("{cause}{tell}"));
     let advise = |trouble, title| (title, messages::advice(language, trouble, None).to_owned());
 
@@ -184,15 +188,18 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             ),
             say!(
                 language,
-                "Its new messages may be missing. {tell}",
-                "이 작업의 새 메시지가 나가지 않을 수 있습니다. {tell}"
+                "Its new messages may be missing. {still_go} {tell}",
+                "이 작업의 새 메시지가 나가지 않을 수 있습니다. {still_go} {tell}"
             ),
         ),
-        JobOverdue => ask_admin(say!(
-            language,
-            "Job “{name}” is overdue",
-            "‘{name}’ 자동 작업이 실행되지 않고 있습니다"
-        )),
+        JobOverdue => (
+            say!(
+                language,
+                "Job “{name}” is overdue",
+                "‘{name}’ 자동 작업이 실행되지 않고 있습니다"
+            ),
+            format!("{still_go} {tell}"),
+        ),
         JobGap => ask_admin(say!(
             language,
             "Job “{name}” did not run for a long time, and may have missed messages",

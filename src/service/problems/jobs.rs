@@ -15,6 +15,9 @@ use crate::store::inbox::jobs::{self, Job};
 /// would never end on a server that is off each night.
 const CATCH_UP_MAX_MS: i64 = 3_600_000;
 
+/// Nothing waits for a job, whose next success may bring a cancellation.
+const STILL_GO: &str = "Its queued messages still go, even if they were cancelled meanwhile";
+
 /// Whether a job has recently had a gap of over a day. A night without power does not count.
 pub(crate) fn shows_gap(job: &Job, now_ms: i64) -> bool {
     job.gap_ms() > Some(DAY_MS) && is_recent(job.gap_until_ms, now_ms)
@@ -74,14 +77,14 @@ impl Survey<'_> {
             };
             self.add(JobFailed, Warning, name, headline)
                 .because(why)
-                .advise(format!("To see the error, run {how}. {retire}"));
+                .advise(format!("{STILL_GO}. To see the error, run {how}. {retire}"));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
             let headline = format!("Job {name:?} is overdue");
             self.add(JobOverdue, Warning, name, headline)
                 .because(format!("it last succeeded at {last}"))
                 .since(Some(job.since_ms + job.overdue_ms))
-                .advise(format!("Check its timer. {retire}"));
+                .advise(format!("{STILL_GO}. Check its timer. {retire}"));
         }
         Ok(())
     }

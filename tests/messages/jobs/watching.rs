@@ -1,7 +1,7 @@
 //! Failed runs, overdue jobs and gaps.
 
 use super::{HOUR, JOB, established, has, line, output, problems, run, status};
-use crate::support::{World, wait};
+use crate::support::{World, side_by_side, wait};
 
 #[test]
 fn a_failed_program_queues_nothing_and_none_of_its_words_are_stored() {
@@ -102,4 +102,34 @@ fn a_server_that_was_off_catches_up_and_reports_the_gap() {
     world.skip(13 * HOUR);
     run(&world, 0, &[]);
     assert_eq!(problems(&world), "");
+}
+
+#[test]
+fn each_alert_for_a_broken_job_says_that_its_messages_still_go() {
+    let languages = [
+        ("en", "still go, even if they were cancelled meanwhile"),
+        ("ko", "취소되었더라도 그대로 발송됩니다"),
+    ];
+    side_by_side(languages, |(language, warning)| {
+        let world = World::new();
+        let file = world.path("alerts");
+        world.configure(&format!(
+            "[alert]\ninterval = '1s'\nlanguage = '{language}'\ncommand = ['/bin/sh', '-c', 'cat >> {}']",
+            file.display()
+        ));
+        let warns = |what: &str| {
+            world.hurry(what, || {
+                std::fs::read_to_string(&file).is_ok_and(|alerts| alerts.contains(warning))
+            });
+        };
+
+        let _agent = established(&world);
+        world.skip(HOUR);
+        warns("the alert for the overdue job");
+        assert_eq!(problems(&world), "JOB_OVERDUE");
+
+        world.write("alerts", "");
+        world.exits(1, &[&JOB[..], &["false"]].concat());
+        warns("the alert for the failed job");
+    });
 }
