@@ -1,4 +1,4 @@
-//! The cost of a job's ordinary run, in which every line is known.
+//! The cost of a job's ordinary run, in which every line is known, with and without cancellations.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
@@ -10,46 +10,71 @@ use crate::goal;
 use crate::sink::{sink, wait_total};
 
 const LINES: usize = 10_000;
+const CANCELLATIONS: usize = 1_000;
 const RUNS: u32 = 5;
 
 pub fn run() {
     let (vendor, sink) = sink(Duration::ZERO);
     let folder = Folder::new(vendor, 16);
-    let file = folder.dir.path().join("lines");
-    let line = |number| {
+    let message = |number, action| {
         format!(
-            r#"{{"dedup_key":"SHIPPED:{number}","kind":"SHIPPED","recipient":"0102{number:07}","payload":{PAYLOAD}}}"#
+            r#"{{{action}"dedup_key":"SHIPPED:{number}","kind":"SHIPPED","recipient":"0102{number:07}","payload":{PAYLOAD}}}"#
         )
     };
-    std::fs::write(&file, Vec::from_iter((0..LINES).map(line)).join("\n")).expect("written");
-    let job = [
-        "enqueue",
-        "--job",
-        "shipped",
-        "--overdue",
-        "15m",
-        "--",
-        "cat",
-        file.to_str().expect("UTF-8"),
-    ];
+    let plain = Vec::from_iter((0..LINES).map(|number| message(number, "")));
+
+    // As a query over one table prints them, with every field in every line.
+    let cancellation = |number| {
+        format!(
+            r#"{{"action":"cancel","dedup_key":"SHIPPED:{number}","kind":null,"recipient":null,"payload":null}}"#
+        )
+    };
+    let messages = (0..LINES - CANCELLATIONS).map(|number| message(number, r#""action":null,"#));
+    let cancelling = Vec::from_iter(messages.chain((0..CANCELLATIONS).map(cancellation)));
+
+    for (name, lines) in [("plain", plain), ("cancelling", cancelling)] {
+        std::fs::write(folder.dir.path().join(name), lines.join("\n")).expect("written");
+    }
+    let run_job = |name: &str| {
+        let file = folder.dir.path().join(name);
+        let file = file.to_str().expect("UTF-8");
+        folder.command(&[
+            "enqueue",
+            "--job",
+            "shipped",
+            "--overdue",
+            "15m",
+            "--",
+            "cat",
+            file,
+        ])
+    };
 
     let agent = folder.agent();
-    folder.command(&job);
+    run_job("plain");
     folder.command(&["release", "--job", "shipped"]);
     wait_total(&sink, LINES);
+    // A release before 0.11.0 has no cancellations.
+    let can_cancel = run_job("cancelling").contains("Cancellations");
+    assert!(can_cancel || std::env::var_os("BENCH_PROGRAM").is_some());
     sleep(Duration::from_secs(11)); // the statuses are written back, and the problem HELD ends
 
     let before = tables(&folder);
     let cpu_seconds = || agent.usage().0 + cpu_seconds_of_commands();
-    let start = cpu_seconds();
+    let cost_of = |name: &str, expected: &str| {
+        let start = cpu_seconds();
+        assert!(run_job(name).contains(expected));
+        (cpu_seconds() - start) / f64::from(RUNS)
+    };
+    let mut seconds = 0.0;
+    let mut cancelling_seconds = 0.0;
     for _ in 0..RUNS {
-        assert!(
-            folder
-                .command(&job)
-                .contains(&format!("0 new, {LINES} already known"))
-        );
+        seconds += cost_of("plain", &format!("0 new, {LINES} already known"));
+        if can_cancel {
+            let unchanged = format!("{CANCELLATIONS} keys: 0 messages cancelled, 0 too late");
+            cancelling_seconds += cost_of("cancelling", &unchanged);
+        }
     }
-    let seconds = (cpu_seconds() - start) / f64::from(RUNS);
 
     let changed = Vec::from_iter(
         tables(&folder)
@@ -63,6 +88,12 @@ pub fn run() {
         agent.usage().1,
         changed.join(", ")
     );
+    if can_cancel {
+        println!(
+            "with {CANCELLATIONS} cancellations among them: CPU ratio {}",
+            goal::at_most(cancelling_seconds / seconds, 1.5)
+        );
+    }
     agent.stop();
     assert_eq!(changed, ["job"]);
 }

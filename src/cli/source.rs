@@ -10,6 +10,7 @@ use super::reach::Context;
 use super::status::source_row;
 use super::{input, lockout};
 use crate::base::clock;
+use crate::config::SourceSettings;
 use crate::jobs::RemoveJob;
 use crate::operations::sources::follow::Followed;
 use crate::operations::sources::forgotten::CheckSourceName;
@@ -70,6 +71,10 @@ pub fn run(context: &Context, what: Source) -> Result<(), Refusal> {
             existing,
             table,
         } => {
+            if let Some(advice) = SourceSettings::advice_for_mysql(&file.to_string_lossy()) {
+                return Err(Refusal::not_found(format!("this URL {advice}")));
+            }
+
             // The agent runs in a different working directory.
             let path = std::path::absolute(&file).map_err(|error| {
                 Refusal::new(Kind::Usage, format!("{}: {error}", file.display()))

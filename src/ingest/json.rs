@@ -34,7 +34,7 @@ fn message_or_key(text: &str) -> Result<NewMessage, Invalid> {
     })
 }
 
-fn key_in(text: &str) -> Option<String> {
+pub(super) fn key_in(text: &str) -> Option<String> {
     match serde_json::from_str::<Value>(text).ok()?.get("dedup_key")? {
         Value::String(key) => Some(key.clone()),
         Value::Number(number) => Some(number.to_string()),

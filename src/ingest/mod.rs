@@ -14,6 +14,7 @@
 //!   names the column (`src/model/reason/damage.rs`).
 
 pub(crate) mod damage;
+pub(crate) mod job_line;
 pub(crate) mod json;
 pub(crate) mod new_message;
 pub(crate) mod render;

@@ -9,11 +9,13 @@
 //! - **A job's message commits with its holds.** It is written into the inbox first, and its row in
 //!   `outbox.db` only shows the result. A job stops being new only in the last turn of a run, so
 //!   after an interrupted first run, the next one holds its messages too.
+//! - **A new message whose key the run cancels commits as CANCELLED,** so no kill can let it go.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::cancellations::{Cancellations, CancellationsReport};
 use super::review::{InvalidLine, Review};
 use super::run::{Run, digest_of};
 use super::{JobRun, Session, Succeeded};
@@ -21,7 +23,8 @@ use crate::base::text::limits;
 use crate::base::text::lines::Lines;
 use crate::base::{clock, disk, kill};
 use crate::config::Settings;
-use crate::ingest::{json, render, route};
+use crate::ingest::job_line::{self, Parsed};
+use crate::ingest::{render, route};
 use crate::model::job_warning;
 use crate::model::message::Message;
 use crate::model::unused::UnusedInput;
@@ -56,10 +59,13 @@ pub(crate) struct PreviewJob {
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct LinesReport {
+    /// Without those whose keys the run cancels.
     pub(crate) new: u32,
     pub(crate) known: u32,
     pub(crate) conflicts: u32,
     pub(crate) invalid: u32,
+    #[serde(default)]
+    pub(crate) cancellations: CancellationsReport,
     /// The new messages are held, because the job is new.
     pub(crate) is_new_job: bool,
     /// The new messages are held, because a period is missing.
@@ -102,7 +108,8 @@ impl Request for PreviewJob {
     type Answer = Succeeded<LinesReport>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
-        let review = Review::of(operator, &self.output.0)?;
+        let cancellations = Cancellations::in_output(&self.output.0)?;
+        let review = Review::of(operator, &self.output.0, &cancellations)?;
         review.require_period()?;
 
         let settings = &operator.settings;
@@ -116,7 +123,8 @@ impl Request for PreviewJob {
             is_new_job = job.is_new || has_other_zone || may_have_lost_keys(job, operator)?;
         }
 
-        let mut report = report(operator, &review, is_new_job, |_| true)?;
+        let cancelled = cancellations.preview(operator, &review.cancelled)?;
+        let mut report = report(operator, &review, cancelled, is_new_job, |_| true)?;
         // Only a dry run shows keys. A run's output goes to a journal, and a key may contain a
         // phone number.
         for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
@@ -156,7 +164,7 @@ fn keys_of_lines(output: &[u8], numbers: &[u64]) -> BTreeMap<u64, String> {
 
     for line in lines.map_while(Result::ok) {
         if numbers.contains(&line.number)
-            && let Some(Ok(message)) = json::line(&line)
+            && let Some(Parsed::Message(Ok(message))) = job_line::parse(&line)
         {
             keys.insert(line.number, message.dedup_key);
         }
@@ -166,7 +174,11 @@ fn keys_of_lines(output: &[u8], numbers: &[u64]) -> BTreeMap<u64, String> {
 
 fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesReport, Refusal> {
     let operator = run.operator;
-    let review = Review::of(operator, output)?;
+    let cancellations = Cancellations::in_output(output)?;
+    let mut cancelled = cancellations.apply(run)?;
+
+    let review = Review::of(operator, output, &cancellations)?;
+    cancelled.cancelled += review.cancelled.len() as u32;
 
     let has_other_zone = session.has_other_zone_than(&run.job);
     run.job.time_zone = session.time_zone.clone().or(run.job.time_zone.take());
@@ -174,21 +186,22 @@ fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesR
         has_other_zone || review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
     review.require_period()?;
 
-    let report = report(operator, &review, run.job.is_new, |line| {
+    let report = report(operator, &review, cancelled, run.job.is_new, |line| {
         !run.reported.contains(&line.digest)
     })?;
     if report.is_in_doubt {
         doubt_invalid_keys(run, &review)?;
     }
 
-    for messages in review.new.chunks(MESSAGES_PER_TURN) {
+    let new_chunks = review.new.chunks(MESSAGES_PER_TURN);
+    for messages in review.cancelled.chunks(MESSAGES_PER_TURN).chain(new_chunks) {
         run.job.last_new_ms = Some(clock::wall_ms());
-        insert(run, messages)?;
+        insert(run, messages, &cancellations)?;
         let _ = kill::point("job-after-chunk");
         OwnOutbox::open(operator)?.run(|outbox| put::put_ingested(outbox, messages))?;
     }
     for messages in review.conflicts.chunks(MESSAGES_PER_TURN) {
-        insert(run, messages)?;
+        insert(run, messages, &cancellations)?;
     }
     review.record_printed(run)?;
 
@@ -222,6 +235,7 @@ fn may_have_lost_keys(job: &Job, operator: &Operator) -> Result<bool, Refusal> {
 fn report(
     operator: &Operator,
     review: &Review,
+    cancellations: CancellationsReport,
     is_new_job: bool,
     is_shown: impl Fn(&&InvalidLine) -> bool,
 ) -> Result<LinesReport, Refusal> {
@@ -236,6 +250,7 @@ fn report(
         known: review.known,
         conflicts: review.conflicts.len() as u32,
         invalid: review.invalid,
+        cancellations,
         is_new_job,
         is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
         errors: shown_lines.take(SHOWN_MAX).map(error).collect(),
@@ -252,19 +267,34 @@ fn report(
 
 /// Writes messages into the inbox, in one turn with the job's record, so that a job with messages
 /// is always watched.
-fn insert(run: &Run<'_>, messages: &[Message]) -> Result<(), Refusal> {
+fn insert(
+    run: &Run<'_>,
+    messages: &[Message],
+    cancellations: &Cancellations,
+) -> Result<(), Refusal> {
     check_can_queue(run.operator)?;
 
     let settings = &run.operator.settings;
-    let lines = Vec::from_iter(messages.iter().map(|message| prepare(message, settings)));
+    let lines = Vec::from_iter(messages.iter().map(|message| {
+        (
+            prepare(message, settings),
+            cancellations.has_key(&message.dedup_key),
+        )
+    }));
     let job = run.job.clone();
 
     run.operator.write(move |turn| {
         turn.store_job(&job)?;
         let doubted = jobs::doubted(turn, &job.name)?;
-        for line in &lines {
-            let is_doubted = doubted.contains(&digest_of(&line.message.dedup_key));
-            turn.take_job_line(line, job.is_new.then_some(&job.name), is_doubted)?;
+        for (line, is_cancelled) in &lines {
+            let key = &line.message.dedup_key;
+            let needs_review = job.is_new && !is_cancelled;
+            let is_doubted = doubted.contains(&digest_of(key));
+
+            turn.take_job_line(line, needs_review.then_some(&job.name), is_doubted)?;
+            if *is_cancelled {
+                turn.cancel_for_job(&job.name, key)?;
+            }
         }
         Ok(())
     })

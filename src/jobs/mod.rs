@@ -1,9 +1,11 @@
 //! Watched jobs: programs, usually database queries, that a timer runs and whose output is sent.
 //!
 //! The command runs the program (`src/cli/job/`), and passes its whole output to the agent in one
-//! request. `lines.rs` queues the messages of `enqueue --job`, `list.rs` uploads the list of
-//! `send --job`, and `run.rs` keeps the job's record for both.
+//! request. `lines.rs` queues the messages of `enqueue --job`, after `cancellations.rs` has applied
+//! its cancellations. `list.rs` uploads the list of `send --job`, and `run.rs` keeps the job's
+//! record for both.
 
+mod cancellations;
 mod lines;
 mod list;
 mod review;
@@ -14,6 +16,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::cancellations::CancellationsReport;
 pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
 pub(crate) use self::list::{PreviewListJob, SendJob};
 use self::run::Run;

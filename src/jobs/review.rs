@@ -8,22 +8,28 @@
 //! | A known key, and is invalid or past its deadline | A duplicate. |
 //! | A key whose text was wiped or erased | A duplicate. |
 //! | A known key and other content | It is HELD, unless its route keeps the first text. |
+//! | A new key that the run cancels | It is stored as CANCELLED. |
+//! | Other content for a key that the run cancels | It is unused input, whatever its route. |
+//! | An invalid action | It is unused input, even if its key is known. |
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use rusqlite::Connection;
 use serde::de::IgnoredAny;
 
+use super::cancellations::Cancellations;
 use super::run::{Findings, Run, digest_of};
 use crate::base::clock;
 use crate::base::text::limits;
 use crate::base::text::lines::{Line, LineError, Lines};
 use crate::config::Settings;
+use crate::ingest::damage;
+use crate::ingest::job_line::{self, Parsed};
+use crate::ingest::json::Invalid;
 use crate::ingest::new_message::NewMessage;
 use crate::ingest::validate::FieldError;
-use crate::ingest::{self, damage};
 use crate::model::message::Message;
-use crate::model::{fingerprint, first, job_warning};
+use crate::model::{fingerprint, first, job_warning, unused};
 use crate::operations::{Kind, Operator, Refusal};
 use crate::policy::route;
 use crate::store::inbox::OWN;
@@ -39,6 +45,8 @@ const UPDATES_PER_TURN: usize = 256;
 #[derive(Default)]
 pub(super) struct Review {
     pub(super) new: Vec<Message>,
+    /// New messages whose keys the run cancels.
+    pub(super) cancelled: Vec<Message>,
     /// Messages whose keys are known with other content.
     pub(super) conflicts: Vec<Message>,
     /// For each key that has several versions: the fingerprints of those that were printed.
@@ -55,6 +63,7 @@ pub(super) struct Review {
     /// The warnings about new messages.
     warnings: BTreeSet<&'static str>,
     has_json: bool,
+    has_cancellations: bool,
 }
 
 pub(super) struct InvalidLine {
@@ -67,17 +76,22 @@ pub(super) struct InvalidLine {
 struct Reviewer<'a> {
     settings: &'a Settings,
     inbox: &'a Connection,
+    cancellations: &'a Cancellations,
     now_ms: i64,
     last_tenth: LastTenth,
     /// The content of each new key.
     seen: HashMap<String, String>,
-    /// How often each invalid line without a key has occurred.
-    keyless: HashMap<Digest, u32>,
+    /// How often each invalid line without a key has occurred, and each unusable line of a key.
+    occurrences: HashMap<Digest, u32>,
     review: Review,
 }
 
 impl Review {
-    pub(super) fn of(operator: &Operator, output: &[u8]) -> Result<Self, Refusal> {
+    pub(super) fn of(
+        operator: &Operator,
+        output: &[u8],
+        cancellations: &Cancellations,
+    ) -> Result<Self, Refusal> {
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
         let settings = &*operator.settings;
@@ -86,22 +100,15 @@ impl Review {
         let mut reviewer = Reviewer {
             settings,
             inbox: &snapshot,
+            cancellations,
             now_ms,
             last_tenth,
             seen: HashMap::new(),
-            keyless: HashMap::new(),
+            occurrences: HashMap::new(),
             review: Self::default(),
         };
 
-        let unreadable = |error| {
-            Refusal::new(
-                Kind::BadData,
-                format!("the program's output is not readable text: {error}"),
-            )
-        };
-        for line in Lines::new(output, limits::UPLOAD).map_err(unreadable)? {
-            reviewer.line(&line.map_err(unreadable)?)?;
-        }
+        for_each_line(output, |line| reviewer.line(line))?;
 
         let review = reviewer.review;
         if review.has_lines() && !review.has_json {
@@ -145,7 +152,10 @@ impl Review {
     }
 
     fn has_lines(&self) -> bool {
-        self.known + self.invalid > 0 || !self.new.is_empty() || !self.conflicts.is_empty()
+        self.known + self.invalid > 0
+            || !self.new.is_empty()
+            || !self.conflicts.is_empty()
+            || self.has_cancellations
     }
 
     pub(super) fn findings(&self) -> Findings {
@@ -173,6 +183,24 @@ impl Review {
     }
 }
 
+/// Passes each line of a program's output to `work`.
+pub(super) fn for_each_line(
+    output: &[u8],
+    mut work: impl FnMut(&Line) -> rusqlite::Result<()>,
+) -> Result<(), Refusal> {
+    let unreadable = |error| {
+        Refusal::new(
+            Kind::BadData,
+            format!("the program's output is not readable text: {error}"),
+        )
+    };
+
+    for line in Lines::new(output, limits::UPLOAD).map_err(unreadable)? {
+        work(&line.map_err(unreadable)?)?;
+    }
+    Ok(())
+}
+
 /// Whether a line is meant as a message, even an invalid one, and is not the program's own output.
 fn is_json(line: &Line) -> bool {
     match &line.text {
@@ -186,21 +214,45 @@ fn is_json(line: &Line) -> bool {
 
 impl Reviewer<'_> {
     fn line(&mut self, line: &Line) -> rusqlite::Result<()> {
-        let Some(parsed) = ingest::json::line(line) else {
+        // A cancellation can never send its key again, so it does not count for the expiry of keys.
+        if self.cancellations.has_line(line.number) {
+            self.review.has_json = true;
+            self.review.has_cancellations = true;
             return Ok(());
-        };
-
-        self.review.has_json = self.review.has_json || parsed.is_ok() || is_json(line);
-        if let Ok(message) = &parsed
-            && damage::is_in_payload(message.payload.get())
-        {
-            self.review.damaged.push(line.number);
         }
+
+        match job_line::parse(line) {
+            None => {}
+            Some(Parsed::Message(parsed)) => self.message(line, parsed)?,
+            Some(Parsed::InvalidAction(invalid)) => {
+                self.review.has_json = true;
+                self.unusable(line, invalid.key, invalid.error);
+            }
+        }
+        Ok(())
+    }
+
+    fn message(
+        &mut self,
+        line: &Line,
+        parsed: Result<NewMessage, Invalid>,
+    ) -> rusqlite::Result<()> {
+        self.review.has_json = self.review.has_json || parsed.is_ok() || is_json(line);
 
         let key = match &parsed {
             Ok(message) => Some(message.dedup_key.clone()),
             Err(invalid) => invalid.key.clone(),
         };
+        let is_cancelled = key
+            .as_ref()
+            .is_some_and(|key| self.cancellations.has_key(key));
+        if let Ok(message) = &parsed
+            && !is_cancelled
+            && damage::is_in_payload(message.payload.get())
+        {
+            self.review.damaged.push(line.number);
+        }
+
         let known = match &key {
             Some(key) => self.look_up(key)?,
             None => None,
@@ -208,15 +260,17 @@ impl Reviewer<'_> {
 
         match (parsed, known) {
             (Ok(message), Some(known)) => match self.conflict(&message, &known)? {
-                Some(conflict) => self.review.add_conflict(conflict),
+                Some(conflict) => self.other_content(line, conflict),
                 None => self.repeat(&message)?,
             },
             (Err(_), Some(_)) => self.review.known += 1,
             (Ok(message), None) => match message.accept(self.settings, self.now_ms) {
                 Ok(accepted) => {
-                    let warnings = accepted.job_warnings(self.settings);
-                    self.review.warnings.extend(warnings);
-                    self.new_key(accepted.message);
+                    if !is_cancelled {
+                        let warnings = accepted.job_warnings(self.settings);
+                        self.review.warnings.extend(warnings);
+                    }
+                    self.new_key(line, accepted.message);
                 }
                 Err(error) => self.invalid(line, key, error),
             },
@@ -260,9 +314,29 @@ impl Reviewer<'_> {
             return Ok(None);
         }
 
-        let is_recomputed = route::keeps_first(self.settings, &message.kind)
+        let is_recomputed = self.keeps_first(&message)
             && keep_first::is_repeat(self.inbox, OWN, &message, false)? == Some(true);
         Ok((!is_recomputed).then_some(message))
+    }
+
+    /// Whether a recomputed text is a mere repeat. After a cancellation, it is probably meant as a
+    /// replacement, which must not be dropped silently.
+    fn keeps_first(&self, message: &Message) -> bool {
+        route::keeps_first(self.settings, &message.kind)
+            && !self.cancellations.has_key(&message.dedup_key)
+    }
+
+    /// Sorts a message whose key has other content already.
+    fn other_content(&mut self, line: &Line, message: Message) {
+        if !self.cancellations.has_key(&message.dedup_key) {
+            return self.review.add_conflict(message);
+        }
+
+        let error = FieldError::new(
+            unused::KEY,
+            "is cancelled, so other content needs a new key",
+        );
+        self.unusable(line, Some(message.dedup_key), error);
     }
 
     /// Counts a line that adds no message, and notes which version of its key it is.
@@ -281,8 +355,8 @@ impl Reviewer<'_> {
     }
 
     /// Sorts a message whose key the inbox lacks. The output itself may have that key twice.
-    fn new_key(&mut self, message: Message) {
-        let digest = if route::keeps_first(self.settings, &message.kind) {
+    fn new_key(&mut self, line: &Line, message: Message) {
+        let digest = if self.keeps_first(&message) {
             first::identity
         } else {
             fingerprint::of_parts
@@ -291,18 +365,48 @@ impl Reviewer<'_> {
 
         match self.seen.get(&message.dedup_key) {
             Some(first) if *first == content => self.review.known += 1,
-            Some(_) => self.review.add_conflict(message),
+            Some(_) => self.other_content(line, message),
             None => {
                 self.seen.insert(message.dedup_key.clone(), content);
-                self.review.new.push(Message {
+                let message = Message {
                     message_id: lines::message_id(&message),
                     ..message
-                });
+                };
+
+                if self.cancellations.has_key(&message.dedup_key) {
+                    self.review.cancelled.push(message);
+                } else {
+                    self.review.new.push(message);
+                }
             }
         }
     }
 
+    /// Notes an invalid message. All lines of a key with the same fault are one event.
     fn invalid(&mut self, line: &Line, key: Option<String>, error: FieldError) {
+        self.add_invalid(line, key, error, |_, name| digest_of(name));
+    }
+
+    /// Notes a line that asks in vain for a change of its key. Each such line is another attempt,
+    /// so it is reported even if an earlier one was dismissed.
+    fn unusable(&mut self, line: &Line, key: Option<String>, error: FieldError) {
+        self.add_invalid(line, key, error, Self::next_occurrence);
+    }
+
+    fn next_occurrence(&mut self, text: &str) -> Digest {
+        let count = self.occurrences.entry(digest_of(text)).or_default();
+        *count += 1;
+        digest_of(&format!("{count} {text}"))
+    }
+
+    /// `identify` makes the digest of a line that has a key, from its field and that key.
+    fn add_invalid(
+        &mut self,
+        line: &Line,
+        key: Option<String>,
+        error: FieldError,
+        identify: fn(&mut Self, &str) -> Digest,
+    ) {
         self.review.invalid += 1;
 
         if self.review.invalid_lines.len() >= INVALID_MAX {
@@ -312,13 +416,8 @@ impl Reviewer<'_> {
         // The digest identifies the line from run to run, although its number changes.
         let key = key.filter(|key| !key.is_empty());
         let digest = match &key {
-            Some(key) => digest_of(&format!("{} {key}", error.field)),
-            None => {
-                let text = line.text.as_deref().unwrap_or_default();
-                let count = self.keyless.entry(digest_of(text)).or_default();
-                *count += 1;
-                digest_of(&format!("{count} {text}"))
-            }
+            Some(key) => identify(self, &format!("{} {key}", error.field)),
+            None => self.next_occurrence(line.text.as_deref().unwrap_or_default()),
         };
 
         self.review.invalid_lines.push(InvalidLine {

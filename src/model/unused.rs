@@ -12,6 +12,10 @@ use crate::base::clock;
 pub(crate) const KEPT_MAX: usize = 1_000;
 const TEXT_CHARS_MAX: usize = 200;
 
+/// The fields under which a job's line is reported even though its key has a message.
+pub(crate) const ACTION: &str = "action";
+pub(crate) const KEY: &str = "dedup_key";
+
 /// Input that was not used. Apart from the key, it quotes no value.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct UnusedInput {

@@ -18,6 +18,7 @@ use super::values::{
 };
 use crate::base::clock::zone_named;
 use crate::base::text::language::Language;
+use crate::base::text::pattern::is_match;
 use crate::model::recipient::Region;
 
 /// `[agent]`
@@ -174,7 +175,19 @@ impl SourceSettings {
         }
     }
 
+    /// The way to send instead, if this is a URL of MySQL or MariaDB in any framework's spelling. It
+    /// continues a sentence about the URL, and does not quote it.
+    pub(crate) fn advice_for_mysql(url: &str) -> Option<&'static str> {
+        is_match!(r"(?i)^(\w+:)*(mysql|mariadb)[\w+:-]*://", url).then_some(
+            "is for MySQL or MariaDB, which cannot be a source. A job sends and cancels from a table there: see docs/developers/mysql.md",
+        )
+    }
+
     fn validate_url(&self) -> Result<(), String> {
+        if let Some(advice) = Self::advice_for_mysql(&self.url) {
+            return Err(advice.to_owned());
+        }
+
         match self.database().ok_or(NOT_A_URL)? {
             SharedDatabase::Postgres => {
                 PostgresUrl::validate_setting(&self.url, self.ca_file.as_deref())

@@ -5,13 +5,14 @@
 //! People hold, release and cancel. The vendor breaks in all its ways, and the agent is killed
 //! again and again. Then the faults cease, and all must end.
 //! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and
-//! erases, `gateway.rs` a vendor with a login, signatures and a firewall, and `credit.rs` an empty
-//! balance.
+//! erases, `gateway.rs` a vendor with a login, signatures and a firewall, `credit.rs` an empty
+//! balance, and `cancelling_job.rs` a job that sends and cancels.
 //!
 //! `JUDGE_MINUTES=60 cargo test --test judge -- --include-ignored --nocapture` goes on for an hour,
 //! with new numbers in each round. `JUDGE_SEED=N` makes the choices of one round again; its timing
 //! is never the same.
 
+mod cancelling_job;
 mod careless;
 mod credit;
 mod gateway;

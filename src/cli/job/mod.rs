@@ -33,7 +33,8 @@ use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
 use crate::jobs::{
-    EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob, Session, Succeeded,
+    CancellationsReport, EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob,
+    Session, Succeeded,
 };
 use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
@@ -318,6 +319,26 @@ fn print_lines(report: &LinesReport) {
         report.invalid as usize,
     );
     outln!("{}", summary);
+    print_cancellations(&report.cancellations);
+}
+
+fn print_cancellations(report: &CancellationsReport) {
+    if report.keys == 0 {
+        return;
+    }
+
+    outln!(
+        "Cancellations of {}: {} cancelled, {} too late",
+        words::count(report.keys, "key", "keys"),
+        words::count(report.cancelled, "message", "messages"),
+        report.too_late
+    );
+    for key in &report.cancelled_keys {
+        outln!("  {key}: would be cancelled");
+    }
+    for key in &report.too_late_keys {
+        outln!("  {key}: too late, but would never be resent");
+    }
 }
 
 fn print_list(report: &ListReport) {

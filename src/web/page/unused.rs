@@ -64,6 +64,13 @@ fn korean_cause(input: &UnusedInput) -> String {
         return "먼저 접수된 메시지와 다른 값은 반영하지 않았습니다".into();
     }
 
+    if input.cause.starts_with("is cancelled") {
+        return "이미 취소된 키입니다. 다른 내용은 새 키로 보내야 합니다".into();
+    }
+    if input.cause.starts_with("can only be cancel") {
+        return "자동 작업은 취소만 요청할 수 있습니다. 메시지를 바꾸려면 취소한 뒤 새 키로 보내야 합니다".into();
+    }
+
     let cause = match input.field.split('.').next().unwrap_or_default() {
         "" => "요청을 읽거나 저장하지 못했습니다",
         "recipient" | "to" => "전화번호가 없거나 올바르지 않습니다",

@@ -1,6 +1,7 @@
 //! The jobs of docs/administrators/other-software.md, taken from that page, on real databases.
 //! `packaging/test-job` runs their user and units.
 
+mod application;
 mod clients;
 mod examples;
 mod mysql;

@@ -109,8 +109,12 @@ impl MySql {
             sql,
             "--socket",
         ]);
-        command.arg(self.folder.path().join("socket"));
+        command.arg(self.socket());
         command
+    }
+
+    pub fn socket(&self) -> PathBuf {
+        self.folder.path().join("socket")
     }
 
     #[track_caller]

@@ -14,7 +14,12 @@ const JOBS: &str = "docs/administrators/other-software.md";
 const ROUTINE: &str = "docs/administrators/routine-changes.md";
 
 /// The blocks that are not run here: a page, words that only this block has, and why.
-const EXCUSED: [(&str, &str, &str); 11] = [
+const EXCUSED: [(&str, &str, &str); 12] = [
+    (
+        "docs/developers/mysql.md",
+        "onceward release --job",
+        "tests/integrations/jobs/application.rs runs it",
+    ),
     (
         ROUTINE,
         "release --all",

@@ -1,5 +1,6 @@
 //! Watched jobs, whose program is `cat`. `tests/integrations/jobs` has real databases.
 
+mod cancellations;
 mod clocks;
 mod lines;
 mod lists;

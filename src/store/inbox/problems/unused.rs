@@ -18,8 +18,9 @@ pub(crate) const MISSED: &str = ":late";
 
 /// SQL: whether an entry is still a problem. `?1` is the time, and `?2` is [`SHOWN_MS`]. A message
 /// ends only an entry of the built-in source, because those of other sources are about keys that
-/// have a message already.
-const IS_OPEN: &str = "abs(?1 - at_ms) < ?2 AND NOT (source = 'outbox' AND EXISTS (
+/// have a message already. So are a job's invalid actions, and its new content for a cancelled key.
+const IS_OPEN: &str = "abs(?1 - at_ms) < ?2 AND NOT (source = 'outbox'
+    AND NOT (origin GLOB 'job *' AND field IN ('action', 'dedup_key')) AND EXISTS (
     SELECT 1 FROM inbox WHERE inbox.source = 'outbox' AND inbox.dedup_key = unused_input.dedup_key))";
 
 /// The open entries, latest first. Empty in a format that has no such table.
@@ -65,7 +66,8 @@ impl Turn<'_> {
     pub(crate) fn note_unused(&self, source: &str, inputs: &[UnusedInput]) -> Result<()> {
         let mut insert = self.prepare_cached(
             "INSERT OR REPLACE INTO unused_input (at_ms, source, dedup_key, origin, field, cause) SELECT ?1, ?2, ?3, ?4, ?5, ?6
-              WHERE NOT (?2 = 'outbox' AND EXISTS (SELECT 1 FROM inbox WHERE source = ?2 AND dedup_key = ?3))",
+              WHERE NOT (?2 = 'outbox' AND NOT (?4 GLOB 'job *' AND ?5 IN ('action', 'dedup_key'))
+                         AND EXISTS (SELECT 1 FROM inbox WHERE source = ?2 AND dedup_key = ?3))",
         )?;
         for UnusedInput {
             at_ms,

@@ -1,5 +1,6 @@
 //! Read-only queries for operators, mostly about rows that are not ingested yet.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use rusqlite::params_from_iter;
@@ -121,6 +122,13 @@ pub(crate) fn among(path: &Path, names: &[String]) -> Result<Vec<String>, DbErro
         }
         Ok(found)
     })
+}
+
+/// The waiting rows that have these keys.
+pub(crate) fn with_keys(path: &Path, keys: &BTreeSet<String>) -> Result<Vec<Row>, DbError> {
+    let has_key = "AND dedup_key IN (SELECT value FROM json_each(?1))";
+    let values = vec![serde_json::json!(keys).to_string().into()];
+    OutboxFile::with(path, |outbox| find(outbox, has_key, values))
 }
 
 /// The waiting rows that satisfy `and`, which continues the WHERE clause.

@@ -13,6 +13,7 @@
 mod actions;
 mod blocked;
 mod late_cancel;
+mod repeated;
 mod replay;
 mod revision;
 
@@ -24,6 +25,7 @@ pub(crate) use self::actions::Cancellation;
 use self::actions::NewTime;
 pub(crate) use self::blocked::{BlockedMessage, blocked_scheduled, is_blocked};
 pub(crate) use self::late_cancel::was_cancelled;
+pub(crate) use self::repeated::left_to_cancel;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
 pub(crate) use self::revision::{Content, Revised, revised};
 use crate::model::message::MessageId;
