@@ -1,4 +1,7 @@
-"""Add the model to your own Base, and run `alembic revision --autogenerate` and `alembic upgrade head`."""
+"""Add the model to your own Base, and run `alembic revision --autogenerate` and `alembic upgrade head`.
+
+Flush your own write before `session.begin_nested()`. Python's driver commits a savepoint that begins a transaction.
+"""
 
 import time
 from datetime import date, datetime
