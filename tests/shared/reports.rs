@@ -380,3 +380,38 @@ fn a_reconciliation_stores_the_vendor_ids_that_the_outbox_has_missed() {
         "{stored}"
     );
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_inferred_loss_does_not_write_the_row_again() {
+    let server = Server::start();
+    let destination = bizppurio("biz", "VENDOR", WEBHOOK) + "kakao_channel = 'shop'\n";
+    let world = &two_agents(&server, &destination, "")[0];
+    server.sql(
+        r#"CREATE TABLE public.told (dedup_key text);
+           GRANT ALL ON public.told TO PUBLIC;
+           CREATE FUNCTION public.tell() RETURNS trigger LANGUAGE plpgsql
+             AS $$ BEGIN INSERT INTO public.told VALUES (NEW.dedup_key); RETURN NULL; END $$;
+           CREATE TRIGGER tell AFTER UPDATE OF status ON onceward.outbox
+             FOR EACH ROW WHEN (NEW.status = 'SENT') EXECUTE FUNCTION public.tell();
+           INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload)
+           VALUES ('a', 'K', '01000000001', '{"alimtalk": {"template": "READY", "text": "Ready"}, "text": "Ready"}')"#,
+    );
+    let agent = world.start();
+    wait("it is sent", || server.count("SENT") == 1);
+
+    let id = column(world, "a", "message_id");
+    let loss = json!({"MSGID": id, "REFKEY": id, "MEDIA": "KAT", "RESULT": 9070});
+    assert_eq!(post(world, &loss), 200);
+    let last = world.rows("inbox", "SELECT max(change) FROM inbox");
+    let is_written_back = || server.sql("SELECT max(told) FROM onceward.agent") == last;
+    wait("the cursor has passed the loss", is_written_back);
+    assert_eq!(server.sql("SELECT count(*) FROM public.told"), "1");
+
+    // A start writes back the changes that a stop has left, by another statement.
+    agent.stop();
+    server.sql("UPDATE onceward.agent SET told = told - 1 WHERE told > 0");
+    let _agent = world.start();
+    wait("the cursor has passed it again", is_written_back);
+    assert_eq!(server.sql("SELECT count(*) FROM public.told"), "1");
+}

@@ -255,16 +255,24 @@ impl Comparing<'_> {
         let reasons: Vec<Option<&str>> = records().map(outbox_reason).collect();
         let times: Vec<i64> = records().map(|record| record.updated_at_ms).collect();
 
-        let updated = client
+        // A row that is up to date is not written, so that no trigger fires twice.
+        let matched = client
             .query_typed(
-                "UPDATE onceward.outbox AS row SET status = my.status, reason = my.reason, updated_at_ms = my.at_ms, claimed_by = $1,
-                                                  claimed_at_ms = coalesce(claimed_at_ms, onceward.now_ms()), is_aside = false
-                   FROM unnest($2, $3, $4, $5, $6) AS my (dedup_key, message_id, status, reason, at_ms)
-                  WHERE row.dedup_key = my.dedup_key AND row.message_id = my.message_id
-                    AND CASE WHEN row.claimed_by = $1 THEN my.status <> 'PUBLISHED' OR NOT onceward.is_doubtful(row)
-                             WHEN row.claimed_by IS NULL THEN my.status <> 'PUBLISHED' OR $8
-                             ELSE my.status <> 'PUBLISHED' AND row.status IN ('PUBLISHING', 'PUBLISHED') AND $7 END
-                 RETURNING row.dedup_key",
+                "WITH matched AS MATERIALIZED (
+                   SELECT row.id, my.*,
+                          (row.status, row.reason, row.updated_at_ms, row.claimed_by) IS DISTINCT FROM (my.status, my.reason, my.at_ms, $1)
+                            OR row.claimed_at_ms IS NULL OR row.is_aside AS is_outdated
+                     FROM onceward.outbox AS row
+                     JOIN unnest($2, $3, $4, $5, $6) AS my (dedup_key, message_id, status, reason, at_ms) USING (dedup_key, message_id)
+                    WHERE CASE WHEN row.claimed_by = $1 THEN my.status <> 'PUBLISHED' OR NOT onceward.is_doubtful(row)
+                               WHEN row.claimed_by IS NULL THEN my.status <> 'PUBLISHED' OR $8
+                               ELSE my.status <> 'PUBLISHED' AND row.status IN ('PUBLISHING', 'PUBLISHED') AND $7 END
+                      FOR NO KEY UPDATE OF row),
+                 written AS (
+                   UPDATE onceward.outbox AS row SET status = matched.status, reason = matched.reason, updated_at_ms = matched.at_ms,
+                          claimed_by = $1, claimed_at_ms = coalesce(claimed_at_ms, onceward.now_ms()), is_aside = false
+                     FROM matched WHERE row.id = matched.id AND matched.is_outdated)
+                 SELECT dedup_key FROM matched",
                 &[
                     (self.agent, Type::TEXT),
                     (&keys, Type::TEXT_ARRAY),
@@ -296,14 +304,14 @@ impl Comparing<'_> {
                 .await?;
         }
 
-        // Decide about each record whose row the first statement did not update.
-        let updated: HashSet<&str> = updated.iter().map(|row| row.get(0)).collect();
+        // Decide about each record whose row the first statement did not match.
+        let matched: HashSet<&str> = matched.iter().map(|row| row.get(0)).collect();
         let mut compared = Compared {
             may_send: all_known,
             ..Compared::default()
         };
         for record in self.mine {
-            if updated.contains(record.message.dedup_key.as_str())
+            if matched.contains(record.message.dedup_key.as_str())
                 || reason::code(record.reason.as_deref()) == Some(ReasonCode::GivenAway)
             {
                 continue;

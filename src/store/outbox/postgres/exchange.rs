@@ -98,7 +98,7 @@ async fn mark_published(
 }
 
 /// Writes statuses back, up to the change `cursor`. Skips the rows that an application has locked,
-/// and returns their ids.
+/// and returns their ids. A row that is up to date is not written, so that no trigger fires twice.
 async fn write_changes(
     client: &tokio_postgres::Client,
     agent: &String,
@@ -141,7 +141,8 @@ async fn write_changes(
              free AS MATERIALIZED (SELECT id FROM onceward.outbox WHERE id IN (SELECT id FROM mine) FOR UPDATE SKIP LOCKED),
              told AS (
                UPDATE onceward.outbox AS row SET status = mine.status, reason = mine.reason, updated_at_ms = mine.at_ms
-                 FROM mine WHERE row.id = mine.id AND row.id IN (TABLE free))
+                 FROM mine WHERE row.id = mine.id AND row.id IN (TABLE free)
+                  AND (row.status, row.reason, row.updated_at_ms) IS DISTINCT FROM (mine.status, mine.reason, mine.at_ms))
              SELECT message_id FROM mine WHERE id NOT IN (TABLE free)",
             &[
                 (agent, Type::TEXT),

@@ -10,6 +10,8 @@
 //!   statuses back, it takes the cursor back too, and the relay writes them again.
 //! - **A status goes only to a row that was ingested as that message.** After a restore of the
 //!   application's file, a row that is not ingested yet may be another event under a reused key.
+//! - **A row that already has a change's status, reason and time is not written again,** because the
+//!   application's triggers would fire a second time.
 
 use rusqlite::{Result, params};
 
@@ -25,9 +27,10 @@ const MARK_PUBLISHED: &str = "UPDATE outbox SET status = 'PUBLISHED', message_id
 const DELETE_CONFLICT: &str = "DELETE FROM outbox_conflict WHERE id = ?1";
 
 const SET_STATUS_BY_KEY: &str = "UPDATE outbox SET status = ?3, reason = ?4, updated_at_ms = ?5
-          WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'";
-const SET_STATUS_BY_ID: &str =
-    "UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1";
+          WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'
+            AND (status, reason, updated_at_ms) IS NOT (?3, ?4, ?5)";
+const SET_STATUS_BY_ID: &str = "UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4
+          WHERE id = ?1 AND (status, reason, updated_at_ms) IS NOT (?2, ?3, ?4)";
 const WIPE: &str =
     "UPDATE outbox SET recipient = '', payload = ?2, ordering_key = NULL WHERE id = ?1";
 const ADVANCE_CURSOR: &str = "UPDATE outbox_meta SET value = max(value, ?1) WHERE key = 'told'";
@@ -96,7 +99,7 @@ fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> Result<()> {
             continue;
         }
 
-        // The message is wiped, is a key conflict, has an encoded key, or has no ingested row.
+        // The message is wiped, is a key conflict, has an encoded key, or has no outdated row.
         if is_finished {
             notes::delete_correction(tx, message_id)?;
         }
