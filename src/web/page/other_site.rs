@@ -12,7 +12,7 @@ use super::{came_from, html, is_same_origin, proxy, render, url_encode};
 use crate::operations::Operator;
 
 /// Screens whose GET writes nothing and calls no vendor, whatever its query is.
-const ONLY_READ: [&str; 4] = ["/", "/list", "/message", "/report"];
+const ONLY_READ: [&str; 5] = ["/", "/list", "/message", "/opt-outs", "/report"];
 
 /// Whether another site began this request. A sibling domain or another port counts as one.
 pub(super) fn has_begun(operator: &Operator, head: &Head) -> bool {

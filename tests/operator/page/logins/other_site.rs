@@ -10,7 +10,7 @@ use crate::page::Page;
 use crate::page::layout::screens;
 use crate::support::{World, wait};
 
-const OPEN_AT_ONCE: [&str; 4] = ["/", "/list", "/message", "/report"];
+const OPEN_AT_ONCE: [&str; 5] = ["/", "/list", "/message", "/opt-outs", "/report"];
 const CROSS_SITE: &str = "Sec-Fetch-Site: cross-site";
 
 /// Forwards connections to the vendor, and counts the bytes of their requests.
@@ -98,7 +98,7 @@ fn no_screen_writes_or_calls_the_vendor() {
             format!("id={undelivered}"),
             format!("id={unknown}&reveal=1"),
             "show=undelivered&to=biz".into(),
-            "q=01020000400".into(),
+            "q=01020000400&number=01020000400".into(),
         ] {
             // The agent's own polls can coincide with a request, but not each time.
             let request = format!("GET {path}?{query}");
