@@ -28,6 +28,7 @@ pub(super) fn key_names(composer: &Composer<'_>) -> Vec<String> {
 pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     let mut definition = batch.definition.clone();
     let options = plan.options;
+    definition.is_from_job = options.is_job;
     definition.last_update = if options.update {
         plan.report.confirmation.clone()
     } else {

@@ -261,6 +261,7 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
         leads: BTreeSet::new(),
         deadlines_ms: BTreeSet::new(),
         has_had_sending_day: false,
+        is_from_job: options.is_job,
     }
 }
 

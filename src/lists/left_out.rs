@@ -231,7 +231,7 @@ impl Plan<'_> {
             .filter(|(_, mark)| mark.kind == MarkKind::InDoubt)
             .count();
         self.report.new_doubts = doubts as u32;
-        self.report.new_notes = (rows + reassigned + marks.len() - doubts) as u32;
+        self.report.new_notes += (rows + reassigned + marks.len() - doubts) as u32;
     }
 
     pub(super) fn store_left_out(&self, operator: &Operator) -> Result<(), Refusal> {

@@ -101,7 +101,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Cancel => ("A staff member cancelled it", "담당자가 발송을 취소했습니다"),
         OriginalDelivered => ("The first message arrived after all", "처음 보낸 메시지가 뒤늦게 도착했습니다"),
         RowRemoved => removals::explain(Removal::of(reason)),
-        RowInvalid => ("Its row in the list may be one that could not be read. Correct the row, and upload the list again", "명단에서 읽지 못한 행의 메시지일 수 있습니다. 그 행을 고쳐 명단을 다시 올려 주세요"),
+        RowInvalid => ("Its row in the list may be one that could not be read. It waits until the list has the corrected row", "명단에서 읽지 못한 행의 메시지일 수 있습니다. 그 행을 고친 명단이 반영될 때까지 기다립니다"),
         Withdrawn => ("The application cancelled it", "요청한 프로그램에서 취소했습니다"),
         AlreadyStarted => ("It may already have been sent", "이미 발송되었을 수 있습니다"),
         AlreadyEnded => ("It is no longer waiting to be sent", "더 이상 발송 대기 중인 메시지가 아닙니다"),

@@ -1,11 +1,13 @@
 //! An empty balance, and a clerk who presses the home page's "Send all again" at every chance:
-//! after an erasure, a day's outage and a restore.
+//! after an erasure, a day's outage, a restore, a bulk cancellation and an update of a list.
 
 use std::time::Duration;
 
-use crate::support::{World, ports, wait};
+use crate::support::{Agent, World, ports, side_by_side, wait};
 
 const CUSTOMERS: usize = 4;
+const TEXT: &str = r#"'{"text": "Ready"}'"#;
+const ALIMTALK: &str = r#"'{"alimtalk": {"template": "READY", "text": "Ready"}, "text": "Ready"}'"#;
 const BIZPPURIO: &str = "destination = 'biz'
     [[destination]]
     name = 'biz'
@@ -82,15 +84,13 @@ pub fn wait_for_reports(world: &World, delivery: &str, count: usize) {
 #[test]
 #[ignore = "a long scenario"]
 fn what_an_empty_balance_has_lost_is_sent_again_once() {
-    lose_and_send_again(r#"'{"text": "Ready"}'"#);
+    lose_and_send_again(TEXT);
 }
 
 #[test]
 #[ignore = "a long scenario"]
 fn an_alimtalk_without_a_report_of_its_fallback_is_sent_again_once() {
-    lose_and_send_again(
-        r#"'{"alimtalk": {"template": "READY", "text": "Ready"}, "text": "Ready"}'"#,
-    );
+    lose_and_send_again(ALIMTALK);
 }
 
 fn lose_and_send_again(payload: &str) {
@@ -145,4 +145,156 @@ fn lose_and_send_again(payload: &str) {
     assert_eq!(world.rows("inbox", copies), sent);
     assert_eq!(world.count("HELD") as usize, CUSTOMERS - 1);
     assert!(sent.lines().all(|id| world.requests(id) == 1));
+}
+
+/// When the loss is reported, relative to the action that makes a message unwanted.
+#[derive(Clone, Copy, PartialEq)]
+enum Reported {
+    Before,
+    After,
+}
+
+fn set_polling(world: &World, is_on: bool) {
+    let [on, off] = ["reports = { poll = '1s' }", "# no reports"];
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+    let (old, new) = if is_on { (off, on) } else { (on, off) };
+    world.write("onceward.toml", &settings.replace(old, new));
+}
+
+fn wait_for_attention(world: &World, count: usize) {
+    let sql = "SELECT count(*) FROM v_attention WHERE problem = 'UNDELIVERED'";
+    world.hurry("the losses need attention", || {
+        world.skip(Duration::from_secs(4));
+        world.rows("inbox", sql) == count.to_string()
+    });
+}
+
+/// Loses `count` messages that `queue` adds, and runs `stop`. A kill and a top-up follow.
+fn lose_and_stop(
+    world: &World,
+    reported: Reported,
+    count: usize,
+    queue: impl Fn(),
+    stop: impl Fn(),
+) -> Agent {
+    world.set_time_of_day(10);
+    world.faults(&["report=9070"]);
+
+    // Without reports, all of them go before the agent learns of the empty balance.
+    set_polling(world, false);
+    let mut agent = world.start();
+    queue();
+    wait("all are accepted", || world.count("SENT") as usize == count);
+
+    set_polling(world, true);
+    if reported == Reported::Before {
+        agent.stop();
+        agent = world.start();
+        wait_for_attention(world, count);
+    }
+    stop();
+    agent.kill();
+
+    world.faults(&[]);
+    let agent = world.start();
+    wait_for_attention(world, count);
+    agent
+}
+
+/// Presses the button, and checks by the vendor's count that one message has gone again.
+fn only_one_is_sent_again(world: &World, lost: usize) {
+    send_all_again(world);
+    wait_for_reports(world, "DELIVERED", 1);
+
+    let copies = "SELECT count(*) FROM inbox WHERE role = 'COPY'";
+    assert_eq!(world.rows("inbox", copies), "1");
+    assert_eq!(world.vendor.ledger().totals().arrived as usize, lost + 1);
+    wait_for_attention(world, lost - 1);
+}
+
+const CASES: [(&str, Reported); 4] = [
+    (TEXT, Reported::Before),
+    (TEXT, Reported::After),
+    (ALIMTALK, Reported::Before),
+    (ALIMTALK, Reported::After),
+];
+
+#[test]
+#[ignore = "a long scenario"]
+fn what_a_bulk_cancellation_has_matched_is_not_sent_again() {
+    side_by_side(CASES, |(payload, reported)| {
+        let world = branch();
+        let queue = || {
+            for (key, kind, recipient) in [
+                ("wrong price", "'PRICE'", "'01020001000'"),
+                ("has left", "'ORDER'", "'01020001001'"),
+                ("wanted", "'ORDER'", "'01020001002'"),
+            ] {
+                let columns = [
+                    ("kind", kind),
+                    ("recipient", recipient),
+                    ("payload", payload),
+                ];
+                world.insert_with(key, &columns);
+            }
+        };
+        let backup = world.path("backup");
+        let backup = backup.to_str().expect("UTF-8");
+        let cancel = || {
+            world.exits(0, &["backup", backup]);
+            world.exits(0, &["cancel", "--all", "--kind", "PRICE"]);
+            world.exits(0, &["cancel", "--all", "--to", "01020001001"]);
+        };
+
+        let agent = lose_and_stop(&world, reported, 3, queue, cancel);
+        only_one_is_sent_again(&world, 3);
+        agent.stop();
+
+        // The backup is from before the cancellations.
+        world.exits(0, &["restore", backup]);
+        let _agent = world.start();
+        world.exits(0, &["adopt", "--yes"]);
+        send_all_again(&world);
+        let copied = "SELECT parent FROM inbox WHERE role = 'COPY'";
+        assert_eq!(world.rows("inbox", copied), "wanted");
+    });
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn the_old_text_of_an_updated_reminder_is_not_sent_again() {
+    const TEMPLATES: &str = "
+        [[template]]
+        name = 'text'
+        text = 'Room #{Room}'
+        [[template]]
+        name = 'alimtalk'
+        text = 'Room #{Room}'
+        alimtalk = { template = 'ROOM', text = 'Room #{Room}' }";
+
+    side_by_side(CASES, |(payload, reported)| {
+        let world = branch();
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+        world.write("onceward.toml", &(settings + TEMPLATES));
+        world.set_now_ms(1_798_761_600_000); // 1 January 2027
+
+        let template = if payload == TEXT { "text" } else { "alimtalk" };
+        let upload = |room: u32| {
+            let rows = format!(
+                "Name,Phone,Time,Room\nKim,010-2000-1000,2027-01-04 14:00,{room}\nLee,010-2000-1001,2027-01-04 15:00,7\n"
+            );
+            world.write("list.csv", &rows);
+            let line = format!(
+                "send {} --batch visits --template {template} --at-column Time --before 5d --update --yes",
+                world.path("list.csv").display()
+            );
+            world.exits(0, &Vec::from_iter(line.split(' ')));
+        };
+
+        let _agent = lose_and_stop(&world, reported, 2, || upload(1), || upload(2));
+        only_one_is_sent_again(&world, 2);
+
+        let copied = "SELECT phone FROM inbox WHERE role = 'COPY'";
+        assert_eq!(world.rows("inbox", copied), "+821020001001");
+    });
 }

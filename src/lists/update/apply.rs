@@ -39,6 +39,8 @@ enum Step {
     Call,
     /// Like `Call`, but without stopping the message, which another step may change or remove.
     AlsoCall,
+    /// Like `Call`, but without the call.
+    Stop,
     Supersede,
     Restore,
     ForgetCall,
@@ -84,6 +86,7 @@ impl Step {
                 turn.set_to_call(key, true)?;
             }
             Self::AlsoCall => turn.set_to_call(key, true)?,
+            Self::Stop => turn.stop_row(key, by)?,
             Self::ForgetCall => turn.set_to_call(key, false)?,
             Self::Supersede => {
                 turn.stop_row(key, by)?;
@@ -157,6 +160,7 @@ impl Plan<'_> {
 
         writer.write(&update.to_call_again, |key| own(key, Step::ForgetCall))?;
         writer.write(&update.to_call, |key| own(key, Step::Call))?;
+        writer.write(&update.reworded, |key| own(key, Step::Stop))?;
         writer.write(&update.superseded, |key| own(key, Step::Supersede))?;
         writer.write(&update.restored, |key| own(key, Step::Restore))?;
         writer.write(&update.held, |key| own(key, Step::Hold))?;

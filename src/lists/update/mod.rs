@@ -7,10 +7,10 @@
 //!
 //! `changes.rs` reports the plan, `causes.rs` explains its removals, and `apply.rs` writes it.
 //!
-//! No call is needed if the appointment is over, or if a delivered reminder was only reworded. If a
-//! due reminder moves while it is in doubt, its customer needs a call even after it is SENT,
-//! because the vendor may have the old text. A removed reminder returns only for a row with the
-//! same time and name.
+//! No call is needed if the appointment is over, or if a sent reminder was only reworded. Its old
+//! text is still kept from being resent, because it may turn out to be lost. If a due reminder moves
+//! while it is in doubt, its customer needs a call even after it is SENT, because the vendor may
+//! have the old text. A removed reminder returns only for a row with the same time and name.
 
 mod apply;
 mod causes;
@@ -50,6 +50,8 @@ pub(super) struct Update {
     held: Vec<RowKey>,
     /// Messages that can no longer change, and that a reminder of the new time corrects.
     superseded: Vec<RowKey>,
+    /// Messages that can no longer change and need no call, but whose old text must not be resent.
+    reworded: Vec<RowKey>,
     /// Messages that were out of date, and are right again.
     restored: Vec<RowKey>,
     /// Messages that are out of date, and can no longer change.
@@ -160,13 +162,21 @@ impl Plan<'_> {
             self.update().changed.push(row);
         } else if row.timing.has_expired(self.now_ms) && self.calendar.is_over(known) {
             self.count_known(&row, known); // too late for a correction
-        } else if is_outdated && has_arrived && !is_misleading {
+        } else if is_outdated && known.is_delivered && !is_misleading {
             let remark = remark!(
                 "CHANGED",
                 "the text has changed, but the customer was already reminded of this appointment",
                 "내용이 바뀌었지만 이미 알림을 보낸 예약이어서 다시 보내지 않습니다"
             );
             self.count_changed(row.row, remark);
+        } else if is_outdated && has_arrived && !is_misleading {
+            let remark = remark!(
+                "CHANGED",
+                "the text has changed, but a reminder of this appointment has gone. Once the list is saved, its old text is never resent. If it was not delivered, it needs attention",
+                "내용이 바뀌었지만 이미 알림을 보낸 예약이어서 다시 보내지 않습니다. 명단을 저장하면 예전 내용도 재발송되지 않습니다. 도착하지 않았다면 ‘확인 필요’에 나옵니다"
+            );
+            self.count_changed(row.row, remark);
+            self.stop_old_text(row.key, known);
         } else if is_outdated && known.facts.was_called {
             let remark = remark!(
                 "CHANGED",
@@ -174,6 +184,7 @@ impl Plan<'_> {
                 "전화로 알린 고객입니다. 그 뒤에 또 바뀌었다면 다시 연락해 주세요"
             );
             self.count_changed(row.row, remark);
+            self.stop_old_text(row.key, known);
         } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
             self.report.changed += 1;
             self.update().to_call.push(row.key);
@@ -195,6 +206,20 @@ impl Plan<'_> {
             self.count_known(&row, known);
         }
         false
+    }
+
+    /// Plans to stop an outdated message that nothing else stops. A job repeats its update, so this
+    /// counts as work only while it changes something.
+    fn stop_old_text(&mut self, key: RowKey, known: &Known) {
+        let is_in_inbox = known.changed_at_ms.is_some();
+        let has_ended_unsent = matches!(
+            known.status,
+            Some(Status::Cancelled | Status::Expired | Status::Skipped)
+        );
+        if is_in_inbox && !has_ended_unsent && !known.is_delivered && !known.facts.is_cancelled {
+            self.update().reworded.push(key);
+            self.report.new_notes += 1;
+        }
     }
 
     /// Asks for a call if a waiting message is in doubt, and so may have reached its customer. It

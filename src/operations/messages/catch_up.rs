@@ -16,6 +16,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Counting polls instead of time gives the relays longer on an overloaded machine.
 const POLLS_MAX: u32 = 300;
 
+/// The rows that an action has waited for in vain, by source and name. It waits for each only once.
+#[derive(Default)]
+pub(super) struct Stuck(HashSet<(String, String)>);
+
 impl Operator {
     /// Removes and returns the ids and keys that the inbox does not have.
     pub(super) fn take_missing(
@@ -53,11 +57,12 @@ impl Operator {
         source: Option<&str>,
         mut act: impl FnMut(&[String]) -> Result<(), Refusal>,
     ) -> Result<Vec<String>, Refusal> {
-        let missing = self.await_outboxes(names, source, &mut act)?;
+        let mut stuck = Stuck::default();
+        let missing = self.await_outboxes(names, source, &mut stuck, &mut act)?;
         if missing.is_empty() || !self.await_followed_tables(source)? {
             return Ok(missing);
         }
-        self.await_outboxes(missing, source, act)
+        self.await_outboxes(missing, source, &mut stuck, act)
     }
 
     /// Like [`Self::act_once_ingested`], without a wait for the followed tables.
@@ -65,6 +70,7 @@ impl Operator {
         &self,
         mut names: Vec<String>,
         source: Option<&str>,
+        stuck: &mut Stuck,
         mut act: impl FnMut(&[String]) -> Result<(), Refusal>,
     ) -> Result<Vec<String>, Refusal> {
         let missing = self.take_missing(&mut names.clone(), source)?;
@@ -74,7 +80,12 @@ impl Operator {
             for file in self.served_files(source)? {
                 self.running()?.requests.wake(&file.name);
                 // The action itself reports a file that cannot be read.
-                expected.extend(waiting::among(file.path.as_ref(), &missing).unwrap_or_default());
+                for name in waiting::among(file.path.as_ref(), &missing).unwrap_or_default() {
+                    // A row that arrives is never missing again, so it can be noted in advance.
+                    if stuck.0.insert((file.name.clone(), name.clone())) {
+                        expected.insert(name);
+                    }
+                }
             }
         }
 

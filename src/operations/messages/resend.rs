@@ -28,7 +28,7 @@ use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{
     CopyTerms, Eligibility, Proof, eligibility, is_advisable,
 };
-use crate::store::inbox::actions::skips::is_offered_in_bulk;
+use crate::store::inbox::actions::skips::{has_matched_cancellation, is_offered_in_bulk};
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Did, Record};
@@ -82,6 +82,9 @@ pub(crate) struct Resent {
     /// For the page: the ids of the skipped messages that would have expired by now.
     #[serde(skip)]
     pub(crate) out_of_date: Vec<String>,
+    /// For the page: the ids of the skipped messages that a bulk cancellation has matched.
+    #[serde(skip)]
+    pub(crate) unwanted: Vec<String>,
     /// For the page.
     #[serde(skip)]
     pub(crate) overnight: Overnight,
@@ -134,6 +137,7 @@ impl Resend {
             destinations: BTreeMap::new(),
             oldest_ms: 0,
             out_of_date: Vec::new(),
+            unwanted: Vec::new(),
             overnight: Overnight::default(),
             unasked: 0,
             lost_fallbacks: 0,
@@ -144,6 +148,7 @@ impl Resend {
             cancelled: 0,
             superseded: 0,
             handled: 0,
+            inferred: Inferred::default(),
             reasons: Reasons::default(),
         };
 
@@ -236,6 +241,24 @@ fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, R
     check_sendable(record, operator)
 }
 
+/// How many of the messages that a filter passes over have a loss that is only inferred. In a script,
+/// their ids are refused too.
+#[derive(Default)]
+struct Inferred {
+    skipped: u32,
+    handled: u32,
+    failed_copies: u32,
+}
+
+fn is_inferred(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
+    lost_fallback::applies_to(inbox, record.message.message_id.as_str())
+}
+
+/// The advice to name one of `count` messages, unless all of their losses are only inferred.
+fn advise_naming(count: u32, inferred: u32, advice: &str) -> &str {
+    if count > inferred { advice } else { "" }
+}
+
 /// One `resend` command, and the counts for its summary.
 struct Run<'a> {
     operator: &'a Operator,
@@ -252,6 +275,7 @@ struct Run<'a> {
     destinations: BTreeMap<String, u32>,
     oldest_ms: i64,
     out_of_date: Vec<String>,
+    unwanted: Vec<String>,
     overnight: Overnight,
     unasked: u32,
     lost_fallbacks: u32,
@@ -267,6 +291,7 @@ struct Run<'a> {
     superseded: u32,
     /// Matches of a filter that were marked as handled.
     handled: u32,
+    inferred: Inferred,
     reasons: Reasons,
 }
 
@@ -323,6 +348,8 @@ impl Run<'_> {
                     let is_open = is_advisable(&reader, &record, Proof::WithoutFallback)?
                         && !is_handled(&reader, &record)?;
                     self.failed_copies += u32::from(is_open);
+                    self.inferred.failed_copies +=
+                        u32::from(is_open && is_inferred(&reader, &record)?);
                     continue;
                 }
 
@@ -333,6 +360,7 @@ impl Run<'_> {
                     self.cancelled += 1;
                 } else if is_handled(&reader, &record)? {
                     self.handled += 1;
+                    self.inferred.handled += u32::from(is_inferred(&reader, &record)?);
                 } else {
                     current.push(record);
                 }
@@ -393,7 +421,7 @@ impl Run<'_> {
         if !before.allows_copy() {
             // The advice to answer a question would lead nowhere, if the filter skips it anyway.
             if matches!(before, Eligibility::Refused(Objection::FallbackUnreported))
-                && record.delivery.is_none()
+                && (record.delivery.is_none() || has_matched_cancellation(&*operator.read()?, id)?)
                 && self.skips(&*operator.read()?, record)?
             {
                 return Ok(None);
@@ -437,10 +465,16 @@ impl Run<'_> {
         let skip = self
             .changed
             .skips(self.rule, reader, record, &self.operator.settings)?;
-        if matches!(skip, Some(Skip::OutOfDate(_))) {
-            self.out_of_date.push(record.message.message_id.to_string());
+        let id = &record.message.message_id;
+        match skip {
+            None => return Ok(false),
+            Some(Skip::OutOfDate(_)) => self.out_of_date.push(id.to_string()),
+            Some(Skip::MatchedCancellation) => self.unwanted.push(id.to_string()),
+            Some(_) => {}
         }
-        Ok(skip.is_some())
+
+        self.inferred.skipped += u32::from(is_inferred(reader, record)?);
+        Ok(true)
     }
 
     /// A filter also matches a message whose loss is only inferred. That must not fail a command, so it
@@ -449,6 +483,7 @@ impl Run<'_> {
         let is_inferred = record.status == Status::Sent && record.delivery.is_none();
         if is_inferred && self.is_bulk && self.rule == Bulk::Resend {
             self.changed.count_skip(record, &why.text);
+            self.inferred.skipped += 1;
         } else {
             let id = record.message.message_id.as_str();
             self.changed.refuse(id, self.reasons.note(why));
@@ -526,6 +561,7 @@ impl Run<'_> {
             destinations,
             oldest_ms,
             out_of_date,
+            unwanted,
             overnight,
             unasked,
             lost_fallbacks,
@@ -536,6 +572,7 @@ impl Run<'_> {
             cancelled,
             superseded,
             handled,
+            inferred,
             dry_run,
             ..
         } = self;
@@ -564,7 +601,8 @@ impl Run<'_> {
         }
         if handled > 0 {
             let skipped = words::count(handled, "handled message was", "handled messages were");
-            changed.text += &format!(" {skipped} skipped. To resend one, name it.");
+            let advice = advise_naming(handled, inferred.handled, " To resend one, name it.");
+            changed.text += &format!(" {skipped} skipped.{advice}");
         }
         if cancelled > 0 {
             let skipped = words::count(cancelled, "message was", "messages were");
@@ -574,7 +612,8 @@ impl Run<'_> {
             let skipped = words::count(superseded, "message was", "messages were");
             changed.text += &format!(" {skipped} skipped, because a correction was released.");
         }
-        changed.summarize_skips(dry_run);
+        let advice = advise_naming(changed.skipped, inferred.skipped, Changed::NAME_ITS_ID);
+        changed.summarize_skips_with(dry_run, advice);
 
         let skipped = changed.skipped + cancelled + superseded + handled;
         if already_copied > 0 {
@@ -587,8 +626,17 @@ impl Run<'_> {
         }
         if failed_copies > 0 {
             let copies = words::count(failed_copies, "copy has", "copies have");
+            let advice = advise_naming(
+                failed_copies,
+                inferred.failed_copies,
+                " To resend one, name its ID from `onceward queue --trouble`.",
+            );
+            changed.text += &format!(" {copies} failed too.{advice}");
+        }
+        let inferred = inferred.skipped + inferred.handled + inferred.failed_copies;
+        if inferred > 0 {
             changed.text += &format!(
-                " {copies} failed too. To resend one, name its ID from `onceward queue --trouble`."
+                " The vendor has not confirmed the loss of {inferred} of those. A script cannot resend such a message: use the page, or a terminal without --yes."
             );
         }
         if changed.may_repeat > 0 {
@@ -609,6 +657,7 @@ impl Run<'_> {
             destinations,
             oldest_ms,
             out_of_date,
+            unwanted,
             overnight,
             unasked,
             lost_fallbacks,

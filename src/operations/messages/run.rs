@@ -12,11 +12,15 @@
 //!
 //! A hold or a cancellation then waits for the followed tables, whose files can be locked for seconds,
 //! and repeats these steps. Meanwhile, the dispatcher claims none of those tables' matches.
+//!
+//! Last, a cancellation keeps bulk resends from sending the matches that it came too late for. That
+//! searches the history, so no waiting message must depend on it.
 
 use std::collections::HashSet;
 
 use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
+use super::catch_up::Stuck;
 use super::change::{Action, Change, with_holds};
 use super::denial::{Denial, Reasons, unfitting};
 use super::earlier_holds::EarlierHolds;
@@ -58,6 +62,7 @@ pub(super) struct Run<'a> {
     canceller: Canceller<'a>,
     /// What [`Run::matching`] was asked for.
     selection: Option<Selection>,
+    stuck: Stuck,
     pub(super) changed: Changed,
 }
 
@@ -89,6 +94,7 @@ impl<'a> Run<'a> {
             versions,
             canceller,
             selection: None,
+            stuck: Stuck::default(),
             changed: Changed::default(),
         }
     }
@@ -118,6 +124,20 @@ impl<'a> Run<'a> {
 
     /// Applies the action to all matching messages, in the inbox and in outboxes.
     pub(super) fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
+        self.change_waiting(filter)?;
+
+        // A state or an age clears a backlog, after which an operator may well resend what has
+        // failed. A list's cancellation has already prevented every resend.
+        let clears_backlog = !filter.states.is_empty() || filter.meant_before_ms.is_some();
+        if self.change.action == Action::Cancel && !clears_backlog && !is_batch(filter) {
+            self.canceller
+                .exclude_from_bulk_resends(filter, &mut self.changed)?;
+        }
+        Ok(())
+    }
+
+    /// The passes over the matches that have not ended.
+    fn change_waiting(&mut self, filter: &Selection) -> Result<(), Refusal> {
         let change = self.change;
         let operator = self.operator;
         self.selection = Some(filter.clone());
@@ -163,6 +183,8 @@ impl<'a> Run<'a> {
                 self.changed.text += &format!(
                     " The table of {name} could not be read, so its new rows are not stopped. Run this again when it is readable."
                 );
+                // At least one may be left. But a list has no row in such a table.
+                self.changed.in_outboxes += u32::from(!is_batch(filter));
             }
         }
         self.drop_outdated_refusals()
@@ -180,7 +202,7 @@ impl<'a> Run<'a> {
         let mut in_outboxes = Vec::new();
         match stop_in_outbox(operator, self.change, narrower, &self.by)? {
             Some(stopped) => self.changed.changed += stopped,
-            None => in_outboxes = find_in_outboxes(narrower, operator, &self.by.who)?,
+            None => in_outboxes = self.find_in_outboxes(narrower)?,
         }
 
         self.change_matches(filter, narrower.clone())?;
@@ -188,8 +210,12 @@ impl<'a> Run<'a> {
         if self.awaits_ingest() && in_outboxes.len() <= AWAITED_MAX {
             let mut affected = narrower.clone();
             affected.filter.states.extend(self.further_states(filter));
-            in_outboxes = operator
-                .await_outboxes(in_outboxes, None, |ids| self.stop_matches(&affected, ids))?;
+
+            let mut stuck = std::mem::take(&mut self.stuck);
+            in_outboxes = operator.await_outboxes(in_outboxes, None, &mut stuck, |ids| {
+                self.stop_matches(&affected, ids)
+            })?;
+            self.stuck = stuck;
         }
         if !in_outboxes.is_empty() {
             let count = in_outboxes.len() as u32;
@@ -201,6 +227,41 @@ impl<'a> Run<'a> {
             self.changed.text.insert_str(0, &warning);
         }
         Ok(())
+    }
+
+    /// The ids of the matches in SQLite outboxes that are not ingested yet. A hold or a cancellation
+    /// also reports the outboxes that it could not search.
+    fn find_in_outboxes(&mut self, filter: &Selection) -> Result<Vec<String>, Refusal> {
+        let operator = self.operator;
+        if !filter.states.contains(&Status::Pending) {
+            return Ok(Vec::new());
+        }
+
+        let request = QueueSelection {
+            filter: filter.with(Filter {
+                states: vec![Status::Pending],
+                ..filter.filter.clone()
+            }),
+            after: None,
+            limit: IN_OUTBOXES_MAX,
+        };
+        let page = request.answer(operator, &self.by.who)?;
+
+        if self.awaits_ingest() && !is_batch(filter) {
+            for name in page.unread.iter().filter(|name| !operator.is_shared(name)) {
+                self.changed.text += &format!(
+                    " New rows in {} are not stopped, because it could not be read. Run this again when it is readable.",
+                    words::outbox(name)
+                );
+                self.changed.in_outboxes += 1; // at least
+            }
+        }
+
+        let in_files = page
+            .messages
+            .iter()
+            .filter(|one| one.in_outbox && !operator.is_shared(&one.source));
+        Ok(in_files.map(|one| one.message_id.clone()).collect())
     }
 
     /// Holds or cancels those of these newly ingested messages that match.
@@ -287,8 +348,6 @@ impl<'a> Run<'a> {
         match change.action {
             Action::Cancel => {
                 self.canceller.all(&narrower, &mut self.changed)?;
-                // Other filters clear a backlog, after which an operator may well resend what has
-                // failed.
                 if filter.states().is_none() && is_batch(filter) {
                     self.canceller
                         .prevent_resends(&narrower, &mut self.changed)?;
@@ -420,34 +479,6 @@ impl<'a> Run<'a> {
 fn wanted(filter: &Selection, states: &[Status]) -> Vec<Status> {
     let is_allowed = |status: &Status| filter.states().is_none_or(|all| all.contains(status));
     states.iter().copied().filter(is_allowed).collect()
-}
-
-/// The ids of the matches in SQLite outboxes that are not ingested yet.
-fn find_in_outboxes(
-    filter: &Selection,
-    operator: &Operator,
-    who: &str,
-) -> Result<Vec<String>, Refusal> {
-    if !filter.states.contains(&Status::Pending) {
-        return Ok(Vec::new());
-    }
-
-    let filter = filter.with(Filter {
-        states: vec![Status::Pending],
-        ..filter.filter.clone()
-    });
-    let request = QueueSelection {
-        filter,
-        after: None,
-        limit: IN_OUTBOXES_MAX,
-    };
-    let page = request.answer(operator, who)?;
-
-    let in_files = page
-        .messages
-        .iter()
-        .filter(|one| one.in_outbox && !operator.is_shared(&one.source));
-    Ok(in_files.map(|one| one.message_id.clone()).collect())
 }
 
 impl Change {

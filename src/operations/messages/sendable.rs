@@ -9,6 +9,8 @@
 //! - **An invalid row is never released,** because it is stored with stand-in values. Its reason
 //!   names the invalid column.
 
+use super::list_origin::is_kept_by_job;
+use super::summary::batch_of;
 use crate::adapters::Unfit;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
@@ -156,9 +158,16 @@ fn advice(record: &Record, unfit: &Unfit, operator: &Operator) -> String {
             .read()
             .is_ok_and(|reader| matches!(can_be_replaced(&reader, record), Ok(true)))
     };
+    let is_from_job = |batch: &str| {
+        operator
+            .read()
+            .is_ok_and(|reader| matches!(is_kept_by_job(&reader, batch), Ok(true)))
+    };
 
     // Under a new key, a correction would go beside its original.
-    let how = if record.message.dedup_key.starts_with(batches::PREFIX) {
+    let how = if batch_of(&record.message.dedup_key).is_some_and(is_from_job) {
+        "in the program that the list's job reads"
+    } else if record.message.dedup_key.starts_with(batches::PREFIX) {
         "in the list, and upload the list again"
     } else if record.is_conflict() || !is_replaceable() {
         // Another version may have gone, and then cannot be replaced.

@@ -229,6 +229,7 @@ impl Show {
         if !is_corrected {
             next += &telling.explain_invalid_number()?;
             next += &telling.explain_lost_fallback()?;
+            next += telling.explain_matched_cancellation()?;
         }
         next += &telling.explain_corrections()?;
 

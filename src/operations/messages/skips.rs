@@ -13,6 +13,8 @@ pub(crate) use crate::store::inbox::actions::skips::{Bulk, Skip};
 use crate::store::inbox::actions::versions;
 
 impl Changed {
+    pub(super) const NAME_ITS_ID: &str = " To send one anyway, name its ID.";
+
     /// Applies the rule to a message that the action could change, and counts the result. Returns
     /// why the action must skip the message, if it must.
     pub(super) fn skips(
@@ -45,6 +47,11 @@ impl Changed {
 
     /// Appends what the rule has found to the summary.
     pub(super) fn summarize_skips(&mut self, dry_run: bool) {
+        self.summarize_skips_with(dry_run, Self::NAME_ITS_ID);
+    }
+
+    /// Like [`Self::summarize_skips`], with this advice on the skipped messages.
+    pub(super) fn summarize_skips_with(&mut self, dry_run: bool, advice: &str) {
         if self.cancelled_originals > 0 {
             let many = words::count(self.cancelled_originals, "message has", "messages have");
             self.text += &format!(" Warning: {many} an original that was cancelled.");
@@ -55,7 +62,7 @@ impl Changed {
             } else {
                 words::count(self.skipped, "message was", "messages were")
             };
-            self.text += &format!(" {many} skipped. To send one anyway, name its ID.");
+            self.text += &format!(" {many} skipped.{advice}");
         }
     }
 }

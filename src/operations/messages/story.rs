@@ -6,6 +6,7 @@ use rusqlite::Connection;
 use super::change::way_to_send;
 pub use super::choices::Choice;
 use super::correction::Caution;
+use super::list_origin::is_kept_by_job;
 use super::sendable::can_go;
 use super::summary::{Summary, batch_of};
 use super::{replace, resend};
@@ -19,6 +20,7 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox::actions::resend::{Proof, has_invalid_number};
+use crate::store::inbox::actions::skips::has_matched_cancellation;
 use crate::store::inbox::actions::versions::{self, OtherVersions};
 use crate::store::inbox::actions::{event_group, printed};
 use crate::store::inbox::doubt::Cause;
@@ -145,7 +147,7 @@ impl Telling<'_> {
         }
         Ok(format!(
             " The vendor says that the number is invalid. {}",
-            self.how_to_correct()
+            self.how_to_correct()?
         ))
     }
 
@@ -170,6 +172,24 @@ impl Telling<'_> {
             );
         }
         Ok(text)
+    }
+
+    /// Says so if a bulk cancellation keeps bulk resends from sending the message.
+    pub(super) fn explain_matched_cancellation(&self) -> rusqlite::Result<&'static str> {
+        let Self {
+            operator,
+            reader,
+            record,
+            ..
+        } = *self;
+        let is_skipped = has_matched_cancellation(reader, record.message.message_id.as_str())?
+            && resend::is_possible(record, Proof::WithoutFallback, operator, reader);
+
+        Ok(if is_skipped {
+            " It has matched a bulk cancellation, so bulk resends skip it."
+        } else {
+            ""
+        })
     }
 
     /// Points to the held corrections of this message, or warns about this one.
@@ -210,19 +230,23 @@ impl Telling<'_> {
     }
 
     /// How to correct the number. Keys belong to one source, and `enqueue` writes to `outbox.db`.
-    fn how_to_correct(&self) -> String {
+    fn how_to_correct(&self) -> rusqlite::Result<String> {
         let Record {
             source, message, ..
         } = self.record;
-        if batch_of(&message.dedup_key).is_some() {
-            "Correct it in the list, and upload the list again.".into()
+        Ok(if let Some(batch) = batch_of(&message.dedup_key) {
+            if is_kept_by_job(self.reader, batch)? {
+                "Correct it in the program that the list's job reads. The job's next run updates the list.".into()
+            } else {
+                "Correct it in the list, and upload the list again.".into()
+            }
         } else if source == OWN {
             "To correct it, queue the message again in outbox.db with the same key and class and the right number, and release that one with --replace.".into()
         } else {
             format!(
                 "To correct it, have the application queue the message again in the source {source} with the same key and the right number, and release that one with --replace. `onceward enqueue` corrects only messages in outbox.db."
             )
-        }
+        })
     }
 
     /// The findings of lookups, while the message needs attention.

@@ -63,6 +63,9 @@ pub(crate) struct Definition {
     pub(crate) deadlines_ms: BTreeSet<i64>,
     #[serde(default)]
     pub(crate) has_had_sending_day: bool,
+    /// Whether a job has made the last saved upload. Releases before 0.11.0 do not record it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_from_job: bool,
 }
 
 /// When reminders are due: `--before` and `--at`, as they were written.

@@ -110,7 +110,7 @@ impl Visit<'_> {
         let Story {
             message, details, ..
         } = version.story;
-        let (icon, state) = self.words.state(message.status, message.delivery());
+        let (icon, state) = self.version_state(message)?;
         let is_revealed = details.payload.is_some();
 
         Ok(context! {

@@ -130,6 +130,6 @@ impl Visit<'_> {
 
         let others = OtherVersions::of(&*self.operator.read()?, &record)?.all;
         let newest = others.iter().rev().take(VERSIONS_SHOWN);
-        Ok(newest.map(|(other, _)| self.version_link(other)).collect())
+        newest.map(|(other, _)| self.version_link(other)).collect()
     }
 }

@@ -15,7 +15,11 @@ use crate::operations::messages::story::Choice;
 use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::handled::is_result_handled;
+use crate::store::inbox::actions::resend::{Proof, eligibility, forbidding_bulk_resend};
+use crate::store::inbox::actions::skips::has_matched_cancellation;
 use crate::store::inbox::actions::versions::{self, OtherVersions, Standing};
+use crate::store::inbox::results::lost_fallback;
 
 /// Whether a message reuses a key. The key has no fingerprint if the original never reached this
 /// agent, so the reason counts too.
@@ -65,17 +69,19 @@ impl Visit<'_> {
                 "Another version was already chosen. If you send this one too, the customer can get both.",
                 "이미 다른 버전을 보내기로 했습니다. 이 메시지도 보내면 고객이 둘 다 받을 수 있습니다.",
             )
+        } else if let Some(lost) = self.lost_original(&others)? {
+            self.loss_warning(lost)?
         } else {
             self.conflict_warning(original.as_ref().map(|story| &story.message), &others)
         };
         let copies = others
             .iter()
             .filter(|(other, standing)| other.is_copy() && *standing != Standing::Failed)
-            .map(|(copy, _)| self.version_link(copy));
+            .map(|(copy, _)| self.version_link(copy))
+            .collect::<Result<Vec<_>, _>>()?;
 
         Ok(Some(context! {
-            warning, versions,
-            copies => Vec::from_iter(copies),
+            warning, versions, copies,
             can_replace => story.you_can.iter().any(Choice::replaces),
             cautions => self.cautions(message)?,
             newer_url => self.newer_correction_url(message)?,
@@ -136,14 +142,15 @@ impl Visit<'_> {
             let later = event_group::later_versions(&reader, &record)?;
             other = later.into_iter().rfind(Record::is_held_conflict);
         }
+        drop(reader);
 
-        Ok(other.map(|other| self.version_link(&other)))
+        other.map(|other| self.version_link(&other)).transpose()
     }
 
     /// A link to another version or a copy, with its state.
-    pub(super) fn version_link(&self, record: &Record) -> Value {
+    pub(super) fn version_link(&self, record: &Record) -> Result<Value, Refusal> {
         let other = Summary::from(record);
-        let (icon, state) = self.words.state(other.status, other.delivery());
+        let (icon, state) = self.version_state(&other)?;
         let what = if record.is_copy() {
             self.words.say("A copy", "재발송한 메시지")
         } else {
@@ -152,7 +159,19 @@ impl Visit<'_> {
         };
 
         let text = format!("{what}: {state} {}", other.recipient);
-        context! { icon, text, url => self.message_url(&other.message_id) }
+        Ok(context! { icon, text, url => self.message_url(&other.message_id) })
+    }
+
+    /// The icon and the name of a version's state.
+    pub(super) fn version_state(
+        &self,
+        version: &Summary,
+    ) -> Result<(&'static str, &'static str), Refusal> {
+        if lost_fallback::applies_to(&*self.operator.read()?, &version.message_id)? {
+            let state = self.words.say("Probably not delivered", "미도착 추정");
+            return Ok(("cross", state));
+        }
+        Ok(self.words.state(version.status, version.delivery()))
     }
 
     /// A sentence on the version that cancelling this correction leaves waiting, and its link.
@@ -227,6 +246,45 @@ impl Visit<'_> {
             Err(refusal) if refusal.kind == Kind::NotFound => Ok(None),
             story => story.map(Some),
         }
+    }
+
+    /// The original or its latest copy, if that was lost with its fallback, and the customer gets no
+    /// other version.
+    fn lost_original<'r>(
+        &self,
+        others: &'r [(Record, Standing)],
+    ) -> Result<Option<&'r Record>, Refusal> {
+        let reader = self.operator.read()?;
+        let mut lost = None;
+        for (other, standing) in others {
+            if lost_fallback::applies_to(&reader, other.message.message_id.as_str())? {
+                lost = Some(other);
+            } else if *standing != Standing::Failed && !other.is_held_conflict() {
+                return Ok(None);
+            }
+        }
+        Ok(lost)
+    }
+
+    fn loss_warning(&self, lost: &Record) -> Result<&'static str, Refusal> {
+        let reader = self.operator.read()?;
+        let id = lost.message.message_id.as_str();
+        let is_left_to_button = eligibility(&reader, lost, Proof::WithoutFallback)?.allows_copy()
+            && !has_matched_cancellation(&reader, id)?
+            && !is_result_handled(&reader, id, lost.status, lost.delivery())?
+            && forbidding_bulk_resend(&reader, lost, &self.operator.settings)?.is_none();
+
+        Ok(if is_left_to_button {
+            self.words.say(
+                "The original was probably not delivered, but the vendor has not confirmed that. If you drop this correction, “Send all again” on the home page can send the original.",
+                "원본은 도착하지 않은 것으로 보이지만, 업체가 확인해 주지는 않았습니다. 이 메시지를 보내지 않기로 하면, 홈 화면의 ‘모두 다시 보내기’로 원본이 발송될 수 있습니다.",
+            )
+        } else {
+            self.words.say(
+                "The original was probably not delivered, but the vendor has not confirmed that.",
+                "원본은 도착하지 않은 것으로 보이지만, 업체가 확인해 주지는 않았습니다.",
+            )
+        })
     }
 
     /// What sending this one too would mean, if a copy has gone or waits.

@@ -82,7 +82,8 @@ impl Visit<'_> {
         let kinds = resent.kinds.iter();
         let kinds = kinds.map(|(kind, count)| (self.words.kind_name(kind).to_owned(), *count));
         let skips = changed.skipped_messages.iter().map(|one| &one.message);
-        let other_skips = skips.filter(|id| !resent.out_of_date.contains(id));
+        let other_skips =
+            skips.filter(|id| !resent.out_of_date.contains(id) && !resent.unwanted.contains(id));
         let is_for_account = self.field("account").is_some();
         let back = match self.field("batch") {
             Some(batch) => format!("/batches?batch={}", url_encode(batch)),
@@ -116,6 +117,8 @@ impl Visit<'_> {
             skipped_ids => Vec::from_iter(other_skips.take(SKIPPED_SHOWN).cloned()),
             out_of_date => resent.out_of_date.len(),
             out_of_date_ids => Vec::from_iter(resent.out_of_date.iter().take(SKIPPED_SHOWN).cloned()),
+            unwanted => resent.unwanted.len(),
+            unwanted_ids => Vec::from_iter(resent.unwanted.iter().take(SKIPPED_SHOWN).cloned()),
             oldest => self.words.long_span(resent.oldest_ms),
             cancelled_originals => changed.cancelled_originals,
             batch => self.field("batch"),

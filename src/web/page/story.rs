@@ -11,12 +11,15 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::ReasonCode;
 use crate::model::reports::Delivery;
+use crate::operations::messages::list_origin::is_kept_by_job;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::queue::Summary;
+use crate::operations::messages::show::Story;
 use crate::operations::messages::successor::Successor;
 use crate::operations::{Action, Refusal, Show};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::resend::has_invalid_number;
+use crate::store::inbox::actions::skips::has_matched_cancellation;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::outbox::OWN;
 
@@ -75,6 +78,10 @@ impl Visit<'_> {
 
         let has_lost_fallback =
             lost_fallback::applies_to(&*self.operator.read()?, &one.message_id)?;
+        let can_resend = can("resend") || self.can_waive_fallback(&one.message_id)?;
+        let is_unwanted =
+            can_resend && has_matched_cancellation(&*self.operator.read()?, &one.message_id)?;
+
         let values = context! {
             id => one.message_id.as_str(),
             meant => self.query(&one.message_id, self.shown()),
@@ -97,7 +104,8 @@ impl Visit<'_> {
             can_cancel => can("cancel"),
             can_hold => can("hold"),
             can_reschedule => can("reschedule"),
-            can_resend => can("resend") || self.can_waive_fallback(&one.message_id)?,
+            can_resend, is_unwanted,
+            sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
             has_lost_fallback,
             successor => story.successor.as_ref().map(|one| self.describe_successor(one)),
             other_version => self.other_version(one)?,
@@ -190,7 +198,14 @@ impl Visit<'_> {
             return Ok(None);
         }
 
-        let advice = if one.batch().is_some() {
+        let advice = if let Some(batch) = one.batch()
+            && is_kept_by_job(&reader, batch)?
+        {
+            self.words.say(
+                "Correct the number in the program that the list comes from.",
+                "명단을 가져오는 예약 프로그램에서 번호를 고쳐 주세요.",
+            )
+        } else if one.batch().is_some() {
             self.words.say(
                 "Correct the number in the list, and upload the list again.",
                 "명단에서 번호를 고친 뒤 다시 올려 주세요.",
@@ -215,6 +230,17 @@ impl Visit<'_> {
         let advice = advice.to_owned() + &self.point_to(self.button_of_correction(one)?);
         Ok(Some(context! { advice, correction }))
     }
+}
+
+/// When the last request began, if an earlier unknown outcome was settled as never received.
+fn sent_again_ms(story: &Story) -> Option<i64> {
+    let asked_ms = story.message.asked_at_ms?;
+    let was_requeued = story.audit.iter().any(|entry| {
+        entry.before.as_deref() == Some(Status::Error.as_str())
+            && entry.after.as_deref() == Some(Status::Pending.as_str())
+            && entry.at_ms <= asked_ms
+    });
+    was_requeued.then_some(asked_ms)
 }
 
 /// Guesses the customer's text: the first `message` or `text` string in a payload.

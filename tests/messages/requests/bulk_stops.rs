@@ -87,11 +87,57 @@ fn a_table_that_stays_locked_is_named() {
     world.write("gate", "");
     lock(&application);
 
-    let said = world.exits(0, &["hold", "--all", "--kind", "K"]);
+    for (code, line) in [
+        (75, "hold --all --kind K"),
+        (75, "cancel --all --kind K"),
+        (0, "cancel --batch flu"),
+    ] {
+        let said = world.exits(code, &Vec::from_iter(line.split(' ')));
+        assert!(
+            said.contains("The table of shop could not be read"),
+            "{said}"
+        );
+    }
+    assert_eq!(world.count("CANCELLED"), 1);
+
+    application.execute_batch("ROLLBACK").unwrap();
+    wait("a repetition succeeds", || {
+        world.command(&["cancel", "--all", "--kind", "K"]).code == 0
+    });
+}
+
+#[test]
+fn an_outbox_that_cannot_be_searched_is_named() {
+    let world = World::new();
+    let path = world.path("shop.db");
+    let application = Connection::open(&path).unwrap();
+    application
+        .execute_batch("CREATE TABLE orders (id)")
+        .unwrap();
+    drop(application);
+    world.exits(0, &["source", "add", "shop", path.to_str().unwrap()]);
+    let _agent = world.start();
+    world.exits(0, &["cancel", "--all", "--kind", "K"]);
+
+    std::fs::rename(&path, world.path("away.db")).unwrap();
+    let said = world.exits(75, &["cancel", "--all", "--kind", "K"]);
     assert!(
-        said.contains("The table of shop could not be read"),
+        said.contains("shop") && said.contains("not stopped"),
         "{said}"
     );
+    world.exits(0, &["cancel", "--all", "--kind", "K", "--dry-run"]);
+    world.exits(0, &["cancel", "--all", "--state", "HELD"]);
+}
+
+#[test]
+fn a_readable_table_is_no_failure_while_the_agent_is_stopped() {
+    let (world, agent, application) = paused();
+    agent.stop();
+    lock(&application);
+    application.execute_batch("COMMIT").unwrap();
+
+    world.exits(0, &["cancel", "--all", "--kind", "K"]);
+    assert_eq!(world.count("CANCELLED"), 4);
 }
 
 #[test]

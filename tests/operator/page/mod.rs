@@ -19,6 +19,7 @@ mod proxy;
 mod reminders;
 mod seen;
 mod send_again;
+mod stopped;
 mod timely_advice;
 mod top_up;
 mod typed_breaks;

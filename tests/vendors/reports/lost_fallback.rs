@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::{SOLAPI, WEBHOOK, post, report, result, send, world};
+use super::{SMS, SOLAPI, WEBHOOK, post, report, result, send, world};
 use crate::http_destination::non_answers::on_terminal;
 use crate::support::{World, wait};
 
@@ -179,4 +179,85 @@ fn an_unclear_report_after_the_answer_stops_the_copy() {
     world.exits(0, &["resume"]);
     world.hurry("the copy is cancelled", || world.count("CANCELLED") == 1);
     assert_eq!(world.vendor.ledger().totals().arrived, 1);
+}
+
+#[test]
+fn the_loss_does_not_write_the_applications_row_again() {
+    let world = world(WEBHOOK);
+    let trigger = "CREATE TABLE told (dedup_key);
+        CREATE TRIGGER tell AFTER UPDATE OF status ON outbox WHEN new.status = 'SENT' AND new.reason IS NULL
+        BEGIN INSERT INTO told VALUES (new.dedup_key); END";
+    world.open("outbox").execute_batch(trigger).unwrap();
+    let _agent = world.start();
+
+    // The row of a key with `#` is written by another statement.
+    let ids = ["a", "b#1"].map(|key| send(&world, key, ALIMTALK));
+    wait("the outbox is told", || world.told(&ids[1]) == "SENT");
+    for id in &ids {
+        fail_on_kakao(&world, id, 9070);
+    }
+
+    let last = world.rows("inbox", "SELECT max(change) FROM inbox");
+    wait("the cursor has passed the losses", || {
+        world.rows("outbox", "SELECT value FROM outbox_meta WHERE key = 'told'") == last
+    });
+    assert_eq!(
+        world.rows("outbox", "SELECT * FROM told ORDER BY 1"),
+        "a\nb#1"
+    );
+
+    world.exits(0, &["erase", "--to", "01000000001", "--yes"]);
+    wait("the rows are wiped", || {
+        world.rows("outbox", "SELECT count(*) FROM outbox WHERE recipient = ''") == "2"
+    });
+}
+
+#[test]
+fn a_script_is_not_advised_to_name_it() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let ids = ["a", "handled", "copied"].map(|key| send(&world, key, ALIMTALK));
+    let text = send(&world, "text", SMS);
+    fail_on_kakao(&world, &ids[2], 7315);
+    report(&world, &ids[2], 4401);
+    world.exits(0, &["resend", "copied"]);
+    wait("the copy is sent", || world.count("SENT") == 5);
+
+    let copy = world.rows("inbox", "SELECT message_id FROM inbox WHERE role = 'COPY'");
+    for id in [&ids[0], &ids[1], &copy] {
+        fail_on_kakao(&world, id, 9070);
+    }
+    world.exits(0, &["handled", "handled"]);
+
+    let said = world.exits(0, &["resend", "--undelivered"]);
+    assert!(said.contains("the loss of 3 of those"), "{said}");
+    assert!(!said.contains("name it"), "{said}");
+    world.exits(1, &["resend", &ids[0]]);
+
+    // The advice stays for a message that its ID does send.
+    report(&world, &text, 4401);
+    world.exits(0, &["cancel", "--all", "--key", "text"]);
+    let said = world.exits(0, &["resend", "--undelivered"]);
+    assert!(said.contains("name its ID"), "{said}");
+}
+
+#[test]
+fn a_bulk_cancellation_makes_a_script_skip_it_even_after_a_day() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let id = send(&world, "a", ALIMTALK);
+    fail_on_kakao(&world, &id, 9070);
+    world.exits(0, &["cancel", "--all", "--kind", "K"]);
+
+    world.skip(Duration::from_secs(86_400));
+    world.hurry("a day has passed", || {
+        result(&world, &id) == "SENT UNDELIVERED"
+    });
+    let said = world.exits(0, &["resend", "--undelivered"]);
+    assert!(said.contains("matched a bulk cancellation"), "{said}");
+
+    on_terminal(&world, &["resend", "--undelivered"], "y");
+    assert_eq!(copies(&world), "");
+    on_terminal(&world, &["resend", "a"], "y");
+    assert_eq!(copies(&world), "a");
 }

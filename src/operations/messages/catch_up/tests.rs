@@ -1,9 +1,10 @@
 //! Actions right after a commit, with a relay that runs only while the action waits.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use rusqlite::Connection;
 
+use super::POLLS_MAX;
 use crate::base::clock::simulated;
 use crate::engine::relay::Relay;
 use crate::engine::tests::turn;
@@ -16,6 +17,7 @@ use crate::store::tests::{add_row, run};
 
 thread_local! {
     static RELAY: RefCell<Option<Relay>> = const { RefCell::new(None) };
+    static POLLS: Cell<u32> = const { Cell::new(0) };
 }
 
 /// Lets the relay run one round, the next time that anything waits.
@@ -94,6 +96,23 @@ fn a_row_of_a_followed_table_is_awaited() {
         let (source, application) = desk.server.follow_application();
         stops_new_rows(desk, &source, &application, "onceward_log");
     });
+}
+
+#[test]
+fn a_stuck_row_is_awaited_once_although_there_is_a_followed_table() {
+    for change in [named(Action::Cancel, "stuck"), every(Action::Cancel)] {
+        at_desk("", |desk| {
+            desk.server.follow_application();
+            add_row(&desk.server.outbox(), "stuck", "");
+
+            POLLS.set(0);
+            simulated::on_wait(|| POLLS.set(POLLS.get() + 1));
+            assert_eq!(desk.ask(change.clone()).changed, 0);
+
+            // One wait for the row, and one for the table, whose relay does not run either.
+            assert_eq!(POLLS.get(), 2 * POLLS_MAX);
+        });
+    }
 }
 
 #[test]

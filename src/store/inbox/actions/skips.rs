@@ -5,6 +5,7 @@
 //! | A newer version of its key is waiting | yes | yes | yes |
 //! | Its original was cancelled with a job's first run | yes | yes | yes |
 //! | Its job no longer prints it | | yes | |
+//! | A bulk cancellation has matched it after its request | yes | | |
 //! | The vendor has called its number invalid | yes | | |
 //! | Its destination has `bulk_resend = false` | yes | | |
 //! | It would have expired by now, had it waited | yes | | |
@@ -27,7 +28,7 @@ use crate::model::message::MessageId;
 use crate::model::reason;
 use crate::policy::{Policy, route};
 use crate::store::inbox::problems::causes::is_account_blamed;
-use crate::store::inbox::{Fact, Record};
+use crate::store::inbox::{By, Fact, Record, Turn};
 
 /// A bulk action that follows the rule.
 #[derive(Clone, Copy, PartialEq)]
@@ -44,6 +45,7 @@ pub(crate) enum Skip {
     NewerVersion(MessageId),
     FirstRunCancelled,
     NoLongerPrinted,
+    MatchedCancellation,
     InvalidNumber,
     /// The destination with this name has `bulk_resend = false`.
     NoBulkResend(String),
@@ -61,6 +63,9 @@ impl Bulk {
         settings: &Settings,
     ) -> Result<Option<Skip>> {
         let is_resend = matches!(self, Self::Resend | Self::ResendOnPage);
+        if is_resend && has_matched_cancellation(inbox, record.message.message_id.as_str())? {
+            return Ok(Some(Skip::MatchedCancellation));
+        }
         if is_resend && let Some(destination) = forbidding_bulk_resend(inbox, record, settings)? {
             return Ok(Some(Skip::NoBulkResend(destination)));
         }
@@ -145,6 +150,19 @@ pub(crate) fn is_offered_in_bulk(
         && is_advisable(inbox, record, Proof::WithoutFallback)?)
 }
 
+/// See [`Fact::MatchedCancellation`].
+pub(crate) fn has_matched_cancellation(inbox: &Connection, message_id: &str) -> Result<bool> {
+    Fact::MatchedCancellation.is_true_of(inbox, message_id)
+}
+
+impl Turn<'_> {
+    /// Makes bulk resends skip a message for which a bulk cancellation has come too late.
+    pub(crate) fn note_matched_cancellation(&self, record: &Record, by: &By) -> Result<()> {
+        let id = record.message.message_id.as_str();
+        self.establish(Fact::MatchedCancellation, id, &by.who)
+    }
+}
+
 /// The reason for which the message would expire, if it were still queued.
 fn expiry(inbox: &Connection, record: &Record, settings: &Settings) -> Result<Option<String>> {
     // An untrusted clock counts too, because a skip loses nothing.
@@ -177,6 +195,7 @@ impl fmt::Display for Skip {
             }
             Self::FirstRunCancelled => "its original was cancelled with its job's first run",
             Self::NoLongerPrinted => "its job now prints another version of this key",
+            Self::MatchedCancellation => "it has matched a bulk cancellation",
             Self::InvalidNumber => "the vendor says that its number is invalid",
             Self::Copy => "it is a copy that has failed too",
         })

@@ -15,6 +15,9 @@ crate::base::named::named_enum! {
     Fact {
         /// Somebody has cancelled it, in time or too late. The value is who.
         Cancelled = "CANCELLED",
+        /// A bulk cancellation has matched it after its request, so bulk resends skip it. The value
+        /// is who.
+        MatchedCancellation = "MATCHED_CANCELLATION",
         /// `resend` has made a copy.
         Copied = "COPIED",
         /// It is a copy that a filter has made. The value is when its first original was meant to go.

@@ -7,7 +7,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Fact, Meta, OWN, Turn, doubt, formats, set_meta};
+use crate::store::inbox::{Fact, Meta, OWN, Turn, doubt, formats, meta, set_meta};
 
 /// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that
 /// range.
@@ -61,6 +61,8 @@ pub(crate) struct Member {
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct RowFacts {
+    /// In time or too late.
+    pub(crate) is_cancelled: bool,
     pub(crate) is_cancelled_in_bulk: bool,
     pub(crate) was_removed_on_hold: bool,
     pub(crate) is_to_call: bool,
@@ -75,6 +77,7 @@ impl RowFacts {
             kinds.is_some_and(|kinds| kinds.split(',').any(|kind| kind == fact.as_str()))
         };
         Self {
+            is_cancelled: has(Fact::Cancelled),
             is_cancelled_in_bulk: has(Fact::CancelledInBulk),
             was_removed_on_hold: has(Fact::RemovedOnHold),
             is_to_call: has(Fact::ToCall),
@@ -113,6 +116,10 @@ pub(crate) struct MemberQuery<'a> {
 pub(crate) fn definitions(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
     let entries = Meta::Batch.all(inbox)?;
     Ok(entries.into_iter().map(|(_, json)| json).collect())
+}
+
+pub(crate) fn definition(inbox: &Connection, name: &str) -> rusqlite::Result<Option<String>> {
+    meta(inbox, Meta::Batch.of(name))
 }
 
 /// Visits the messages of a batch in all sources, including removed ones.

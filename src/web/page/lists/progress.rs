@@ -9,6 +9,7 @@ use onceward_wire::Answer;
 use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
 use crate::operations::messages::lift::OperatorHold;
+use crate::operations::messages::list_origin::is_kept_by_job;
 use crate::operations::{Action, Change, ChangeSelection, Filter, Kind, Refusal};
 use crate::store::inbox::results::lost_fallback;
 use crate::web::page::{Visit, redirect, url_encode};
@@ -149,6 +150,7 @@ impl Visit<'_> {
         };
         let probably_lost =
             lost_fallback::count(&*self.operator.read()?, &BatchName::pattern(batch)?)?;
+        let is_from_job = is_kept_by_job(&*self.operator.read()?, &progress.batch.name)?;
         let mut reasons = BTreeMap::<String, u32>::new();
         for (reason, count) in &progress.failures {
             *reasons.entry(self.words.reason(Some(reason))).or_default() += count;
@@ -174,6 +176,7 @@ impl Visit<'_> {
             stopped => self.words.all_stopped(&self.overview),
             failed => progress.failed,
             probably_lost,
+            is_from_job,
             can_resend => progress.failed + probably_lost > 0 && self.can_resend_some(&filter)?,
             can_release => progress.counts.held > 0 && self.can_continue(filter)?,
             partly => self.field("partly").is_some(),
