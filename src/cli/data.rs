@@ -27,6 +27,10 @@ pub struct BackupArgs {
     /// to the settings file
     #[arg(long, conflicts_with_all = ["folder", "keep", "is_final"])]
     offsite: bool,
+    /// Store nothing, but suspend sending if a snapshot shows that this machine was reverted; run
+    /// it before the agent starts
+    #[arg(long, requires = "offsite", conflicts_with_all = ["folder", "keep", "is_final"])]
+    compare: bool,
     /// Create a dated backup inside the directory, and keep only the newest N of them
     #[arg(long, value_name = "N", value_parser = backups_to_keep)]
     keep: Option<NonZeroUsize>,
@@ -61,6 +65,9 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     let zone = &settings.agent.timezone;
 
+    if args.compare {
+        return offsite::compare(&settings);
+    }
     let Some(folder) = &args.folder else {
         return offsite::backup(&settings);
     };

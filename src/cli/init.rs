@@ -139,7 +139,7 @@ fn is_used(state_dir: &Path) -> bool {
     !is_fresh().unwrap_or(false)
 }
 
-/// The samples must go first, because a restore beside used databases keeps every existing file.
+/// The samples go first, so that no off-site run stores them as the newest snapshot.
 fn warn_of_lost_settings(config: &Path, state_dir: &Path, samples: &[PathBuf]) {
     let samples = samples
         .iter()

@@ -8,11 +8,15 @@ use super::print::{errln, outln};
 use crate::config::Settings;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::offsite::fetch::Repository;
-use crate::recovery::offsite::store;
+use crate::recovery::offsite::{compare, store};
 use crate::service::loss;
 
 pub fn backup(settings: &Settings) -> Result<(), Refusal> {
     store::run(settings, &|line| outln!("{line}"))
+}
+
+pub(super) fn compare(settings: &Settings) -> Result<(), Refusal> {
+    compare::run(settings, &|line| outln!("{line}"))
 }
 
 /// Restores a branch or a snapshot, and returns the settings that are in place afterwards.

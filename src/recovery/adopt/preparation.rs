@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::operations::sources::unreadable;
 use crate::operations::{Operator, Refusal, Request};
-use crate::service::loss::Backups;
+use crate::service::loss::{Backups, revert};
 use crate::store::inbox;
 use crate::store::inbox::recovery::missing::{MissingPeriod, UNKNOWN_START};
 
@@ -41,7 +41,10 @@ impl Request for StepsBeforeAdopt {
         if period.from_ms.is_none() {
             lines.push(UNKNOWN_START.into());
         }
-        if inbox::restore_token(&reader)?.is_none() {
+        if let Some(ahead) = revert::suspending(&operator.settings) {
+            lines.push(revert::in_lines(&ahead, &operator.settings));
+            lines.push("Do not continue before you have done one of those.".into());
+        } else if inbox::restore_token(&reader)?.is_none() {
             let backups = Backups::of(&operator.settings);
             lines.push(format!(
                 "If a backup is newer than these databases, as after a revert, do not continue. Instead, {}. {}.",

@@ -8,9 +8,9 @@ use jiff::tz::TimeZone;
 use super::environment::Environment;
 use super::restic::{Cache, Locking, Restic};
 use super::snapshots::{Snapshot, Snapshots};
-use super::{ahead, state, store};
+use super::{ahead, samples, state, store};
 use crate::base::{clock, user};
-use crate::config::{Settings, SettingsError};
+use crate::config::{Preset, Settings, SettingsError};
 use crate::operations::maintenance::init;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::restore;
@@ -67,8 +67,15 @@ impl Repository {
         let mut may_have_samples = false;
         if let Some(state_dir) = &present {
             let usage = usage(state_dir)?;
-            may_have_samples = usage == Usage::Initialised;
-            if usage == Usage::HasHistory && !self.is_own(&snapshot.branch, state_dir)? {
+            let is_used = usage == Usage::HasHistory;
+            let is_own = is_used && self.is_own(&snapshot.branch, state_dir)?;
+
+            // After a purge, `init` writes its samples beside the branch's used databases.
+            let has_sample = |bytes: Vec<u8>| Preset::has_written(settings_file, &bytes);
+            let was_reinstalled = is_own && std::fs::read(settings_file).is_ok_and(has_sample);
+            may_have_samples = usage == Usage::Initialised || was_reinstalled;
+
+            if is_used && !is_own {
                 confirm(format!(
                     "This server has messages of its own, and the branch {} was backed up by another server. Restoring merges the two permanently, so continue only if this server replaces that one.",
                     snapshot.branch
@@ -145,6 +152,17 @@ impl Repository {
                 "This branch was started without the opt-outs and keys of {name}. Before `adopt`, also run `sudo onceward restore --offsite {name}`."
             ));
         }
+
+        let advice = samples::advice(
+            &self.restic,
+            &self.snapshots,
+            snapshot,
+            &setup,
+            settings_file,
+        );
+        if let Some(advice) = advice {
+            say(advice);
+        }
         Ok(settings)
     }
 
@@ -192,10 +210,7 @@ impl Repository {
         );
         let earlier = self
             .snapshots
-            .of(&failed.branch)
-            .iter()
-            .skip_while(|snapshot| snapshot.id != failed.id)
-            .skip(1)
+            .before(failed)
             .take(EARLIER_SHOWN)
             .map(|snapshot| format!("  {}  {}", snapshot.short_id(), time(snapshot)))
             .collect::<Vec<_>>();
@@ -247,7 +262,7 @@ fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
 }
 
 /// A snapshot's time in UTC, because the settings, which have the time zone, are not restored yet.
-fn time(snapshot: &Snapshot) -> String {
+pub(super) fn time(snapshot: &Snapshot) -> String {
     clock::local(snapshot.at_ms, &TimeZone::UTC)
         .strftime("%Y-%m-%d %H:%M UTC")
         .to_string()

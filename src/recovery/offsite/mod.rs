@@ -4,9 +4,10 @@
 //! Each run of `backup --offsite` (`store.rs`) uploads a snapshot if the state has changed. When
 //! they are due, it also reads the newest snapshot back, which is called a *proof*, and expires old
 //! ones. `restore --offsite` (`fetch.rs`) reads a snapshot back in the same way, and restores it.
+//! `backup --offsite --compare` (`compare.rs`) looks for a revert before the agent starts.
 //!
 //! The repository says which snapshots exist and what they contain. `offsite.json`
-//! (`src/service/offsite/`) records only what this server has done. Only these two commands write
+//! (`src/service/offsite/`) records only what this server has done. Only these commands write
 //! that file, and the agent reads it for its problems.
 //!
 //! A missing repository is not created if this server has used one at that place before, or if its
@@ -23,15 +24,18 @@
 //!   inbox's and the outbox's summary for new kinds of data.
 
 mod ahead;
+pub(crate) mod compare;
 mod drop_ins;
 mod environment;
 pub(crate) mod fetch;
 mod restic;
 mod restic_output;
+mod samples;
 mod setup;
 mod snapshots;
 mod state;
 pub(crate) mod store;
+mod watch;
 mod workspace;
 
 use std::path::Path;

@@ -3,18 +3,17 @@
 //! Locks of dead processes are removed. Another server's lock counts as dead after 30 minutes.
 //! Pruning removes all unused data, and fails while an expired snapshot is still listed.
 
-use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::RecvTimeoutError;
 use jiff::Timestamp;
 
 use super::environment::Environment;
-use super::restic_output::{self as output, cannot_start};
+use super::restic_output::{self as output, Reach, cannot_start};
 use super::snapshots::{Label, Snapshot, Snapshots, TAG};
+use super::watch;
 use super::workspace::Workspace;
 use crate::operations::{Kind, Refusal};
 
@@ -25,7 +24,15 @@ const VERSION_MIN: (u32, u32) = (0, 12);
 /// an hour.
 const CONTACT_TIMEOUT: Duration = Duration::from_secs(45);
 
+const LIST: [&str; 5] = ["snapshots", "--json", "--no-lock", "--tag", TAG];
+
 pub(super) struct Restic(pub(super) Environment);
+
+/// Why one attempt to list the snapshots has failed.
+pub(super) struct Failure {
+    pub(super) refusal: Refusal,
+    pub(super) reach: Reach,
+}
 
 /// Whether a read keeps other branches from pruning meanwhile. A restore must not wait for the lock
 /// of a dead server.
@@ -65,52 +72,74 @@ impl Restic {
     /// Checks that the repository responds. It reads the smallest file, so that the timeout can be
     /// short.
     fn make_contact(&self) -> Result<(), Refusal> {
-        let mut command = self.command(&["cat", "config", "--no-lock", "--no-cache"]);
-        let mut child = command
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .map_err(cannot_start)?;
-
-        let pipe = BufReader::new(child.stderr.take().expect("it is piped"));
-        let (sender, lines) = crossbeam_channel::unbounded();
-        std::thread::spawn(move || {
-            pipe.split(b'\n')
-                .map_while(Result::ok)
-                .try_for_each(|line| sender.send(line))
-        });
-
+        let arguments = ["cat", "config", "--no-lock", "--no-cache"];
         let deadline = Instant::now() + CONTACT_TIMEOUT;
-        let mut errors = String::new();
-        while !errors.contains(output::NO_BUCKET) {
-            match lines.recv_deadline(deadline) {
-                Ok(line) => errors += &format!("{}\n", String::from_utf8_lossy(&line)),
-                Err(RecvTimeoutError::Disconnected) if child.wait()?.success() => return Ok(()),
-                Err(_) => break,
-            }
-        }
+        let lacks_bucket = |errors: &str| errors.contains(output::NO_BUCKET);
 
-        child.kill()?;
-        // A shared SSH connection keeps the pipe open after restic has ended.
-        if child.wait()?.success() {
+        let ended = watch::run(self.command(&arguments), deadline, lacks_bucket)?;
+        if ended.has_succeeded {
             return Ok(());
         }
-        Err(output::refusal(
+        Err(self.cannot_open(&ended.errors))
+    }
+
+    fn cannot_open(&self, errors: &str) -> Refusal {
+        output::refusal(
             "restic cannot open the repository",
-            &self.0.redact(&errors),
+            &self.0.redact(errors),
             "it is not responding",
-        ))
+        )
     }
 
     /// Lists the snapshots, and writes nothing to the repository.
     pub(super) fn snapshots(&self, cache: Cache) -> Result<Snapshots, Refusal> {
-        let mut arguments = vec!["snapshots", "--json", "--no-lock", "--tag", TAG];
+        let mut arguments = Vec::from(LIST);
         if matches!(cache, Cache::Bypass) {
             arguments.push("--no-cache");
         }
 
         let (json, warnings) = self.run(&arguments, None)?;
-        Snapshots::parse(&json, output::unreadable(&warnings))
+        self.read_list(&json, &warnings)
+    }
+
+    /// One attempt to list the snapshots. It ends restic's own retries, whose delays soon grow
+    /// longer than the time that is left.
+    pub(super) fn snapshots_by(&self, deadline: Instant) -> Result<Snapshots, Failure> {
+        let ended = watch::run(self.command(&LIST), deadline, output::is_retrying);
+        let ended = ended.map_err(|refusal| Failure {
+            refusal,
+            reach: Reach::Refused,
+        })?;
+        let errors = output::without_json(&ended.errors);
+
+        let listed = if ended.has_succeeded {
+            self.read_list(&ended.output, &errors)
+        } else {
+            Err(self.cannot_open(&errors))
+        };
+        listed.map_err(|refusal| Failure {
+            reach: match refusal.kind {
+                Kind::BadData => Reach::Refused,
+                _ => output::reach(&errors),
+            },
+            refusal,
+        })
+    }
+
+    /// restic prints an empty or partial list, and exits with 0, if it cannot get the whole one.
+    fn read_list(&self, json: &str, warnings: &str) -> Result<Snapshots, Refusal> {
+        let unreadable = output::unreadable(warnings).map_err(|line| {
+            let what = "restic cannot list the snapshots";
+            let refusal = output::refusal(what, &self.0.redact(line), "");
+            Refusal::unavailable(refusal.text)
+        })?;
+        Snapshots::parse(json, unreadable)
+    }
+
+    /// Reads one file of a snapshot, without a lock.
+    pub(super) fn read_file(&self, snapshot: &Snapshot, path: &str) -> Result<String, Refusal> {
+        let (text, _) = self.run(&["dump", "--no-lock", &snapshot.id, path], None)?;
+        Ok(text)
     }
 
     /// Creates the repository. restic refuses if it exists.
@@ -266,6 +295,8 @@ impl Restic {
             .envs(&self.0.variables)
             .stdin(Stdio::null());
         command.env_remove("RESTIC_REPOSITORY_FILE");
+        // It would hide the other branches, and this one after a move.
+        command.env_remove("RESTIC_HOST");
         command.envs([
             ("RESTIC_REPOSITORY", self.0.repository.as_str()),
             ("TZ", "UTC"),

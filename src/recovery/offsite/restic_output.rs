@@ -3,8 +3,10 @@
 use std::io;
 
 use crate::operations::{Kind, Refusal};
+use crate::service::offsite::is_snapshot_id;
 
 const ERROR_CHARS_MAX: usize = 400;
+const RETRYING: &str = "retrying after";
 
 /// Part of restic's error for a missing bucket, which `restic init` creates.
 pub(super) const NO_BUCKET: &str = "bucket does not exist";
@@ -62,24 +64,81 @@ pub(super) fn refusal(what: &str, errors: &str, otherwise: &str) -> Refusal {
     Refusal::new(kind, text)
 }
 
-/// The id of each snapshot that a listing has skipped. One that another branch has expired
-/// meanwhile does not count.
-pub(super) fn unreadable(warnings: &str) -> Vec<String> {
-    let id = |line: &str| {
-        let id = line
-            .split(|letter: char| !letter.is_ascii_hexdigit())
-            .find(|word| word.len() >= 8);
-        id.unwrap_or("?").to_owned()
-    };
-    let is_skip =
-        |line: &&str| line.contains("could not load snapshot") || line.contains("Ignoring");
-    let exists = |line: &&str| !line.contains("does not exist") && !line.contains("no such file");
-    warnings
+/// How far a failed attempt has come, which decides whether another can succeed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Reach {
+    Unreachable,
+    /// The place has no repository.
+    Missing,
+    /// The login, the password or the setup is wrong.
+    Refused,
+}
+
+/// Network errors have too many forms to list, so an unknown error counts as one.
+pub(super) fn reach(errors: &str) -> Reach {
+    const REFUSED: &[&str] = &[
+        "401 unauthorized",
+        "403 forbidden",
+        "(401)",
+        "(403)",
+        "access denied",
+        "access key",
+        "config or key",
+        "executable file not found",
+        "host key verification failed",
+        "invalid backend",
+        "parsing repository location failed",
+        "permission denied",
+        "resolving password failed",
+        "signature",
+        "wrong password",
+    ];
+    const MISSING: &[&str] = &["does not exist", "no such file"];
+
+    // restic goes on without its cache.
+    let lines = errors.lines().filter(|line| !line.contains("open cache"));
+    let errors = String::from_iter(lines).to_lowercase();
+    let has_any = |words: &[&str]| words.iter().any(|words| errors.contains(words));
+
+    if has_any(REFUSED) {
+        Reach::Refused
+    } else if has_any(MISSING) {
+        Reach::Missing
+    } else {
+        Reach::Unreachable
+    }
+}
+
+/// Whether restic waits to repeat a request. One for a single snapshot does not count, because
+/// restic skips a damaged snapshot in the end.
+pub(super) fn is_retrying(errors: &str) -> bool {
+    errors
         .lines()
-        .filter(is_skip)
-        .filter(exists)
-        .map(id)
-        .collect()
+        .any(|line| line.contains(RETRYING) && !line.contains("<snapshot/"))
+}
+
+/// The id of each snapshot that a listing has skipped. One that another branch has expired
+/// meanwhile does not count. The error is a line that names no snapshot, so that any may be missing.
+pub(super) fn unreadable(warnings: &str) -> Result<Vec<String>, &str> {
+    let mut ids = Vec::new();
+    for line in warnings.lines() {
+        let skipped = ["Ignoring", "could not load snapshot"]
+            .into_iter()
+            .find_map(|words| line.split_once(words));
+        let Some((_, rest)) = skipped else {
+            continue;
+        };
+
+        let id = rest
+            .split([' ', '"', ':', ','])
+            .find(|word| !word.is_empty())
+            .filter(|word| is_snapshot_id(word))
+            .ok_or(line)?;
+        if !line.contains("does not exist") && !line.contains("no such file") {
+            ids.push(id.to_owned());
+        }
+    }
+    Ok(ids)
 }
 
 /// The first error, which is usually the cause, and the fatal one. Without either, the last one
@@ -89,8 +148,7 @@ fn summary(errors: &str) -> Option<String> {
         .lines()
         .map(str::trim)
         .filter(|line| !line.is_empty());
-    let (retried, others): (Vec<_>, Vec<_>) =
-        lines.partition(|line| line.contains("retrying after"));
+    let (retried, others): (Vec<_>, Vec<_>) = lines.partition(|line| line.contains(RETRYING));
 
     let first = others
         .first()
@@ -108,4 +166,44 @@ fn summary(errors: &str) -> Option<String> {
     let text = parts.join(". ");
     let printable = text.chars().filter(|letter| !letter.is_control());
     Some(printable.take(ERROR_CHARS_MAX).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_line_with_an_id_is_about_one_snapshot() {
+        for (line, expected) in [
+            ("could not load snapshot 1a2b3c4d: invalid data", Some(1)),
+            (r#"Ignoring "1a2b3c4d", could not load snapshot"#, Some(1)),
+            (r#"Ignoring "1a2b3c4d": it does not exist"#, Some(0)),
+            ("using a new cache", Some(0)),
+            ("could not load snapshots: request 1a2b3c4d failed", None),
+            ("could not load snapshots: no such file", None),
+        ] {
+            let found = unreadable(line).ok().map(|ids| ids.len());
+            assert_eq!(found, expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn only_an_answer_ends_the_attempts() {
+        for (errors, expected) in [
+            ("", Reach::Unreachable),
+            ("dial tcp: lookup nas: no such host", Reach::Unreachable),
+            (
+                "unable to open cache: permission denied",
+                Reach::Unreachable,
+            ),
+            ("Fatal: wrong password or no key found", Reach::Refused),
+            ("Stat: Access Denied.", Reach::Refused),
+            (
+                "stat /mnt/nas/config: no such file or directory",
+                Reach::Missing,
+            ),
+        ] {
+            assert_eq!(reach(errors), expected, "{errors}");
+        }
+    }
 }

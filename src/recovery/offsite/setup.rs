@@ -113,6 +113,16 @@ impl Setup {
         })
     }
 
+    /// The contents of the settings file.
+    pub(super) fn settings(&self) -> &[u8] {
+        &self.files[0].bytes
+    }
+
+    /// The path of the settings file within a snapshot.
+    pub(super) fn settings_path(&self) -> String {
+        format!("/{FOLDER}/{}", self.files[0].name)
+    }
+
     /// Everything that is stored, for a digest.
     pub(super) fn parts(&self) -> impl Iterator<Item = Vec<u8>> {
         self.files

@@ -148,6 +148,13 @@ impl Snapshots {
         self.branches.get(branch).map_or(&[], Vec::as_slice)
     }
 
+    /// The earlier snapshots of the same branch, newest first.
+    pub(super) fn before(&self, later: &Snapshot) -> impl Iterator<Item = &Snapshot> {
+        let branch = self.of(&later.branch);
+        let at = branch.iter().position(|snapshot| snapshot.id == later.id);
+        branch.iter().skip(at.map_or(branch.len(), |at| at + 1))
+    }
+
     pub(super) fn all(&self) -> impl Iterator<Item = &Snapshot> {
         self.branches.values().flatten()
     }

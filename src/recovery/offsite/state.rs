@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use ring::digest::{Context, SHA256};
+use rusqlite::Connection;
 
 use super::setup::Setup;
 use crate::operations::{Kind, Refusal};
@@ -31,11 +32,7 @@ pub(super) struct State {
 /// Why this state must not become a branch's newest snapshot, if so.
 pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusal> {
     let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
-    let agent = inbox::agent_id(&inbox)?;
-    // A copy is marked only when its agent starts, so the witness is checked too.
-    let is_witnessed = Witness::open_to_read(state_dir).is_ok_and(|witness| {
-        witness.confirms_running(&agent, || progress::last_turn(&inbox).unwrap_or(i64::MIN))
-    });
+    let is_witnessed = is_witnessed(&inbox, state_dir)?;
 
     if Retirement::exists(&inbox)? {
         return Ok(Some("this server is retired"));
@@ -54,6 +51,24 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
         return Ok(Some(FRESH));
     }
     Ok(None)
+}
+
+/// Whether an agent that starts now would send from this state.
+pub(super) fn may_send(state_dir: &Path) -> Result<bool, Refusal> {
+    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    Ok(!Retirement::exists(&inbox)?
+        && inbox::needs_adopt(&inbox)?.is_none()
+        && is_witnessed(&inbox, state_dir)?)
+}
+
+/// A copy is marked only when its agent starts. Until then, only the witness shows it.
+fn is_witnessed(inbox: &Connection, state_dir: &Path) -> Result<bool, Refusal> {
+    let agent = inbox::agent_id(inbox)?;
+    let turn = || progress::last_turn(inbox).unwrap_or(i64::MIN);
+    Ok(
+        Witness::open_to_read(state_dir)
+            .is_ok_and(|witness| witness.confirms_running(&agent, turn)),
+    )
 }
 
 /// A digest of the agent's id.

@@ -19,6 +19,7 @@ use super::setup::Setup;
 use super::snapshots::{Label, Snapshot, Snapshots};
 use super::state::{self, State};
 use super::workspace::Workspace;
+use crate::base::text::shell;
 use crate::base::{clock, kill, user};
 use crate::config::Settings;
 use crate::operations::maintenance::init::cannot;
@@ -26,7 +27,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::backup;
 use crate::recovery::original::Original;
-use crate::service::loss::{own_files, revert};
+use crate::service::loss::{self, own_files, revert};
 use crate::service::offsite::{
     NOT_RESTORED, Record, RunningTime, SAMPLE_PASSWORD, Step, TWO_SERVERS,
 };
@@ -253,6 +254,7 @@ impl Run<'_> {
 
         let namesakes = snapshots.namesakes(host);
         if snapshots.of(&branch).is_empty() && continues.is_none() {
+            self.warn_of_other_branches(snapshots, &namesakes);
             self.record.namesakes = namesakes;
         } else {
             self.record
@@ -264,6 +266,30 @@ impl Run<'_> {
             (self.say)(format!("{NOT_RESTORED}.\n{advice}."));
         }
         Ok(())
+    }
+
+    /// A replacement seldom has the lost server's host name. But branches can also share a
+    /// repository, so this is no problem.
+    fn warn_of_other_branches(&self, snapshots: &Snapshots, namesakes: &[String]) {
+        let names = snapshots.newest_of_each().map(|newest| &newest.branch);
+        let others = Vec::from_iter(names.filter(|name| !namesakes.contains(name)).cloned());
+        let (found, argument) = match &others[..] {
+            [] => return,
+            [only] => (format!("the branch {only}"), shell::quoted(only)),
+            _ => (
+                format!("the branches {}", others.join(", ")),
+                "BRANCH".into(),
+            ),
+        };
+
+        let restore = loss::command(
+            &self.settings.file,
+            &format!("restore --offsite {argument}"),
+        );
+        (self.say)(format!(
+            "Warning: this server begins a new branch, but the repository already has {found}.\n\
+             If this server replaces another, it lacks that server's opt-outs and keys. Stop the agent, and run `{restore}`."
+        ));
     }
 
     /// Opens the repository, and creates it only where this server has never had one. Otherwise a

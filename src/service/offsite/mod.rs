@@ -122,10 +122,13 @@ impl Record {
             Err(_) => None,
         };
 
-        Some(record.unwrap_or_else(|| Self {
+        let mut record = record.unwrap_or_else(|| Self {
             has_lost_location: true,
             ..Self::default()
-        }))
+        });
+        // Releases up to 0.10.0 recorded a failed listing as the snapshot `?`.
+        record.unreadable.retain(|id| is_snapshot_id(id));
+        Some(record)
     }
 
     pub(crate) fn write(&self, state_dir: &Path) -> io::Result<()> {
@@ -248,6 +251,11 @@ impl Record {
             .unwrap_or_else(|| distance_ms(self.began_ms));
         age_ms > overdue_ms
     }
+}
+
+/// Whether this is a snapshot's whole or short id. Only such a text may go into a file pattern.
+pub(crate) fn is_snapshot_id(text: &str) -> bool {
+    (8..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 fn home(state_dir: &Path) -> String {

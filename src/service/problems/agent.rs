@@ -13,7 +13,7 @@ use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_crash::Crash;
 use crate::service::last_start::Failure;
-use crate::service::loss::own_files;
+use crate::service::loss::{own_files, revert};
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, EventWebhookStatus};
 
@@ -41,7 +41,9 @@ impl Survey<'_> {
         }
 
         if let Some(why) = inbox::needs_adopt(self.inbox)? {
-            let advice = if FinalMark::read(self.inbox)?.is_some() {
+            let advice = if revert::suspending(self.settings).is_some() {
+                "Do not run `onceward adopt` yet. This machine was reverted, or a clone of it has run, and `onceward check` has the steps for each case"
+            } else if FinalMark::read(self.inbox)?.is_some() {
                 "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
             } else {
                 "First make sure that the old server stays off, and add the opt-outs since the backup. Then run `onceward adopt`, which on a terminal lists the steps under \"Before adopt\" in docs/administrators/backup.md, and asks"

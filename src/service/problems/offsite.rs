@@ -1,4 +1,4 @@
-//! Problems of the off-site copy. None of them stops sending.
+//! Problems of the off-site copy. None of them stops sending by itself.
 
 use super::Survey;
 use crate::base::text::format;
@@ -23,11 +23,12 @@ impl Survey<'_> {
         };
         if let Some(ahead) = &record.ahead {
             let explanation = revert::explain(ahead, self.settings).join(". ");
-            self.add(OffsiteFailing, Critical, "revert", revert::HEADLINE)
+            let korean = revert::korean(ahead, self.settings);
+            self.add(OffsiteFailing, Critical, revert::SUBJECT, revert::HEADLINE)
                 .because(explanation)
                 .advise("Find out at once which of the two has happened")
                 .run("onceward check")
-                .korean_steps = Some(revert::KOREAN.into());
+                .korean_steps = Some(format!("{}. {korean}", revert::KOREAN_HEADLINE));
             return Ok(());
         }
         if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {

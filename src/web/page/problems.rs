@@ -5,8 +5,11 @@ use serde::Serialize;
 use super::Visit;
 use super::account_failures::top_up::{TopUp, is_out_of_credit};
 use super::words::{Words, say};
+use crate::base::text::language::Language;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::Refusal;
+use crate::service::loss::revert;
+use crate::service::offsite::Record;
 use crate::store::inbox::problems::outages::Summary;
 use crate::wording::problems::{self, Explanation};
 use crate::wording::{messages, outages};
@@ -49,6 +52,16 @@ impl Visit<'_> {
             card.advice = explanation.advice;
         }
 
+        if is_about_a_revert(problem) {
+            self.explain_revert(&mut card);
+        }
+        if problem.kind == ProblemKind::NeedsAdopt
+            && all.problems.iter().any(is_about_a_revert)
+            && revert::suspending(&self.operator.settings).is_some()
+        {
+            return Ok(None);
+        }
+
         if is_about_the_clock(problem) {
             // The first of these problems says most.
             if all.problems.iter().find(|one| is_about_the_clock(one)) != Some(problem) {
@@ -71,6 +84,33 @@ impl Visit<'_> {
         self.explain_account_failures(problem, &mut card)?;
         Ok(Some(card))
     }
+
+    /// Names both causes and their remedies, because this card may be all that anybody reads.
+    fn explain_revert(&self, card: &mut Card) {
+        let settings = &self.operator.settings;
+        let record = Record::read(&settings.agent.state_dir);
+        let Some(ahead) = record.and_then(|record| record.ahead) else {
+            return;
+        };
+
+        let language = self.words.language();
+        let steps = match language {
+            Language::En => {
+                let explanation = revert::explain(&ahead, settings).join(". ");
+                format!("For the administrator: {explanation}.")
+            }
+            Language::Ko => revert::korean(&ahead, settings),
+        };
+
+        card.title = language
+            .say(revert::HEADLINE, revert::KOREAN_HEADLINE)
+            .into();
+        card.advice = format!("{} {steps}", problems::tell_administrator(language));
+    }
+}
+
+fn is_about_a_revert(problem: &Problem) -> bool {
+    problem.kind == ProblemKind::OffsiteFailing && problem.subject == revert::SUBJECT
 }
 
 fn is_about_the_clock(problem: &Problem) -> bool {

@@ -2,6 +2,7 @@
 //! and `routine.rs` follow the manual, and the other modules follow what the program says.
 
 mod advice;
+mod boot;
 mod history;
 mod lost_settings;
 mod procedures;

@@ -41,7 +41,7 @@ const RESUME: [&str; 2] = ["Before adopt", "After adopt"];
 const DAILY: Step = Section("Restore from a daily backup");
 const IN_PLACE: Step = Section("Restore on the same server");
 const MOVE: &str = "Move to a new server";
-const REVERTED: &str = "A reverted machine";
+const REVERTED: &str = "Revert a machine offline";
 const START: Step = Do(Shop::start_agent);
 
 macro_rules! drills {
@@ -96,6 +96,8 @@ drills! {
     #[ignore = "a slow drill"]
     a_copy_without_the_witness: new, delete_witness, [START, ResumeWithoutRecords] => WANTED;
 
+    #[ignore = "needs restic"]
+    a_revert_that_boots_online: with_offsite, revert_and_boot_online, [Section("A reverted machine"), ResumeWithoutRecords] => WANTED;
     #[ignore = "needs restic"]
     a_revert_from_the_off_site_copy: with_offsite, revert_with_application, [START, Section(REVERTED), ResumeWithoutRecords] => WANTED;
     #[ignore = "a slow drill"]
@@ -201,6 +203,13 @@ fn revert_and_boot_offline(shop: &mut Shop) {
     shop.vendor.refuse(true).unwrap();
     shop.start_agent();
     shop.reaches("last-sent", "PENDING");
+}
+
+/// The application is on another disk, so only the comparison keeps its orders from going again.
+fn revert_and_boot_online(shop: &mut Shop) {
+    shop.revert();
+    shop.exits(1, &["backup", "--offsite", "--compare"]);
+    shop.start_agent();
 }
 
 fn reconnect(shop: &mut Shop) {

@@ -9,17 +9,17 @@ use super::{has, lacks};
 use crate::support::World;
 use crate::support::restic::Repository;
 
-const PROBLEM: &str = "This machine was reverted, or a clone of it has run";
+pub const PROBLEM: &str = "This machine was reverted, or a clone of it has run";
 const ADVICE: [&str; 4] = [
     PROBLEM,
     "state-witness/witness",
     "onceward restore --offsite",
     "never restore its snapshot",
 ];
-const STORE: &str = "onceward backup --offsite";
+pub const STORE: &str = "onceward backup --offsite";
 
 /// Stands for hours of commits, however many a slow test makes meanwhile.
-fn add_turns(shop: &mut Shop, count: u32) {
+pub fn add_turns(shop: &mut Shop, count: u32) {
     shop.stop_agent();
     let inbox = shop.open("inbox");
     inbox

@@ -783,3 +783,124 @@ fn a_comment_is_read_and_the_manuals_password_gets_a_warning() {
             .contains("password is the one from the manual")
     );
 }
+
+/// restic's behaviour if an outage begins just after it has opened the repository.
+const CANNOT_LIST: &str = "[ $1 != snapshots ] || { echo 'could not load snapshots: server response unexpected: 500' >&2; echo '[]'; exit; }";
+
+#[test]
+#[ignore = "needs restic"]
+fn a_list_that_restic_could_not_get_is_no_empty_repository() {
+    let (lost, replacement, repository) = (World::new(), World::new(), Repository::new());
+    repository.give_to(&lost);
+    lost.insert("a");
+    stored(&lost);
+
+    repository.give_to(&replacement);
+    replacement.insert("b");
+    let said = fail_with_wrapper(&replacement, CANNOT_LIST);
+    assert!(said.contains("cannot list the snapshots"), "{said}");
+    assert_eq!(problems(&replacement), "FAILING copy");
+    assert_eq!(repository.branches(), [1]);
+
+    let mut restore = replacement.program(&["restore", "--offsite"]);
+    let path = format!("{}:/usr/bin:/bin", replacement.path("").display());
+    let done = restore.env("PATH", path).output().unwrap();
+    let said = String::from_utf8(done.stderr).unwrap();
+    assert!(said.contains("cannot list the snapshots"), "{said}");
+
+    stored(&replacement);
+    assert_eq!(problems(&replacement), "FAILING restore");
+}
+
+#[test]
+fn no_file_pattern_is_built_from_an_earlier_releases_question_mark() {
+    let world = World::new();
+    for (id, is_named) in [("?", false), ("1a2b3c4d", true)] {
+        let record = format!(r#"{{"unreadable": ["{id}"]}}"#);
+        world.write("state/offsite.json", &record);
+
+        let said = world.command(&["check"]).text();
+        assert_eq!(said.contains("snapshots/"), is_named, "{said}");
+    }
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn restic_host_filters_no_list() {
+    let (world, repository) = (World::new(), Repository::new());
+    repository.give_to(&world);
+    let variables = fs::read_to_string(world.path("restic.env")).unwrap();
+    write_secret(
+        &world,
+        "restic.env",
+        &format!("{variables}RESTIC_HOST=another\n"),
+    );
+    world.insert("a");
+    stored(&world);
+
+    // Only recent releases of restic read the variable.
+    let script = "echo \"the host is ${RESTIC_HOST-unset}\" >&2; exit 1";
+    assert!(fail_with_wrapper(&world, script).contains("the host is unset"));
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_first_run_warns_of_a_branch_with_another_name() {
+    let (lost, new, repository) = (World::new(), World::new(), Repository::new());
+    repository.give_to(&lost);
+    lost.insert("a");
+    assert!(!store(&lost).contains("already has"));
+    let folder = lost.path("copy").display().to_string();
+    repository.run(&["restore", "latest", "--target", &folder]);
+
+    // The same snapshot, as another host would have stored it.
+    let listed = repository.run(&["snapshots", "--json"]);
+    let listed: serde_json::Value = serde_json::from_str(&listed).unwrap();
+    let tags: Vec<String> = serde_json::from_value(listed[0]["tags"].clone()).unwrap();
+    let tags = tags.join(",");
+    repository.run(&["backup", "--host", "gangnam", "--tag", &tags, &folder]);
+    repository.run(&["forget", listed[0]["id"].as_str().unwrap()]);
+
+    repository.give_to(&new);
+    new.insert("b");
+    let said = store(&new);
+    assert!(said.contains("already has the branch gangnam"), "{said}");
+    assert!(said.contains("restore --offsite gangnam"), "{said}");
+
+    assert!(!store(&new).contains("already has"));
+    assert_eq!(problems(&new), "");
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_snapshot_of_the_samples_leads_to_the_real_settings() {
+    let (world, repository) = (World::new(), Repository::new());
+    repository.give_to(&world);
+    fs::create_dir(world.path("jobs")).unwrap();
+    world.write("jobs/shipped.sql", "SELECT 'first version'");
+    world.insert("a");
+    let real = stored(&world);
+    let settings = fs::read_to_string(world.path("onceward.toml")).unwrap();
+
+    // A purge and a reinstallation keep the databases.
+    fs::remove_file(world.path("onceward.toml")).unwrap();
+    world.exits(0, &["init"]);
+    world.write("jobs/shipped.sql", "SELECT 'written again'");
+    for key in ["b", "c"] {
+        world.insert(key);
+        stored(&world);
+    }
+
+    let said = world.exits(0, &["restore", "--offsite"]);
+    assert!(said.contains("only the sample settings"), "{said}");
+    assert!(said.contains(&format!("--offsite {real}")), "{said}");
+
+    let said = world.exits(0, &["restore", "--offsite", &real]);
+    assert!(!said.contains("only the sample settings"), "{said}");
+    world.exits(0, &["restore", "--offsite"]);
+
+    let read = |name: &str| fs::read_to_string(world.path(name)).unwrap();
+    assert_eq!(read("onceward.toml"), settings);
+    assert_eq!(read("jobs/shipped.sql"), "SELECT 'written again'");
+    assert_eq!(world.rows("outbox", "SELECT count(*) FROM outbox"), "3");
+}

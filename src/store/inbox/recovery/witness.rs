@@ -15,6 +15,9 @@ use crate::store::db;
 
 pub(super) const MISSING: &str =
     "the state directory is a copy, or its witness directory was deleted";
+/// The whole text of a revoked witness, and the reason for the suspension. It has no turn, so it
+/// counts as a missing witness, in earlier releases too.
+const REVOKED: &str = "an off-site snapshot was ahead of inbox.db when this machine booted";
 
 /// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of
 /// the state directory omits it.
@@ -84,6 +87,18 @@ impl Witness {
         })
     }
 
+    /// Makes the witness confirm no inbox, durably, because it may have been reverted with its
+    /// machine. Only the holder of the state's lock may call it.
+    pub(crate) fn revoke(state_dir: &Path) -> io::Result<()> {
+        Self::open(state_dir)?.rewrite(REVOKED)
+    }
+
+    /// Whether the witness was revoked, and no `adopt` has followed.
+    pub(crate) fn is_revoked(state_dir: &Path) -> bool {
+        let text = Self::open_to_read(state_dir).and_then(|witness| witness.text());
+        text.is_ok_and(|text| text == REVOKED)
+    }
+
     /// Whether an inbox with this agent and turn is the one that was written last on this machine.
     pub(crate) fn confirms(&self, agent: &str, turn: i64) -> bool {
         matches!(self.mismatch(agent, turn), Ok(None))
@@ -103,7 +118,10 @@ impl Witness {
 
     /// Rewrites and syncs the file for this agent and turn.
     pub fn begin(&self, agent: &str, turn: i64) -> io::Result<()> {
-        let text = format!("{turn:020}\n{agent}\n{}\n", machine());
+        self.rewrite(&format!("{turn:020}\n{agent}\n{}\n", machine()))
+    }
+
+    fn rewrite(&self, text: &str) -> io::Result<()> {
         self.file.set_len(0)?;
         self.file.write_all_at(text.as_bytes(), 0)?;
         self.file.sync_all()
@@ -119,8 +137,12 @@ impl Witness {
         Ok(Self::compare(&self.text()?, agent, turn))
     }
 
-    /// Extends a mismatch with the name of the missing volume, if that is why the witness is gone.
+    /// Says why the witness is gone, if it was revoked or its volume is missing.
     pub(super) fn explain(&self, mismatch: &str) -> String {
+        if self.text().is_ok_and(|text| text == REVOKED) {
+            return REVOKED.to_owned();
+        }
+
         match storage::loss_of(&self.folder) {
             Some(loss) if mismatch == MISSING => format!("{mismatch}. {loss}"),
             _ => mismatch.to_owned(),

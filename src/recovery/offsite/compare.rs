@@ -1,0 +1,191 @@
+//! `backup --offsite --compare`: suspends a reverted machine before its agent can repeat anything.
+//!
+//! `onceward-compare.service` runs it once in each boot, and the agent's unit waits for it. It only
+//! lists the snapshots, without a lock in the repository. It writes nothing to `inbox.db`, because
+//! the agent must be that file's first writer after a power cut.
+//!
+//! # Invariants
+//!
+//! - **Only a snapshot that is newly found ahead suspends the agent.** After any other result, the
+//!   state is unchanged.
+//! - **The suspension is durable before the finding is recorded.** A known finding suspends nothing,
+//!   so the other order could lose the suspension in a reboot.
+//! - **Only another thread touches the repository,** so a hanging mount cannot extend the limit.
+
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::Sender;
+
+use super::environment::Environment;
+use super::restic::{Failure, Restic};
+use super::restic_output::Reach;
+use super::snapshots::Snapshots;
+use super::{ahead, state, store};
+use crate::base::{kill, user};
+use crate::config::Settings;
+use crate::operations::maintenance::init::cannot;
+use crate::operations::{Kind, Refusal};
+use crate::service::loss::revert;
+use crate::service::offsite::Record;
+use crate::store::inbox::{self, Witness};
+use crate::store::lock::{Lock, LockError};
+
+const LIMIT: Duration = Duration::from_secs(30);
+/// restic is ended this long before the limit, so that it does not outlive the command.
+const MARGIN: Duration = Duration::from_millis(300);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+const LOCK_POLL: Duration = Duration::from_millis(50);
+
+struct Listing {
+    snapshots: Snapshots,
+    location: String,
+}
+
+/// Compares the inbox with this agent's snapshots. A snapshot that is ahead is an error.
+pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
+    let deadline = Instant::now() + LIMIT;
+    let state_dir = &settings.agent.state_dir;
+
+    if let Some(why) = user::as_owner_of(state_dir, || reason_to_skip(settings))? {
+        say(format!("Nothing was compared, because {why}."));
+        return Ok(());
+    }
+
+    let record = super::read_record(state_dir)?;
+    let listing = list(&settings.file, record, deadline).map_err(|refusal| {
+        Refusal::unavailable(format!(
+            "nothing was compared, so the agent starts as usual: {}",
+            refusal.text
+        ))
+    })?;
+
+    user::as_owner_of(state_dir, || {
+        suspend_if_behind(settings, &listing, deadline)
+    })?;
+
+    if listing.snapshots.unreadable.is_empty() {
+        say("No off-site snapshot is ahead of inbox.db.".into());
+    } else {
+        say("Some off-site snapshots cannot be read. No other is ahead of inbox.db.".into());
+    }
+    Ok(())
+}
+
+/// Call it as the owner of the state.
+fn reason_to_skip(settings: &Settings) -> Result<Option<&'static str>, Refusal> {
+    let state_dir = &settings.agent.state_dir;
+
+    if !inbox::path(state_dir).exists() {
+        return Ok(Some("there is no inbox.db"));
+    }
+    if UnixStream::connect(&settings.listen.socket).is_ok() {
+        return Ok(Some("the agent is running already"));
+    }
+    if !state::may_send(state_dir)? {
+        return Ok(Some(
+            "this server is retired, or is waiting for `onceward adopt`",
+        ));
+    }
+    if Record::read(state_dir).is_some_and(|record| record.ahead.is_some()) {
+        return Ok(Some(
+            "a snapshot is already known to be ahead. See `onceward status`",
+        ));
+    }
+    Ok(None)
+}
+
+/// Returns the first list, or the last failure by the deadline.
+fn list(settings_file: &Path, record: Record, deadline: Instant) -> Result<Listing, Refusal> {
+    let (sender, attempts) = crossbeam_channel::unbounded();
+    let settings_file = PathBuf::from(settings_file);
+    std::thread::spawn(move || keep_trying(&settings_file, &record, deadline - MARGIN, &sender));
+
+    let mut last = Refusal::unavailable("the repository is not responding");
+    while let Ok(attempt) = attempts.recv_deadline(deadline) {
+        match attempt {
+            Ok(listing) => return Ok(listing),
+            Err(refusal) => last = refusal,
+        }
+    }
+    Err(last)
+}
+
+/// Reports each attempt, until the repository has answered or the time is up.
+fn keep_trying(
+    settings_file: &Path,
+    record: &Record,
+    deadline: Instant,
+    attempts: &Sender<Result<Listing, Refusal>>,
+) {
+    let restic = match Environment::load(settings_file) {
+        Ok(environment) => Restic(environment),
+        Err(refusal) => return drop(attempts.send(Err(refusal))),
+    };
+    let location = store::location(&restic);
+    // A folder that had the repository is missing until its share is mounted.
+    let awaits_mount = restic.0.folder().is_some() && record.may_have_used(&location);
+
+    loop {
+        let Failure { refusal, reach } = match restic.snapshots_by(deadline) {
+            Ok(snapshots) => {
+                let listing = Listing {
+                    snapshots,
+                    location,
+                };
+                return drop(attempts.send(Ok(listing)));
+            }
+            Err(failure) => failure,
+        };
+        let _ = attempts.send(Err(refusal));
+
+        let may_come_up = match reach {
+            Reach::Unreachable => true,
+            Reach::Missing => awaits_mount,
+            Reach::Refused => false,
+        };
+        if !may_come_up || Instant::now() + 2 * RETRY_DELAY > deadline {
+            return;
+        }
+        std::thread::sleep(RETRY_DELAY);
+    }
+}
+
+/// Call it as the owner of the state.
+fn suspend_if_behind(
+    settings: &Settings,
+    listing: &Listing,
+    deadline: Instant,
+) -> Result<(), Refusal> {
+    let state_dir = &settings.agent.state_dir;
+    let Some(found) = ahead::find(&listing.snapshots, &listing.location, state_dir)? else {
+        return Ok(());
+    };
+
+    // An agent that has started meanwhile would go on writing the witness.
+    let _lock = lock_by(state_dir, deadline)?;
+    Witness::revoke(state_dir).map_err(|error| cannot(&inbox::witness_dir(state_dir), &error))?;
+    let _ = kill::point("compare-before-record");
+
+    let text = revert::in_lines(&found, settings);
+    let mut record = Record::read_or_begin(state_dir);
+    record.ahead = Some(found);
+    if let Err(error) = record.write(state_dir) {
+        log::error!("the finding cannot be recorded, so a later off-site run reports it: {error}");
+    }
+    Err(Refusal::new(Kind::Conflict, text))
+}
+
+/// Waits for a command that writes while the agent is stopped, such as a script's `enqueue`.
+fn lock_by(state_dir: &Path, deadline: Instant) -> Result<Lock, Refusal> {
+    loop {
+        match Lock::take(state_dir) {
+            Err(LockError::InUse { .. }) if Instant::now() < deadline => {
+                let _ = kill::point("compare-lock-is-held");
+                std::thread::sleep(LOCK_POLL);
+            }
+            taken => return Ok(taken?),
+        }
+    }
+}
