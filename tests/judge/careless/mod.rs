@@ -103,6 +103,10 @@ fn play(mut branch: Branch) {
         branch.dice.usize(..scenes.len() / 2),
         ("add a source", Branch::add_shop),
     );
+    if branch.repository.is_some() {
+        let at = branch.dice.usize(..scenes.len());
+        scenes.insert(at, ("revert", Branch::revert_and_boot_online));
+    }
     for (name, scene) in [("backup", Branch::back_up as fn(&mut Branch))]
         .into_iter()
         .chain(scenes)

@@ -3,6 +3,7 @@
 
 use super::books::{Fate, Version};
 use super::{Branch, followed};
+use crate::support::programs;
 
 #[derive(Clone)]
 pub struct Backup {
@@ -67,6 +68,45 @@ impl Branch {
 
     pub fn lose_disk(&mut self) {
         self.recover(Loss::Disk, None);
+    }
+
+    /// The agent's disk goes back to an image in which messages wait that have gone since.
+    pub fn revert_and_boot_online(&mut self) {
+        if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
+            return;
+        }
+        self.stop();
+        self.shell("mkdir image && cp -a state state-witness image");
+        self.boot(0);
+        self.insert_events();
+        self.send();
+        self.pause();
+        self.wait_for_outbox("outbox");
+        self.back_up();
+
+        self.stop();
+        self.shell("rm -r state state-witness && mv image/* . && rmdir image");
+        self.boot(1);
+        self.stop();
+
+        let newest = self.backups.last().expect("just made").clone();
+        self.books.lose_all_after(newest.scene);
+        self.put_back(&newest);
+        self.adopt();
+        self.finish_recovery();
+    }
+
+    /// Starts the agent after the comparison, which must exit with this code.
+    fn boot(&mut self, code: i32) {
+        self.world
+            .exits(code, &["backup", "--offsite", "--compare"]);
+        self.start();
+    }
+
+    fn shell(&self, script: &str) {
+        let mut shell = programs::command("sh");
+        shell.args(["-c", script]).current_dir(self.world.path(""));
+        assert!(shell.status().expect("it runs").success());
     }
 
     /// After some work on a list, restores one or two backups in any order. The first vendor may be
