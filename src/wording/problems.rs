@@ -447,6 +447,11 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Lists and automatic jobs are put on hold, because the data was restored",
             "데이터 복원 절차가 끝나지 않아 명단과 자동 작업의 새 메시지가 확인 대기로 등록되고 있습니다"
         )),
+        OffsiteFailing if problem.subject == "daily" => ask_admin(say!(
+            language,
+            "The daily backup has found damaged data",
+            "일일 백업에서 손상된 데이터가 발견되었습니다"
+        )),
         OffsiteFailing | OffsiteOverdue => ask_admin(say!(
             language,
             "The off-site backup needs attention",
