@@ -29,7 +29,7 @@ const INNER_ORDERS: &[(&str, &[&str])] = &[
     ),
 ];
 
-pub fn source_files(folder: &Path) -> Vec<PathBuf> {
+fn source_files(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path());

@@ -13,5 +13,4 @@ mod local_package;
 mod offline;
 mod releases;
 mod safe_branch;
-mod style;
 mod tutorial;
