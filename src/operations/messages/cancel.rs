@@ -17,13 +17,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
-use crate::store::inbox::actions::resend::{Proof, eligibility};
-use crate::store::inbox::actions::skips::has_matched_cancellation;
-use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Filter, Record, Selection, Turn};
-
-/// The states of a message that a vendor has, or may have.
-const REQUESTED: [Status; 4] = [Status::Sending, Status::Error, Status::Sent, Status::Failed];
 
 /// One `cancel` command, and the counts for its summary.
 pub(super) struct Canceller<'a> {
@@ -226,66 +220,6 @@ impl<'a> Canceller<'a> {
         Ok(())
     }
 
-    /// Makes bulk resends skip the matches that have failed, or that may still turn out to have
-    /// failed. Unlike after [`Self::prevent_resends`], their ids still send them.
-    pub(super) fn exclude_from_bulk_resends(
-        &self,
-        filter: &Selection,
-        done: &mut Changed,
-    ) -> Result<(), Refusal> {
-        // With a list of states, `trouble` would select no undelivered message.
-        let states = if filter.trouble {
-            Vec::new()
-        } else {
-            REQUESTED.to_vec()
-        };
-        // Without `as_of`, which would omit the messages that were sent during the cancellation.
-        let requested = filter.with(Filter {
-            states,
-            as_of: None,
-            ..filter.filter.clone()
-        });
-
-        let mut failed = 0;
-        for_each_match(self.operator, &requested, |records| {
-            let reader = self.operator.read()?;
-            let mut unmarked = Vec::new();
-            for record in records {
-                if !REQUESTED.contains(&record.status) || record.wiped || record.is_delivered() {
-                    continue;
-                }
-
-                failed += u32::from(can_be_resent(&reader, &record)?);
-                if !has_matched_cancellation(&reader, record.message.message_id.as_str())? {
-                    unmarked.push(record.id);
-                }
-            }
-            drop(reader);
-            if self.dry_run || unmarked.is_empty() {
-                return Ok(());
-            }
-
-            let by = self.by.clone();
-            self.operator.write(move |turn| {
-                for record in &inbox::records(turn, &unmarked)? {
-                    turn.note_matched_cancellation(record, &by)?;
-                }
-                Ok(())
-            })
-        })?;
-
-        if failed > 0 {
-            let failed = words::count(
-                failed,
-                "rejected or undelivered message",
-                "rejected or undelivered messages",
-            );
-            let verb = if self.dry_run { "would" } else { "will" };
-            done.text += &format!(" Bulk resends {verb} skip {failed}.");
-        }
-        Ok(())
-    }
-
     fn reason(&self) -> String {
         ReasonCode::Cancel.with(self.by.note.as_deref().unwrap_or(legacy::NO_NOTE))
     }
@@ -391,14 +325,6 @@ impl<'a> Canceller<'a> {
             );
         }
     }
-}
-
-/// Whether the message has failed, and a person could resend it.
-fn can_be_resent(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    let has_failed = record.status == Status::Failed
-        || record.is_undelivered()
-        || lost_fallback::applies_to(inbox, record.message.message_id.as_str())?;
-    Ok(has_failed && eligibility(inbox, record, Proof::WithoutFallback)?.allows_copy())
 }
 
 fn cancel(

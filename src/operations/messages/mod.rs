@@ -38,6 +38,7 @@ mod stop_batch;
 pub(crate) mod story;
 pub(crate) mod successor;
 pub(crate) mod summary;
+mod too_late;
 pub(crate) mod unused;
 pub(crate) mod vendor_check;
 pub(crate) mod vendor_list;

@@ -13,8 +13,8 @@
 //! A hold or a cancellation then waits for the followed tables, whose files can be locked for seconds,
 //! and repeats these steps. Meanwhile, the dispatcher claims none of those tables' matches.
 //!
-//! Last, a cancellation keeps bulk resends from sending the matches that it came too late for. That
-//! searches the history, so no waiting message must depend on it.
+//! A cancellation also marks the matches that it came too late for (`too_late.rs`). That searches the
+//! history, so it follows step 3. Those without a known failure can be many, and come last.
 
 use std::collections::HashSet;
 
@@ -31,6 +31,7 @@ use super::queue::nothing_selected;
 use super::replace;
 use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
+use super::too_late::{Marker, TooLate};
 use super::vendor_check::VendorCheck;
 use super::versions::{VersionRule, Versions};
 use crate::base::text::remark::Remark;
@@ -40,6 +41,7 @@ use crate::model::reason::{Holds, ReasonCode};
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, QueueSelection, Refusal, Request, Selection};
 use crate::policy::Policy;
+use crate::store::inbox::actions::skips::Failure;
 use crate::store::inbox::{self, By, Move, Record};
 
 /// How many matches are looked for in SQLite outboxes.
@@ -63,6 +65,8 @@ pub(super) struct Run<'a> {
     /// What [`Run::matching`] was asked for.
     selection: Option<Selection>,
     stuck: Stuck,
+    has_marked_failures: bool,
+    too_late: TooLate,
     pub(super) changed: Changed,
 }
 
@@ -95,6 +99,8 @@ impl<'a> Run<'a> {
             canceller,
             selection: None,
             stuck: Stuck::default(),
+            has_marked_failures: false,
+            too_late: TooLate::default(),
             changed: Changed::default(),
         }
     }
@@ -126,14 +132,31 @@ impl<'a> Run<'a> {
     pub(super) fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
         self.change_waiting(filter)?;
 
+        // A dry run precedes the command itself, so it must not read every open report.
+        let failure = if self.change.dry_run {
+            Failure::Known
+        } else {
+            Failure::Possible
+        };
+        self.too_late = self.mark_too_late(filter, failure)?;
+        self.changed.text += &self.too_late.in_words(self.change.dry_run);
+        Ok(())
+    }
+
+    fn mark_too_late(&self, filter: &Selection, failure: Failure) -> Result<TooLate, Refusal> {
         // A state or an age clears a backlog, after which an operator may well resend what has
         // failed. A list's cancellation has already prevented every resend.
         let clears_backlog = !filter.states.is_empty() || filter.meant_before_ms.is_some();
-        if self.change.action == Action::Cancel && !clears_backlog && !is_batch(filter) {
-            self.canceller
-                .exclude_from_bulk_resends(filter, &mut self.changed)?;
+        if self.change.action != Action::Cancel || clears_backlog || is_batch(filter) {
+            return Ok(TooLate::default());
         }
-        Ok(())
+
+        let marker = Marker {
+            operator: self.operator,
+            by: &self.by,
+            dry_run: self.change.dry_run,
+        };
+        marker.mark(filter, failure)
     }
 
     /// The passes over the matches that have not ended.
@@ -206,6 +229,11 @@ impl<'a> Run<'a> {
         }
 
         self.change_matches(filter, narrower.clone())?;
+
+        // A bulk resend during the waits that follow must skip these already.
+        if self.awaits_ingest() && !std::mem::replace(&mut self.has_marked_failures, true) {
+            self.mark_too_late(filter, Failure::Known)?;
+        }
 
         if self.awaits_ingest() && in_outboxes.len() <= AWAITED_MAX {
             let mut affected = narrower.clone();
@@ -460,6 +488,7 @@ impl<'a> Run<'a> {
                     Lift::Operators(hold) => {
                         format!("No matching message has {}.", hold.describe())
                     }
+                    _ if !self.too_late.is_empty() => "No waiting message matches.".into(),
                     _ => nothing_selected(filter, states),
                 };
                 self.changed.text.insert_str(0, &text);

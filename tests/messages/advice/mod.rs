@@ -84,3 +84,17 @@ fn assert_has(text: &str, parts: &[&str]) {
         assert!(text.contains(part), "{part:?} is missing from:\n{text}");
     }
 }
+
+#[test]
+#[ignore = "needs script"]
+fn a_cancellation_without_a_filter_asks_although_nothing_waits() {
+    let world = World::new();
+    world.faults(&["status=400"]);
+    let _agent = world.start();
+    world.ends(&world.insert("rejected"), "FAILED", 1);
+
+    let declined = on_terminal(&world, "onceward cancel --all", "n");
+    assert_eq!(declined.code, 1, "{}", declined.text());
+    let said = run(&world, 0, "onceward resend --all --dry-run");
+    assert!(said.contains("1 message would be"), "{said}");
+}

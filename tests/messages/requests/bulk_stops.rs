@@ -150,3 +150,32 @@ fn a_filter_that_takes_no_queued_message_does_not_concern_new_rows() {
     let said = world.exits(0, &["hold", "--all", "--state", "HELD"]);
     assert!(!said.contains("new rows are not stopped"), "{said}");
 }
+
+#[test]
+fn a_bulk_resend_during_the_wait_of_a_cancellation_skips_its_matches() {
+    let (world, _agent, _application) = paused();
+    world.faults(&["status=400"]);
+    world.exits(0, &["resume"]);
+    wait("it is rejected", || world.count("FAILED") == 1);
+    world.exits(0, &["pause"]);
+
+    let mut command = launch(&world, "cancel --all --kind K --yes");
+    wait("it waits", || world.path("gate.reached").exists());
+    let said = world.exits(0, &["resend", "--all", "--yes"]);
+    assert!(said.contains("has matched a bulk cancellation"), "{said}");
+
+    world.write("gate", "");
+    assert!(command.wait().unwrap().success());
+}
+
+#[test]
+fn a_cancellation_counts_the_matches_whose_reports_are_open() {
+    let world = World::new();
+    let _agent = world.start();
+    world.ends(&world.insert("gone"), "SENT", 1);
+
+    let said = world.exits(0, &["cancel", "--all", "--kind", "K"]);
+    assert!(said.contains("1 match has gone already"), "{said}");
+    let said = world.exits(0, &["cancel", "--all", "--kind", "L"]);
+    assert!(said.contains("No message matches kind L"), "{said}");
+}

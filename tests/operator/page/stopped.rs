@@ -68,8 +68,11 @@ fn a_bulk_cancellation_leaves_its_failed_matches_to_a_person() {
 
     for filter in ["--to 0400", "--to 0001 --trouble"] {
         let said = run(world, &format!("cancel --all {filter}"));
+        has(&said, "No waiting message matches.");
         has(&said, "Bulk resends will skip 1 rejected or undelivered");
     }
+    let audited = "SELECT count(*) FROM audit WHERE target = 'bulk resends'";
+    assert_eq!(world.rows("inbox", audited), "2");
 
     let prompt = browser.get(&format!("{RESEND}&lang=en"));
     for part in ["Send 1 message again?", "bulk cancellation: 1", &lost] {

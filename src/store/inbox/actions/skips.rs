@@ -28,7 +28,8 @@ use crate::model::message::MessageId;
 use crate::model::reason;
 use crate::policy::{Policy, route};
 use crate::store::inbox::problems::causes::is_account_blamed;
-use crate::store::inbox::{By, Fact, Record, Turn};
+use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::{By, Fact, Record, Turn, formats};
 
 /// A bulk action that follows the rule.
 #[derive(Clone, Copy, PartialEq)]
@@ -153,6 +154,34 @@ pub(crate) fn is_offered_in_bulk(
 /// See [`Fact::MatchedCancellation`].
 pub(crate) fn has_matched_cancellation(inbox: &Connection, message_id: &str) -> Result<bool> {
     Fact::MatchedCancellation.is_true_of(inbox, message_id)
+}
+
+/// Which of the messages that a vendor has, or may have, are meant.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Failure {
+    Known,
+    /// Also those whose outcome or report is still open.
+    Possible,
+}
+
+/// Those of these rows that have such a failure, and still have their text. Most of a history is
+/// delivered or wiped, so this is much cheaper than reading each record.
+pub(crate) fn with_failure(inbox: &Connection, ids: &[i64], failure: Failure) -> Result<Vec<i64>> {
+    let has_failure = match failure {
+        Failure::Known => format!(
+            "status = 'FAILED' OR delivery IS NOT NULL OR {}",
+            lost_fallback::without_result_sql(inbox)?
+        ),
+        Failure::Possible => "TRUE".into(),
+    };
+    let sql = format!(
+        "SELECT id FROM (SELECT value AS wanted FROM json_each(?1)) CROSS JOIN inbox ON id = wanted
+          WHERE status IN ('SENDING', 'ERROR', 'SENT', 'FAILED') AND fingerprint IS NULL AND delivery IS NOT 'DELIVERED' AND ({has_failure})"
+    );
+
+    let mut statement = formats::prepare(inbox, &sql)?;
+    let found = statement.query_map([serde_json::json!(ids).to_string()], |row| row.get(0))?;
+    found.collect()
 }
 
 impl Turn<'_> {
