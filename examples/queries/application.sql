@@ -15,8 +15,8 @@ SELECT JSON_OBJECT(
   'dedup_key', dedup_key,
   'kind', kind,
   'recipient', recipient,
-  -- This makes an object of the text, and removes the line breaks of indented JSON.
-  'payload', JSON_EXTRACT(payload, '$'),
+  -- This makes an object of the text, and removes the line breaks of indented JSON. No payload can spoil a cancellation.
+  'payload', JSON_EXTRACT(IF(action = 'cancel', NULL, payload), '$'),
   'not_before_ms', not_before_ms,
   'expires_at_ms', expires_at_ms)
 FROM onceward_message

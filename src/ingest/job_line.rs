@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::de::value::MapAccessDeserializer;
-use serde::de::{DeserializeSeed, Error, IntoDeserializer, MapAccess, Visitor};
+use serde::de::{DeserializeSeed, Error, IgnoredAny, IntoDeserializer, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
@@ -20,7 +20,7 @@ const CANCEL: &str = "cancel";
 /// A line that is no valid cancellation.
 pub(crate) enum Parsed {
     Message(Result<NewMessage, Invalid>),
-    /// An action that cannot be applied.
+    /// An action that cannot be read or applied.
     InvalidAction(Invalid),
 }
 
@@ -52,11 +52,13 @@ pub(crate) fn parse(line: &Line) -> Option<Parsed> {
         Err(error) => error,
     };
     let Some(fields) = Fields::of(text) else {
-        return as_without_action();
+        return broken_line(text).or_else(as_without_action);
     };
 
     let key = json::key_in(text);
     let error = match (fields.action(), fields.key()) {
+        // The line may be meant as a cancellation, so a known key must not hide the mistake.
+        (Action::None, _) if resembles_action(&message_error.field) => message_error,
         (Action::None, _) => {
             let error = message_error;
             return Some(Parsed::Message(Err(Invalid { key, error })));
@@ -68,6 +70,50 @@ pub(crate) fn parse(line: &Line) -> Option<Parsed> {
         ),
     };
     Some(Parsed::InvalidAction(Invalid { key, error }))
+}
+
+fn resembles_action(field: &str) -> bool {
+    strsim::damerau_levenshtein(&field.to_lowercase(), ACTION) <= 1
+}
+
+/// A line that has an `action`, and then a syntax error, as in a payload that MariaDB has accepted.
+fn broken_line(text: &str) -> Option<Parsed> {
+    let error = json::parse::<IgnoredAny>(text.as_bytes()).err()?;
+
+    let mut start = Start::default();
+    let _ = serde_json::Deserializer::from_str(text).deserialize_map(&mut start);
+
+    let key = start.key;
+    start
+        .has_action
+        .then_some(Parsed::InvalidAction(Invalid { key, error }))
+}
+
+/// What a line has before its syntax error.
+#[derive(Default)]
+struct Start {
+    has_action: bool,
+    key: Option<String>,
+}
+
+impl<'de> Visitor<'de> for &mut Start {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a JSON object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<(), A::Error> {
+        while let Some(name) = fields.next_key::<String>()? {
+            self.has_action |= name == ACTION;
+            if name == KEY {
+                self.key = fields.next_value()?;
+            } else {
+                fields.next_value::<IgnoredAny>()?;
+            }
+        }
+        Ok(())
+    }
 }
 
 #[derive(PartialEq)]

@@ -31,6 +31,7 @@ use crate::model::unused::UnusedInput;
 use crate::operations::messages::enqueue::Preview;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::file::FileBytes;
+use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::jobs::lines::{self, JobLine};
 use crate::store::inbox::jobs::{self, Job};
@@ -64,8 +65,8 @@ pub(crate) struct LinesReport {
     pub(crate) known: u32,
     pub(crate) conflicts: u32,
     pub(crate) invalid: u32,
-    #[serde(default)]
-    pub(crate) cancellations: CancellationsReport,
+    /// `None` from an agent before 0.11.0, which ignores them.
+    pub(crate) cancellations: Option<CancellationsReport>,
     /// The new messages are held, because the job is new.
     pub(crate) is_new_job: bool,
     /// The new messages are held, because a period is missing.
@@ -173,11 +174,28 @@ fn keys_of_lines(output: &[u8], numbers: &[u64]) -> BTreeMap<u64, String> {
 }
 
 fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesReport, Refusal> {
-    let operator = run.operator;
     let cancellations = Cancellations::in_output(output)?;
-    let mut cancelled = cancellations.apply(run)?;
+    let cancelled = cancellations.apply(run)?;
 
-    let review = Review::of(operator, output, &cancellations)?;
+    let count = cancelled.cancelled;
+    enqueue_messages(run, output, session, &cancellations, cancelled).map_err(|mut refusal| {
+        if count > 0 {
+            let messages = words::count(count, "message", "messages");
+            refusal.text += &format!(". The run has still cancelled {messages}");
+        }
+        refusal
+    })
+}
+
+fn enqueue_messages(
+    run: &mut Run<'_>,
+    output: &[u8],
+    session: &Session,
+    cancellations: &Cancellations,
+    mut cancelled: CancellationsReport,
+) -> Result<LinesReport, Refusal> {
+    let operator = run.operator;
+    let review = Review::of(operator, output, cancellations)?;
     cancelled.cancelled += review.cancelled.len() as u32;
 
     let has_other_zone = session.has_other_zone_than(&run.job);
@@ -196,12 +214,12 @@ fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesR
     let new_chunks = review.new.chunks(MESSAGES_PER_TURN);
     for messages in review.cancelled.chunks(MESSAGES_PER_TURN).chain(new_chunks) {
         run.job.last_new_ms = Some(clock::wall_ms());
-        insert(run, messages, &cancellations)?;
+        insert(run, messages, cancellations)?;
         let _ = kill::point("job-after-chunk");
         OwnOutbox::open(operator)?.run(|outbox| put::put_ingested(outbox, messages))?;
     }
     for messages in review.conflicts.chunks(MESSAGES_PER_TURN) {
-        insert(run, messages, &cancellations)?;
+        insert(run, messages, cancellations)?;
     }
     review.record_printed(run)?;
 
@@ -250,7 +268,7 @@ fn report(
         known: review.known,
         conflicts: review.conflicts.len() as u32,
         invalid: review.invalid,
-        cancellations,
+        cancellations: Some(cancellations),
         is_new_job,
         is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
         errors: shown_lines.take(SHOWN_MAX).map(error).collect(),

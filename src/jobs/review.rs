@@ -8,7 +8,7 @@
 //! | A known key, and is invalid or past its deadline | A duplicate. |
 //! | A key whose text was wiped or erased | A duplicate. |
 //! | A known key and other content | It is HELD, unless its route keeps the first text. |
-//! | A new key that the run cancels | It is stored as CANCELLED. |
+//! | A new key that the run cancels | It is stored as CANCELLED. If it is invalid, it counts as a duplicate, because nobody wants it. |
 //! | Other content for a key that the run cancels | It is unused input, whatever its route. |
 //! | An invalid action | It is unused input, even if its key is known. |
 
@@ -272,8 +272,10 @@ impl Reviewer<'_> {
                     }
                     self.new_key(line, accepted.message);
                 }
+                Err(_) if is_cancelled => self.review.known += 1,
                 Err(error) => self.invalid(line, key, error),
             },
+            (Err(_), None) if is_cancelled => self.review.known += 1,
             (Err(invalid), None) => self.invalid(line, key, invalid.error),
         }
         Ok(())

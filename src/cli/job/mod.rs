@@ -157,6 +157,8 @@ impl Job<'_> {
     pub(super) fn enqueue(&self, run: JobRun) -> Result<(), Refusal> {
         let context = Context::load(self.settings)?;
         let name = run.name.clone();
+        let output = run.output.as_ref().map(|bytes| bytes.0.clone());
+        let output = output.unwrap_or_default();
 
         let Succeeded {
             report, warnings, ..
@@ -178,6 +180,12 @@ impl Job<'_> {
 
         print_warnings(&warnings);
         self.explain_holds(&name, &report);
+
+        if report.cancellations.is_none() && cancellations::is_any_in(&output) {
+            return Err(Refusal::unavailable(
+                "the running agent is older than this command, and has ignored the cancellations. Restart the agent, and run the job again",
+            ));
+        }
         Ok(())
     }
 
@@ -319,7 +327,9 @@ fn print_lines(report: &LinesReport) {
         report.invalid as usize,
     );
     outln!("{}", summary);
-    print_cancellations(&report.cancellations);
+    if let Some(cancellations) = &report.cancellations {
+        print_cancellations(cancellations);
+    }
 }
 
 fn print_cancellations(report: &CancellationsReport) {

@@ -13,6 +13,14 @@ pub(crate) fn is_kept_by_job(inbox: &Connection, batch: &str) -> Result<bool> {
         return Ok(true);
     }
 
+    // Staff take a list over once its job is removed.
+    if !jobs::all(inbox)?
+        .iter()
+        .any(|job| job.command == jobs::SEND)
+    {
+        return Ok(false);
+    }
+
     let Some(json) = batches::definition(inbox, batch)? else {
         return Ok(false);
     };

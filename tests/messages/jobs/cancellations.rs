@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{HOUR, established, has, line, line_with, output, problems, run, status};
+use super::{HOUR, JOB, established, has, line, line_with, output, problems, run, status};
 use crate::support::{World, programs, side_by_side, wait};
 
 fn cancel(key: &str) -> Value {
@@ -213,8 +213,52 @@ fn a_cancellation_does_not_count_for_the_expiry_of_keys_and_outlasts_that_failur
     run(&world, 0, &[cancel("a"), reminder(&world, "b")]);
     has(&world, "a=SENT b=PENDING");
 
-    run(&world, 1, &[line("a"), cancel("b")]);
+    let said = run(&world, 1, &[line("a"), cancel("b")]);
+    assert!(said.contains("has still cancelled 1 message"), "{said}");
     has(&world, "a=SENT b=CANCELLED");
+}
+
+#[test]
+fn a_known_key_hides_no_misspelt_action_and_no_broken_line() {
+    let world = World::new();
+    let _agent = established(&world);
+
+    for (line, cause) in [
+        (r#"{"Action": "cancel", "dedup_key": "a"}"#, "Action"),
+        (r#"{"acton": "cancel", "dedup_key": "a"}"#, "acton"),
+        (
+            r#"{"action": "cancel", "action": null, "dedup_key": "a"}"#,
+            "appears twice",
+        ),
+        (
+            r#"{"action": null, "dedup_key": "a", "payload": {"text": "it\'s"}}"#,
+            "invalid escape",
+        ),
+    ] {
+        let file = output(&world, &[]);
+        world.write("output", line);
+        let said = world.exits(0, &[&JOB[..], &["cat", &file]].concat());
+
+        assert!(
+            said.contains("1 rejected") && said.contains(cause),
+            "{said}"
+        );
+        assert!(world.exits(0, &["queue", "--trouble"]).contains(" a "));
+        run(&world, 0, &[]);
+    }
+}
+
+#[test]
+fn an_invalid_message_that_is_cancelled_needs_no_attention() {
+    let world = World::new();
+    let _agent = established(&world);
+
+    let late = line_with("b", "expires_at_ms", world.now_ms() - 1_000);
+    let malformed = line_with("c", "recipient", ());
+    let said = run(&world, 0, &[late, malformed, cancel("b"), cancel("c")]);
+
+    assert!(said.contains("0 rejected"), "{said}");
+    assert_eq!(problems(&world), "");
 }
 
 #[test]

@@ -239,5 +239,14 @@ fn nobody_is_told_to_upload_a_jobs_list() {
 
         let list = browser.get("/batches?batch=visits&lang=en");
         assert_eq!(list.contains("Upload again"), !is_job);
+
+        if is_job {
+            let job = world.rows("inbox", "SELECT name FROM job");
+            world.exits(0, &["source", "remove", "--job", &job]);
+            has(
+                &browser.get("/batches?batch=visits&lang=en"),
+                "Upload again",
+            );
+        }
     }
 }
