@@ -7,6 +7,7 @@ use super::print::{errln, outln};
 use super::reach::Context;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdopt};
+use crate::service::loss::revert;
 
 #[derive(clap::Args)]
 pub struct AdoptArgs {
@@ -47,9 +48,11 @@ pub fn run(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
     }
 }
 
-/// Lists the steps that must come first, and asks whether to continue. A script is never asked.
+/// Lists the steps that must come first, and asks whether to continue. A script needs `--yes` only
+/// while a snapshot that is ahead has suspended sending, because that snapshot may have opt-outs.
 fn confirm_earlier_steps(context: &Context, yes: bool) -> Result<(), Refusal> {
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+    let is_script = !io::stdin().is_terminal() || !io::stderr().is_terminal();
+    if is_script && revert::suspending(&context.settings).is_none() {
         return Ok(());
     }
 

@@ -168,7 +168,9 @@ fn a_new_uid_fails_check_until_its_commands_have_run_and_the_stranger_gets_no_se
            start; onceward check; stop
 
            chown 54321 /var/lib/onceward-witness
+           chown 999 /etc/onceward/bizppurio.password
            if onceward check > said; then exit 1; fi
+           if grep 'chown onceward .*password' said; then exit 1; fi
            grep 'onceward-witness belongs to stranger' said"#),
     );
 }

@@ -86,13 +86,14 @@ impl ServiceUser {
             path.display(),
             self.name,
             self.uid,
-            self.commands(settings, found.gid()).join(" && ")
+            self.commands(settings, found.uid(), found.gid())
+                .join(" && ")
         ))
     }
 
-    /// Only files of the former group change their group, because others may have been shared on
-    /// purpose.
-    fn commands(&self, settings: &Settings, former_gid: u32) -> Vec<String> {
+    /// Only files of the former group change their group, and a secret that a third user owns keeps
+    /// its owner. Those may have been shared on purpose.
+    fn commands(&self, settings: &Settings, former_uid: u32, former_gid: u32) -> Vec<String> {
         let state_dir = &settings.agent.state_dir;
         let name = shell::quoted(&self.name);
 
@@ -111,7 +112,9 @@ impl ServiceUser {
         let mut secrets = BTreeSet::new();
         for reference in settings.references() {
             if let Reference::SecretFile(path) = reference
-                && path.metadata().is_ok_and(|file| file.uid() != self.uid)
+                && path
+                    .metadata()
+                    .is_ok_and(|file| [former_uid, 0].contains(&file.uid()))
             {
                 secrets.insert(shell::quoted(&path.to_string_lossy()));
             }

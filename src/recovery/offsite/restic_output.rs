@@ -6,6 +6,7 @@ use crate::operations::{Kind, Refusal};
 use crate::service::offsite::is_snapshot_id;
 
 const ERROR_CHARS_MAX: usize = 400;
+const NOT_LOADED: &str = "could not load snapshot";
 const RETRYING: &str = "retrying after";
 
 /// Part of restic's error for a missing bucket, which `restic init` creates.
@@ -74,7 +75,8 @@ pub(super) enum Reach {
     Refused,
 }
 
-/// Network errors have too many forms to list, so an unknown error counts as one.
+/// Network errors have too many forms to list, so an unknown error counts as one. That includes a
+/// failure of the password's command, which may need the network.
 pub(super) fn reach(errors: &str) -> Reach {
     const REFUSED: &[&str] = &[
         "401 unauthorized",
@@ -89,7 +91,6 @@ pub(super) fn reach(errors: &str) -> Reach {
         "invalid backend",
         "parsing repository location failed",
         "permission denied",
-        "resolving password failed",
         "signature",
         "wrong password",
     ];
@@ -122,7 +123,7 @@ pub(super) fn is_retrying(errors: &str) -> bool {
 pub(super) fn unreadable(warnings: &str) -> Result<Vec<String>, &str> {
     let mut ids = Vec::new();
     for line in warnings.lines() {
-        let skipped = ["Ignoring", "could not load snapshot"]
+        let skipped = ["Ignoring", NOT_LOADED]
             .into_iter()
             .find_map(|words| line.split_once(words));
         let Some((_, rest)) = skipped else {
@@ -132,10 +133,14 @@ pub(super) fn unreadable(warnings: &str) -> Result<Vec<String>, &str> {
         let id = rest
             .split([' ', '"', ':', ','])
             .find(|word| !word.is_empty())
-            .filter(|word| is_snapshot_id(word))
-            .ok_or(line)?;
-        if !line.contains("does not exist") && !line.contains("no such file") {
-            ids.push(id.to_owned());
+            .filter(|word| is_snapshot_id(word));
+        let has_expired = line.contains("does not exist") || line.contains("no such file");
+
+        match id {
+            Some(id) if !has_expired => ids.push(id.to_owned()),
+            None if line.contains(NOT_LOADED) => return Err(line),
+            // A password's command or SSH can print anything.
+            _ => {}
         }
     }
     Ok(ids)
@@ -178,7 +183,7 @@ mod tests {
             ("could not load snapshot 1a2b3c4d: invalid data", Some(1)),
             (r#"Ignoring "1a2b3c4d", could not load snapshot"#, Some(1)),
             (r#"Ignoring "1a2b3c4d": it does not exist"#, Some(0)),
-            ("using a new cache", Some(0)),
+            ("Ignoring ffi-1.15.5 because it is not built", Some(0)),
             ("could not load snapshots: request 1a2b3c4d failed", None),
             ("could not load snapshots: no such file", None),
         ] {
@@ -191,6 +196,10 @@ mod tests {
     fn only_an_answer_ends_the_attempts() {
         for (errors, expected) in [
             ("", Reach::Unreachable),
+            (
+                "Resolving password failed: exit status 1",
+                Reach::Unreachable,
+            ),
             ("dial tcp: lookup nas: no such host", Reach::Unreachable),
             (
                 "unable to open cache: permission denied",

@@ -26,7 +26,7 @@ impl Survey<'_> {
             let korean = revert::korean(ahead, self.settings);
             self.add(OffsiteFailing, Critical, revert::SUBJECT, revert::HEADLINE)
                 .because(explanation)
-                .advise("Find out at once which of the two has happened")
+                .advise("Ask at once whether your hosting company has restored an image, or a colleague has started a copy of this machine")
                 .run("onceward check")
                 .korean_steps = Some(format!("{}. {korean}", revert::KOREAN_HEADLINE));
             return Ok(());

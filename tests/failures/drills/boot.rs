@@ -120,6 +120,7 @@ fn a_reverted_machine_repeats_nothing_and_says_how_to_go_on() {
         shop.exits(1, &["check"]),
         shop.exits(1, &["backup", "--offsite"]),
         decline_to_adopt(&shop),
+        shop.exits(64, &["adopt"]),
         home_page(&shop, "en"),
     ] {
         has(&report, &WAYS_OUT);

@@ -12,7 +12,11 @@ use crate::spreadsheet::table::{Cell, Row};
 
 /// The columns that say when the vendor got or sent a message.
 #[derive(Default)]
-pub(super) struct SendTimes(Vec<u32>);
+pub(super) struct SendTimes {
+    columns: Vec<u32>,
+    /// Their headings do not name the event.
+    is_bare: bool,
+}
 
 /// What a heading says about the time in its column.
 #[derive(Clone, Copy, PartialEq)]
@@ -61,16 +65,26 @@ impl SendTimes {
         };
 
         let named = columns(Heading::Send);
-        if named.is_empty() && columns(Heading::Other).is_empty() {
-            Self(columns(Heading::Bare))
-        } else {
-            Self(named)
+        let is_bare = named.is_empty() && columns(Heading::Other).is_empty();
+        Self {
+            columns: if is_bare {
+                columns(Heading::Bare)
+            } else {
+                named
+            },
+            is_bare,
         }
     }
 
     /// The readable send times of a row. A date and a time of day may be in adjacent cells.
     pub(super) fn read_ms(&self, row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
-        let is_send_time = |cell: &Cell<'_>| self.0.contains(&cell.column);
+        let is_send_time = |cell: &Cell<'_>| self.columns.contains(&cell.column);
+
+        // That time may be the send time, under a heading that does not look like a time's.
+        let is_other_time = |cell: &Cell<'_>| !is_send_time(cell) && looks_like_time(cell.text);
+        if self.is_bare && row.cells.iter().any(is_other_time) {
+            return Vec::new();
+        }
 
         let mut texts = Vec::new();
         for cell in row.cells.iter().filter(|cell| is_send_time(cell)) {
@@ -92,6 +106,13 @@ impl SendTimes {
             .map(|time| time.as_millisecond())
             .collect()
     }
+}
+
+/// It also takes the formats that cannot be read, such as a spreadsheet's serial number.
+fn looks_like_time(text: &str) -> bool {
+    const CHARS_MAX: usize = 32;
+    text.chars().count() <= CHARS_MAX
+        && is_match!(r"\d:\d\d|\d시|^20\d{6}T?\d{4,6}$|^\d{5}\.\d+$", text)
 }
 
 /// Exports write a date alone as its midnight.
