@@ -53,7 +53,7 @@ struct Change {
 }
 
 /// Whether a program's output cancels any key.
-pub(crate) fn is_any_in(output: &[u8]) -> bool {
+pub(crate) fn cancels_any_key(output: &[u8]) -> bool {
     Cancellations::in_output(output).is_ok_and(|found| !found.keys.is_empty())
 }
 

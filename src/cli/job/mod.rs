@@ -33,8 +33,8 @@ use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
 use crate::jobs::{
-    CancellationsReport, EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob,
-    Session, Succeeded,
+    self, CancellationsReport, EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob,
+    SendJob, Session, Succeeded,
 };
 use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
@@ -181,7 +181,7 @@ impl Job<'_> {
         print_warnings(&warnings);
         self.explain_holds(&name, &report);
 
-        if report.cancellations.is_none() && cancellations::is_any_in(&output) {
+        if report.cancellations.is_none() && jobs::cancels_any_key(&output) {
             return Err(Refusal::unavailable(
                 "the running agent is older than this command, and has ignored the cancellations. Restart the agent, and run the job again",
             ));
