@@ -38,7 +38,7 @@ pub(super) const REFUSALS: Refusals = Refusals(&[
     ("21212 21606 21659", Setup, InvalidSender, "the sender cannot text this number; check from"),
     ("21408", Setup, VendorRefused, "sending to this country is disabled; see the geo permissions in Twilio's console"),
     ("21211 21265 21266 21612 21614 21635", Message, InvalidRecipient, "the number is invalid or cannot receive texts"),
-    ("21608", Message, VendorRejected, "a trial account, or one without an approved compliance profile, can text only verified numbers"),
+    ("21608", Message, VendorRejected, "a trial account can text only verified numbers, and so can one without an approved compliance profile"),
     ("21617", Message, TooLong, "the text is too long"),
     (OPTED_OUT, Message, RecipientBlocked, "the recipient has replied STOP"),
 ]);

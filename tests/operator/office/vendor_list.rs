@@ -236,6 +236,24 @@ fn only_a_readable_send_time_rules_a_row_out() {
 }
 
 #[test]
+fn neither_a_column_of_names_nor_a_mask_hides_a_number() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+
+    for (headings, cells, rows) in [
+        ("수신자,휴대전화", "이영희,010-5555-0000", "2"),
+        ("Recipient,Number", "Kim,+82 10 5555 0000", "2"),
+        ("수신번호,회신", "010-5555-0001,010-5555-0000", ""),
+        ("수신번호,접수", "010-****-0000,20200101090000", "2"),
+        ("수신번호,접수", "010-5555-00**,20200101090000", "2"),
+        ("수신번호,접수", "010-****-0001,20200101090000", ""),
+    ] {
+        let list = format!("{headings},결과\n{cells},성공");
+        assert_eq!(rows_named(&world, &list), rows, "{list}");
+    }
+}
+
+#[test]
 fn every_row_that_could_be_the_message_is_named_or_counted() {
     let world = World::new();
     unknown(&world, "a", "01055550000");

@@ -12,6 +12,7 @@ use rusqlite::Connection;
 use super::SettleFromList;
 use super::columns::{Columns, Role, Verdict, is_count, is_mangled, is_no_fallback};
 use super::explained::{Taken, is_within, was_due};
+use super::masked::Masked;
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::recipient;
@@ -94,6 +95,7 @@ pub(super) struct Matcher<'a> {
     messages: &'a [Unsettled],
     by_id: HashMap<&'a str, usize>,
     by_recipient: HashMap<String, Vec<usize>>,
+    masked: Masked,
     timed_rows: Vec<TimedRow>,
     taken: Taken,
     /// By index into `messages`.
@@ -128,6 +130,7 @@ impl<'a> Matcher<'a> {
             messages,
             by_id,
             by_recipient,
+            masked: Masked::default(),
             timed_rows: Vec::new(),
             taken: Taken::default(),
             found: BTreeMap::new(),
@@ -311,21 +314,24 @@ impl<'a> Matcher<'a> {
 
     /// The messages with the row's number, unless the row is known to be another message.
     fn resembling(
-        &self,
+        &mut self,
         row: &Row<'_>,
         columns: &Columns,
         ids: &[&str],
     ) -> rusqlite::Result<Vec<usize>> {
-        let cells = if columns.has(Role::Recipient) {
-            columns.cells(row, Role::Recipient)
-        } else {
-            row.cells
-                .iter()
-                .map(|cell| cell.text)
-                .filter(|text| (9..20).contains(&text.len()))
-                .collect()
-        };
-        let candidates = self.addressed(&cells);
+        // A heading such as "Recipient" can also be that of the customers' names.
+        let mut cells = columns.cells(row, Role::Recipient);
+        if !cells.iter().any(|text| may_be_an_address(text)) {
+            let all = row.cells.iter().map(|cell| cell.text);
+            cells.extend(all.filter(|text| (9..20).contains(&text.len())));
+        }
+
+        let mut candidates = self.addressed(&cells);
+        for text in &cells {
+            candidates.extend(self.masked.matching(text, self.messages));
+        }
+        candidates.sort_unstable();
+        candidates.dedup();
         if candidates.is_empty() {
             return Ok(candidates);
         }
@@ -434,4 +440,8 @@ impl<'a> Matcher<'a> {
             Delivery::Undelivered => Some(Verdict::Failed),
         }
     }
+}
+
+fn may_be_an_address(text: &str) -> bool {
+    text.contains('@') || text.matches(char::is_numeric).count() >= 7
 }

@@ -16,6 +16,7 @@
 
 mod columns;
 mod explained;
+mod masked;
 mod matching;
 mod times;
 
