@@ -48,6 +48,10 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
     let deadline = Instant::now() + LIMIT;
     let state_dir = &settings.agent.state_dir;
 
+    if !Environment::is_set_up(&settings.file) {
+        say("Nothing was compared, because there is no off-site copy.".into());
+        return Ok(());
+    }
     if let Some(why) = user::as_owner_of(state_dir, || reason_to_skip(settings))? {
         say(format!("Nothing was compared, because {why}."));
         return Ok(());
@@ -77,8 +81,11 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
 fn reason_to_skip(settings: &Settings) -> Result<Option<&'static str>, Refusal> {
     let state_dir = &settings.agent.state_dir;
 
+    // An error makes the unit compare at the next start, when the disk may be mounted.
     if !inbox::path(state_dir).exists() {
-        return Ok(Some("there is no inbox.db"));
+        return Err(Refusal::not_found(
+            "nothing was compared, because the state directory has no inbox yet",
+        ));
     }
     if UnixStream::connect(&settings.listen.socket).is_ok() {
         return Ok(Some("the agent is running already"));
@@ -124,11 +131,18 @@ fn keep_trying(
         Err(refusal) => return drop(attempts.send(Err(refusal))),
     };
     let location = store::location(&restic);
+    let is_known = record.may_have_used(&location);
     // A folder that had the repository is missing until its share is mounted.
-    let awaits_mount = restic.0.folder().is_some() && record.may_have_used(&location);
+    let awaits_mount = is_known && restic.0.folder().is_some();
+    let has_stored = is_known && record.has_snapshots();
 
     loop {
         let Failure { refusal, reach } = match restic.snapshots_by(deadline) {
+            // restic takes a server's 404 for an empty list.
+            Ok(snapshots) if has_stored && snapshots.all().next().is_none() => Failure {
+                refusal: Refusal::unavailable("the repository lists none of the stored snapshots"),
+                reach: Reach::Unreachable,
+            },
             Ok(snapshots) => {
                 let listing = Listing {
                     snapshots,

@@ -32,6 +32,11 @@ pub(super) struct Environment {
 }
 
 impl Environment {
+    pub(super) fn is_set_up(settings_file: &Path) -> bool {
+        let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+        is_set(REPOSITORY) || is_set(REPOSITORY_FILE) || settings_file.with_file_name(FILE).exists()
+    }
+
     pub(super) fn load(settings_file: &Path) -> Result<Self, Refusal> {
         let texts = std::env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));

@@ -41,8 +41,14 @@ impl Survey<'_> {
         }
 
         if let Some(why) = inbox::needs_adopt(self.inbox)? {
+            // A full disk or a reboot can keep the comparison from recording its finding.
+            let is_unexplained = inbox::Witness::is_revoked(&self.settings.agent.state_dir)
+                && inbox::restore_token(self.inbox)?.is_none();
+
             let advice = if revert::suspending(self.settings).is_some() {
                 "Do not run `onceward adopt` yet. This machine was reverted, or a clone of it has run, and `onceward check` has the steps for each case"
+            } else if is_unexplained {
+                "First run `sudo onceward backup --offsite`. If a snapshot is still ahead, it has the steps for a revert and for a clone. Otherwise run `onceward adopt`, and follow its steps"
             } else if FinalMark::read(self.inbox)?.is_some() {
                 "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
             } else {

@@ -148,6 +148,10 @@ fn a_reboot_before_the_finding_is_recorded_keeps_the_suspension() {
 
     boot(&mut shop, 0);
     has(&shop.exits(0, &["status"]), &[SUSPENDED, "was ahead"]);
+    has(
+        &shop.exits(1, &["check"]),
+        &["If a snapshot is still ahead"],
+    );
     has(&shop.exits(1, &["backup", "--offsite"]), &WAYS_OUT);
     restore_and_resume(&mut shop);
 }
@@ -237,9 +241,10 @@ fn only_a_repository_that_cannot_be_reached_is_tried_again() {
         1) export RESTIC_REPOSITORY=rest:http://CLOSED/ ;;
         2) export RESTIC_REPOSITORY=$RESTIC_REPOSITORY/not-mounted ;;
         3) echo 'could not load snapshots: connection reset' >&2; echo '[]'; exit ;;
+        4) echo '[]'; exit ;;
     esac"#
         .replace("CLOSED", &ports::reserve().to_string());
-    assert_eq!(compare_through(&shop, &comes_up_late), (Some(1), 4));
+    assert_eq!(compare_through(&shop, &comes_up_late), (Some(1), 5));
 
     shop.start_agent();
     has(&shop.exits(0, &["status"]), &[SUSPENDED, PROBLEM]);
@@ -298,9 +303,14 @@ fn a_first_boot_a_power_cut_a_lost_inbox_and_a_move_suspend_nothing() {
     shop.run("systemctl stop onceward\nonceward backup --final /var/backups/move");
     has(&shop.exits(0, &COMPARE), &["retired"]);
     shop.run("rm -r /var/lib/onceward /var/lib/onceward-witness");
-    has(&shop.exits(0, &COMPARE), &["no inbox.db"]);
+    has(&shop.exits(66, &COMPARE), &["no inbox yet"]);
 
     shop.run("onceward restore /var/backups/move\nonceward adopt --moved");
     has(&boot(&mut shop, 0), &["No off-site snapshot is ahead"]);
     shop.ends_with(&["first", "second"]);
+}
+
+#[test]
+fn nothing_is_compared_without_an_off_site_copy() {
+    has(&boot(&mut Shop::new(), 0), &["no off-site copy"]);
 }
