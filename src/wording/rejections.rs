@@ -13,7 +13,7 @@ const MEANINGS: &[(&str, &str, &str)] = &[
     ("the text has a forbidden word", "The text has a forbidden word", "내용에 금칙어가 들어 있습니다"),
     ("NHN refused the Alimtalk", "The Alimtalk was refused, and its fallback was tried", "알림톡이 거절되어 대체 문자로 전환되었습니다"),
     // Twilio
-    ("a trial account can text only", "A trial account can text only verified numbers", "체험 계정은 인증된 번호로만 보낼 수 있습니다"),
+    ("a trial account can text only", "An account on trial, or without an approved compliance profile, can text only verified numbers", "체험 계정이거나 컴플라이언스 프로필이 승인되지 않은 계정은 인증된 번호로만 보낼 수 있습니다"),
 ];
 
 /// Why the vendor rejected a message, as a sentence without its full stop. `detail` may be cut at
