@@ -76,15 +76,15 @@ impl Survey<'_> {
                 "the job's command again with --dry-run".to_owned()
             };
             self.add(JobFailed, Warning, name, headline)
-                .because(why)
-                .advise(format!("{STILL_GO}. To see the error, run {how}. {retire}"));
+                .because(format!("{}. {STILL_GO}", why.trim_end_matches('.')))
+                .advise(format!("To see the error, run {how}. {retire}"));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
             let headline = format!("Job {name:?} is overdue");
             self.add(JobOverdue, Warning, name, headline)
-                .because(format!("it last succeeded at {last}"))
+                .because(format!("it last succeeded at {last}. {STILL_GO}"))
                 .since(Some(job.since_ms + job.overdue_ms))
-                .advise(format!("{STILL_GO}. Check its timer. {retire}"));
+                .advise(format!("Check its timer. {retire}"));
         }
         Ok(())
     }
