@@ -127,6 +127,17 @@ fn since_boot() -> Duration {
     Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
 }
 
+/// Reads both clocks at one moment. A test's skip between the two would look like a jump.
+fn read_both() -> (Instant, i64) {
+    loop {
+        let before = skipped();
+        let both = (mono(), wall_ms());
+        if skipped() == before {
+            return both;
+        }
+    }
+}
+
 /// The wall clock and its trust status, for decisions.
 pub fn now() -> Now {
     #[cfg(debug_assertions)]
@@ -135,8 +146,7 @@ pub fn now() -> Now {
     }
 
     let mut watch = WATCH.lock().unwrap_or_else(PoisonError::into_inner);
-    let mono = mono();
-    let wall_ms = wall_ms();
+    let (mono, wall_ms) = read_both();
     let watch = watch.get_or_insert_with(|| Watch::new(mono, wall_ms));
 
     let trusted = watch.trusts(mono, wall_ms, kernel_clock::is_synchronised);
@@ -174,7 +184,8 @@ pub(crate) fn agrees_with(other_ms: i64) -> bool {
 /// Records the time that another machine has just given.
 pub(crate) fn hear(server: &str, role: Role, other_ms: i64) {
     if let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
-        watch.hear(mono(), wall_ms(), server, role, other_ms);
+        let (mono, wall_ms) = read_both();
+        watch.hear(mono, wall_ms, server, role, other_ms);
     }
 }
 
