@@ -69,7 +69,9 @@ fn seven_problems_fit_on_one_screen_and_each_has_a_command_that_works() {
         world.count("PARKED") == 2 && world.count("HELD") == 1
     });
 
-    let status = world.exits(0, &["status"]);
+    // A command is never wrapped, and the service's own commands name no settings file.
+    let option = format!(" --config {}", world.path("onceward.toml").display());
+    let status = world.exits(0, &["status"]).replace(&option, "");
     let (top, _tables) = status.split_once("\nDESTINATION").unwrap();
     let commands = Vec::from_iter(
         top.lines()
