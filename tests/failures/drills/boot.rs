@@ -149,7 +149,7 @@ fn a_reboot_before_the_finding_is_recorded_keeps_the_suspension() {
     boot(&mut shop, 0);
     has(&shop.exits(0, &["status"]), &[SUSPENDED, "was ahead"]);
     has(
-        &shop.exits(1, &["check"]),
+        &shop.exits(0, &["check"]),
         &["If a snapshot is still ahead"],
     );
     has(&shop.exits(1, &["backup", "--offsite"]), &WAYS_OUT);

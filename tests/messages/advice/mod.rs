@@ -91,7 +91,7 @@ fn a_cancellation_without_a_filter_asks_although_nothing_waits() {
     let world = World::new();
     world.faults(&["status=400"]);
     let _agent = world.start();
-    world.ends(&world.insert("rejected"), "FAILED", 1);
+    world.ends(&world.insert("rejected"), "FAILED", 0);
 
     let declined = on_terminal(&world, "onceward cancel --all", "n");
     assert_eq!(declined.code, 1, "{}", declined.text());
