@@ -30,7 +30,7 @@ fn dry_run(world: &World, lines: &[Value]) -> String {
 }
 
 fn accepted(world: &World) -> u64 {
-    u64::from(world.vendor.ledger().totals().accepted)
+    world.vendor.ledger().totals().accepted
 }
 
 #[test]
