@@ -243,7 +243,7 @@ fn a_known_key_hides_no_misspelt_action_and_no_broken_line() {
             said.contains("1 rejected") && said.contains(cause),
             "{said}"
         );
-        assert!(world.exits(0, &["queue", "--trouble"]).contains(" a "));
+        assert_eq!(status(&world)["unused_input"][0]["dedup_key"], "a");
         run(&world, 0, &[]);
     }
 }
