@@ -9,7 +9,7 @@ use crate::support::{manual, programs};
 
 const BUILD_TOOLS: &str = "cargo rustc cc readelf strip find gzip";
 
-/// Runs a script of `packaging/` where each of these tools only prints that version of Rust.
+/// Runs a command line where each of these tools only prints that version of Rust.
 fn run_with(tools: &str, rust: &str, command: &str) -> Output {
     let folder = tempfile::tempdir().expect("a folder");
     for name in ["bash", "cut", "dirname", "sed", "sort"] {
@@ -22,7 +22,7 @@ fn run_with(tools: &str, rust: &str, command: &str) -> Output {
     }
 
     programs::command(programs::find("bash"))
-        .args(["-c", &format!("{script}packaging/{command}")])
+        .args(["-c", &format!("{script}{command}")])
         .current_dir(manual::path(""))
         .env("PATH", folder.path())
         .output()
@@ -38,8 +38,31 @@ fn the_format_is_that_of_the_system() {
         ("dnf dpkg-deb rpmbuild", "rpm\n"),
         ("rpmbuild", "rpm\n"),
     ] {
-        let done = run_with(&format!("{BUILD_TOOLS} {tools}"), "1.200.0", "check-tools");
+        let done = run_with(
+            &format!("{BUILD_TOOLS} {tools}"),
+            "1.200.0",
+            "packaging/check-tools",
+        );
         assert_eq!(done.stdout, format.as_bytes(), "{tools}: {done:?}");
+    }
+}
+
+#[test]
+fn too_little_memory_and_swap_is_a_warning() {
+    for (swap_kb, is_warned) in [(0, true), (4_000_000, false)] {
+        let meminfo =
+            format!("MemTotal: 2000000 kB\\nMemFree: 9000000 kB\\nSwapTotal: {swap_kb} kB\\n");
+        let command =
+            format!("cat() {{ printf '{meminfo}'; }}; export -f cat; packaging/check-tools");
+        let done = run_with(&format!("{BUILD_TOOLS} dpkg-deb"), "1.200.0", &command);
+
+        let said = String::from_utf8_lossy(&done.stderr);
+        assert!(done.status.success(), "{said}");
+        assert_eq!(
+            said.contains("Warning: the build needs"),
+            is_warned,
+            "{said}"
+        );
     }
 }
 
@@ -50,7 +73,7 @@ fn all_that_is_missing_is_named_before_the_build() {
         ("dnf", ["dnf install binutils", "dnf install rpm-build"]),
         (BUILD_TOOLS, ["instead of 1.63.0", "dpkg-deb or rpmbuild"]),
     ] {
-        let done = run_with(tools, "1.63.0", "build local");
+        let done = run_with(tools, "1.63.0", "packaging/build local");
 
         let said = String::from_utf8_lossy(&done.stderr);
         assert_eq!(done.status.code(), Some(69), "{said}");
