@@ -58,7 +58,10 @@ pub(crate) fn parse(line: &Line) -> Option<Parsed> {
     let key = json::key_in(text);
     let error = match (fields.action(), fields.key()) {
         // The line may be meant as a cancellation, so a known key must not hide the mistake.
-        (Action::None, _) if resembles_action(&message_error.field) => message_error,
+        (Action::None, _) if message_error.field == ACTION => message_error,
+        (Action::None, _) if resembles_action(&message_error.field) => {
+            FieldError::new(ACTION, format!("is misspelt as {}", message_error.field))
+        }
         (Action::None, _) => {
             let error = message_error;
             return Some(Parsed::Message(Err(Invalid { key, error })));
@@ -78,7 +81,8 @@ fn resembles_action(field: &str) -> bool {
 
 /// A line that has an `action`, and then a syntax error, as in a payload that MariaDB has accepted.
 fn broken_line(text: &str) -> Option<Parsed> {
-    let error = json::parse::<IgnoredAny>(text.as_bytes()).err()?;
+    let syntax = json::parse::<IgnoredAny>(text.as_bytes()).err()?;
+    let error = FieldError::new(ACTION, format!("is in a line that {}", syntax.problem));
 
     let mut start = Start::default();
     let _ = serde_json::Deserializer::from_str(text).deserialize_map(&mut start);
