@@ -155,6 +155,12 @@ fn print_summary(done: &Settlements) {
         done.absent
     );
 
+    if done.absent_by_time > 0 {
+        errln!(
+            "Warning: {} of the messages that were not found have rows with their number at other times. Times are read in [agent] timezone, on a 24-hour clock. If the file's differ, delete that column and repeat this, because a release would send those messages again.",
+            done.absent_by_time
+        );
+    }
     if proposed > 0 {
         errln!(
             "A proposed match is based on the phone number, not the ID. Check each row against the key and the send time. If one is that message, run `onceward settle ID --sent` or `--failed`, because a release would send it again. Otherwise, do not settle it."

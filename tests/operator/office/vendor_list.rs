@@ -247,9 +247,25 @@ fn neither_a_column_of_names_nor_a_mask_hides_a_number() {
         ("수신번호,접수", "010-****-0000,20200101090000", "2"),
         ("수신번호,접수", "010-5555-00**,20200101090000", "2"),
         ("수신번호,접수", "010-****-0001,20200101090000", ""),
+        ("수신번호,접수", "8.2106E+11,20200101090000", "2"),
     ] {
         let list = format!("{headings},결과\n{cells},성공");
         assert_eq!(rows_named(&world, &list), rows, "{list}");
+    }
+}
+
+#[test]
+fn a_row_above_the_headings_is_proposed_and_one_at_another_time_is_counted() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+
+    let list = "010-5555-0000,성공\n수신번호,결과\n010-5555-0001,성공";
+    assert_eq!(rows_named(&world, list), "1");
+
+    for (number, is_warned) in [("010-5555-0000", true), ("010-5555-0001", false)] {
+        let list = format!("수신번호,발송일시,결과\n{number},2020-01-01 09:00,성공");
+        let said = settle(&world, &list, &[]).text();
+        assert_eq!(said.contains("at other times"), is_warned, "{said}");
     }
 }
 

@@ -100,6 +100,8 @@ pub(super) struct Matcher<'a> {
     taken: Taken,
     /// By index into `messages`.
     pub found: BTreeMap<usize, Found>,
+    /// The messages for which only its time has ruled a row out.
+    pub at_other_times: BTreeSet<usize>,
     pub rows: u32,
     pub mangled_ids: u32,
 }
@@ -134,13 +136,20 @@ impl<'a> Matcher<'a> {
             timed_rows: Vec::new(),
             taken: Taken::default(),
             found: BTreeMap::new(),
+            at_other_times: BTreeSet::new(),
             rows: 0,
             mangled_ids: 0,
         }
     }
 
     pub(super) fn read(&mut self, sheet: &Sheet, columns: &Columns) -> rusqlite::Result<()> {
-        for row in sheet.rows().filter(|row| row.number > columns.heading_row) {
+        for row in sheet.rows() {
+            // A message's row can stand above the headings, or be mistaken for them.
+            if row.number <= columns.heading_row {
+                self.propose(sheet, &row, &Columns::default(), &[])?;
+                continue;
+            }
+
             let (mangled, ids): (Vec<&str>, Vec<&str>) =
                 columns.ids(&row).into_iter().partition(|id| is_mangled(id));
             self.rows += 1;
@@ -215,6 +224,7 @@ impl<'a> Matcher<'a> {
             // "Not in the list" would invite a resend, so a time that cannot be read rules nothing
             // out.
             if !times.is_empty() && !is_within(&times, message.earliest_ms..=message.latest_ms) {
+                self.at_other_times.insert(index);
                 continue;
             }
 

@@ -62,6 +62,9 @@ pub(crate) struct Settlements {
     pub matches: Vec<ListMatch>,
     /// Unsettled messages that are not in the list.
     pub absent: u32,
+    /// How many of those have rows with their number at other times, which may be misread.
+    #[serde(default)]
+    pub absent_by_time: u32,
 }
 
 #[derive(Serialize, Deserialize, schemars::JsonSchema)]
@@ -177,6 +180,7 @@ impl Request for SettleFromList {
         matcher.propose_unexplained()?;
         let Matcher {
             found,
+            mut at_other_times,
             rows,
             mangled_ids,
             ..
@@ -192,6 +196,7 @@ impl Request for SettleFromList {
             }
         }
 
+        at_other_times.retain(|index| !found.contains_key(index));
         let absent = (messages.len() - found.len()) as u32;
         let matches = findings
             .into_iter()
@@ -205,6 +210,7 @@ impl Request for SettleFromList {
             has_result_column,
             matches: matches.collect(),
             absent,
+            absent_by_time: at_other_times.len() as u32,
         })
     }
 }
