@@ -157,7 +157,7 @@ fn print_summary(done: &Settlements) {
 
     if done.absent_by_time > 0 {
         errln!(
-            "Warning: {} of the messages that were not found have rows with their number at other times. Times are read in [agent] timezone, on a 24-hour clock. If the file's differ, delete that column and repeat this, because a release would send those messages again.",
+            "Warning: {} of the messages that were not found have rows with their number at other times. Times are read in [agent] timezone, on a 24-hour clock. If the file uses another zone or clock, delete that column and repeat this, because a release would send those messages again.",
             done.absent_by_time
         );
     }

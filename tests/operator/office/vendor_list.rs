@@ -248,10 +248,23 @@ fn neither_a_column_of_names_nor_a_mask_hides_a_number() {
         ("수신번호,접수", "010-5555-00**,20200101090000", "2"),
         ("수신번호,접수", "010-****-0001,20200101090000", ""),
         ("수신번호,접수", "8.2106E+11,20200101090000", "2"),
+        ("상대,접수", "8.21E+11,20200101090000", "2"),
+        ("msgid,상대", "1.23457E+11,010-5555-0001", ""),
     ] {
         let list = format!("{headings},결과\n{cells},성공");
         assert_eq!(rows_named(&world, &list), rows, "{list}");
     }
+}
+
+#[test]
+fn rounded_numbers_do_not_crowd_out_the_row_with_the_number() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+
+    let others = "1.23457E+11,010-5555-0001,성공\n".repeat(7);
+    let list = format!("일련,상대,결과\n{others}1.23457E+11,010-5555-0000,성공");
+    let rows = rows_named(&world, &list);
+    assert!(rows.starts_with('9'), "{rows}");
 }
 
 #[test]

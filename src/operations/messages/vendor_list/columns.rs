@@ -263,6 +263,11 @@ pub(super) fn is_mangled(id: &str) -> bool {
         && is_match!(r"^(\d([.,]\d+)?[Ee]\+\d+|\d{15}0+)$", id)
 }
 
+/// Whether the text could be a phone number that a spreadsheet has rounded, such as `8.2102E+11`.
+pub(super) fn is_rounded_number(text: &str) -> bool {
+    is_match!(r"^\d([.,]\d+)?[Ee]\+(0?[89]|1[0-2])$", text)
+}
+
 /// A text in lower case, with only its letters and digits.
 pub(super) fn comparable(text: &str) -> String {
     normalize::for_parsing(text)

@@ -13,12 +13,8 @@ const DIGITS: usize = 8;
 pub(super) struct Masked(HashMap<String, HashMap<String, Vec<usize>>>);
 
 impl Masked {
-    /// Indexes into `messages`. Empty unless the text is a masked or rounded number.
+    /// Indexes into `messages`. Empty unless the text is a masked number.
     pub(super) fn matching(&mut self, text: &str, messages: &[Unsettled]) -> Vec<usize> {
-        // A spreadsheet has rounded the number, as in `8.2102E+11`, so it could be anybody's.
-        if is_match!(r"^\d([.,]\d+)?[Ee]\+(0?[89]|1[0-2])$", text) {
-            return Vec::from_iter(0..messages.len());
-        }
         if !text.contains('*') || !is_match!(r"^\+?\d[\d*() .-]+$", text) {
             return Vec::new();
         }

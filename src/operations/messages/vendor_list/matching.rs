@@ -10,7 +10,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use rusqlite::Connection;
 
 use super::SettleFromList;
-use super::columns::{Columns, Role, Verdict, is_count, is_mangled, is_no_fallback};
+use super::columns::{
+    Columns, Role, Verdict, is_count, is_mangled, is_no_fallback, is_rounded_number,
+};
 use super::explained::{Taken, is_within, was_due};
 use super::masked::Masked;
 use crate::base::clock;
@@ -26,6 +28,8 @@ const ROWS_NAMED_MAX: usize = 5;
 /// What ties a row to a message, from the weakest to the strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Basis {
+    /// A rounded number could be anybody's. With the row's time, if it has one.
+    RoundedNumber(Option<i64>),
     Number,
     /// A later row is stronger, so that a long history does not crowd out the recent rows.
     NumberAndTime(i64),
@@ -204,15 +208,19 @@ impl<'a> Matcher<'a> {
         columns: &Columns,
         ids: &[&str],
     ) -> rusqlite::Result<()> {
-        let addressed = self.resembling(row, columns, ids)?;
-        if addressed.is_empty() {
+        let by_number = self.resembling(row, columns);
+        let addressed = if has_rounded_number(row, columns) {
+            Vec::from_iter(0..self.messages.len())
+        } else {
+            by_number.clone()
+        };
+        if addressed.is_empty() || self.is_another_message(ids)? {
             return Ok(());
         }
 
         let now = clock::local(clock::wall_ms(), &self.settings.agent.timezone);
         let times = columns.send_times.read_ms(row, &now);
         let latest_ms = times.iter().max().copied();
-        let basis = latest_ms.map_or(Basis::Number, Basis::NumberAndTime);
 
         let mut early = Vec::new();
         let mut has_scheduled = false;
@@ -228,6 +236,11 @@ impl<'a> Matcher<'a> {
                 continue;
             }
 
+            let basis = if by_number.binary_search(&index).is_ok() {
+                latest_ms.map_or(Basis::Number, Basis::NumberAndTime)
+            } else {
+                Basis::RoundedNumber(latest_ms)
+            };
             let evidence = self.evidence(sheet, row, columns, index, basis);
             if times.is_empty() || was_due(message, &times) {
                 self.keep(index, evidence);
@@ -322,13 +335,8 @@ impl<'a> Matcher<'a> {
         Vec::from_iter(BTreeSet::from_iter(indexes.copied()))
     }
 
-    /// The messages with the row's number, unless the row is known to be another message.
-    fn resembling(
-        &mut self,
-        row: &Row<'_>,
-        columns: &Columns,
-        ids: &[&str],
-    ) -> rusqlite::Result<Vec<usize>> {
+    /// The messages with the row's number, in ascending order.
+    fn resembling(&mut self, row: &Row<'_>, columns: &Columns) -> Vec<usize> {
         // A heading such as "Recipient" can also be that of the customers' names.
         let mut cells = columns.cells(row, Role::Recipient);
         if !cells.iter().any(|text| may_be_an_address(text)) {
@@ -342,15 +350,17 @@ impl<'a> Matcher<'a> {
         }
         candidates.sort_unstable();
         candidates.dedup();
-        if candidates.is_empty() {
-            return Ok(candidates);
-        }
+        candidates
+    }
+
+    /// Whether a row with these ids is known to be another message.
+    fn is_another_message(&self, ids: &[&str]) -> rusqlite::Result<bool> {
         for id in ids {
             if vendor_list::owners(self.inbox, id)? == 1 {
-                return Ok(Vec::new());
+                return Ok(true);
             }
         }
-        Ok(candidates)
+        Ok(false)
     }
 
     /// The row's stated verdict, unless one of its columns counts the opposite result.
@@ -450,6 +460,14 @@ impl<'a> Matcher<'a> {
             Delivery::Undelivered => Some(Verdict::Failed),
         }
     }
+}
+
+fn has_rounded_number(row: &Row<'_>, columns: &Columns) -> bool {
+    let mut cells = columns.cells(row, Role::Recipient);
+    if !cells.iter().any(|text| may_be_an_address(text)) {
+        cells.extend(columns.other_cells(row));
+    }
+    cells.into_iter().any(is_rounded_number)
 }
 
 fn may_be_an_address(text: &str) -> bool {
