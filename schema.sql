@@ -851,7 +851,7 @@ SELECT inbox.id, CASE
 
 CREATE VIEW troubled_message AS
   -- Internal view. The only definition of the messages that are a problem: the agent runs this text too. One that has ended
-  -- counts for seven days, unless `resend` has made a copy that was not cancelled or skipped.
+  -- counts for seven days, unless `resend` has made a resent copy that was not cancelled or skipped.
   -- If that copy fails too, it counts instead. A customer to call counts for as long as the number is kept.
   -- The fact HANDLED ends the one problem that it names.
   -- A message counts as undelivered at once if its fallback has no report, and the account could not pay for one.
@@ -891,7 +891,7 @@ CREATE VIEW replacement AS
   -- Internal view. The messages that did not arrive, each with the version of its key that goes instead: one that was released
   -- with --replace, or a later one for the same number. Any other may be for another customer, because a key can be reused by mistake.
   -- The reason counts too, because a restore can lose the fact. An operator's note can begin with the same words, so it must name a
-  -- version of the same key, or a generated id that the inbox lacks. `origin` is the message itself, or the one that it is a copy of.
+  -- version of the same key, or a generated id that the inbox lacks. `origin` is the message itself, or the one that it is a resent copy of.
 SELECT inbox.id, coalesce(
          (SELECT named.message_id FROM fact CROSS JOIN inbox AS named ON named.message_id = fact.value
            WHERE subject = inbox.message_id AND fact.kind = 'REPLACED_BY' AND named.status NOT IN ('CANCELLED', 'SKIPPED')
@@ -1043,7 +1043,7 @@ SELECT key AS phone, recipient, nullif(destination, '') AS destination, nullif(c
 
 CREATE VIEW v_batch AS
   -- The messages of each list, counted by status and delivery.
-  -- A row of the list counts once: as its delivered version, or else as its latest copy that has not ended unsent.
+  -- A row of the list counts once: as its delivered version, or else as its latest resent copy that has not ended unsent.
 SELECT substr(batch.key, 7) AS batch, latest.status, latest.delivery, CAST(count(*) AS INTEGER) AS messages
   FROM meta AS batch
  CROSS JOIN inbox AS first ON first.source IN known_source AND first.dedup_key > batch.key || ':' AND first.dedup_key < batch.key || ';'

@@ -587,7 +587,7 @@ impl Run<'_> {
             changed.text += &format!(" The oldest was due {} ago.", words::span(oldest_ms));
         }
         if overnight.count > 0 {
-            let copies = words::count(overnight.count, "copy", "copies");
+            let copies = words::count(overnight.count, "resent copy", "resent copies");
             let zone = &operator.settings.agent.timezone;
             let end = format::time(overnight.until_ms, clock::wall_ms(), zone);
             changed.text += &format!(" {copies} will wait until the quiet hours end, at {end}.");
@@ -595,7 +595,7 @@ impl Run<'_> {
         if !corrected.is_empty() {
             changed.has_other_versions = true;
             changed.text += &format!(
-                " Warning for {}: a correction was released or is waiting, and the copy has the old number and text. See `onceward show`.",
+                " Warning for {}: a correction was released or is waiting, and the resent copy has the old number and text. See `onceward show`.",
                 first_few(corrected)
             );
         }

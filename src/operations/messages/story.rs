@@ -168,7 +168,7 @@ impl Telling<'_> {
             self.reader,
         ) {
             text += &format!(
-                " To send it again, use the page, or run `onceward resend {id}` on a terminal and answer its question."
+                " To send it again, use the page, or run `onceward resend {id}` on a terminal and confirm."
             );
         }
         Ok(text)

@@ -88,7 +88,7 @@ impl Successor {
         let role = if self.is_correction {
             "correction"
         } else {
-            "copy"
+            "resent copy"
         };
         let id = &self.message.message_id;
         format!("A {role} {result}: see `onceward show {id}`. As for this message: {happened}")

@@ -292,7 +292,7 @@ fn reported_causes(group: &Explained) -> String {
     }
     if group.lost_fallbacks > 0 {
         text += &format!(
-            " For {}, the fallback text has no report, and probably did not go. To resend such a message, answer the question on the page, or that of `resend` on a terminal, without --yes.",
+            " For {}, the fallback text has no report, and probably did not go. To resend such a message, confirm it on the page, or with `resend` on a terminal, without --yes.",
             format::count(group.lost_fallbacks, "message", "messages")
         );
     }

@@ -152,7 +152,7 @@ impl Visit<'_> {
         let other = Summary::from(record);
         let (icon, state) = self.version_state(&other)?;
         let what = if record.is_copy() {
-            self.words.say("A copy", "재발송한 메시지")
+            self.words.say("A resent copy", "재발송한 메시지")
         } else {
             self.words
                 .say("Another message with this key", "같은 키의 다른 메시지")
@@ -297,17 +297,17 @@ impl Visit<'_> {
 
         if has_copy(Standing::Sent) {
             Some(self.words.say(
-                "A copy of another version has been sent. If you send this one too, both will have gone out.",
+                "A resent copy of another version has been sent. If you send this one too, both will have gone out.",
                 "다른 버전이 이미 재발송되었습니다. 이 메시지도 보내면 둘 다 발송됩니다.",
             ))
         } else if has_copy(Standing::MayHaveArrived) {
             Some(self.words.say(
-                "A copy of another version may have been sent. If you send this one too, the customer can get both.",
+                "A resent copy of another version may have been sent. If you send this one too, the customer can get both.",
                 "다른 버전이 이미 재발송되었을 수 있습니다. 이 메시지도 보내면 고객이 둘 다 받을 수 있습니다.",
             ))
         } else if has_copy(Standing::Queued) || has_copy(Standing::OnHold) {
             Some(self.words.say(
-                "A copy of another version is waiting. If it goes as well as this one, the customer gets both.",
+                "A resent copy of another version is waiting. If it goes as well as this one, the customer gets both.",
                 "다른 버전이 재발송을 기다리고 있습니다. 그 메시지까지 발송되면 고객이 둘 다 받게 됩니다.",
             ))
         } else {
@@ -334,7 +334,7 @@ impl Visit<'_> {
 
         match certain.map(|original| original.status) {
             Some(status) if is_unproven && (is_undelivered || status == Status::Failed) => self.words.say(
-                "The original or a copy of it may have arrived after all. If you send this one too, the customer can get both.",
+                "The original or a resent copy may have arrived after all. If you send this one too, the customer can get both.",
                 "원본이나 재발송한 메시지가 도착했을 수도 있습니다. 이 메시지도 보내면 고객이 둘 다 받을 수 있습니다.",
             ),
             Some(Status::Sent) if is_undelivered => self.words.say(

@@ -134,7 +134,7 @@ impl Visit<'_> {
         let what = if successor.is_correction {
             words.say("correction", "고친 메시지")
         } else {
-            words.say("copy", "재발송한 메시지")
+            words.say("resent copy", "재발송한 메시지")
         };
 
         let title = match (message.status, message.delivery()) {

@@ -128,7 +128,7 @@ fn a_restored_original_whose_copy_was_delivered_is_not_released() {
         recover(&world);
         has(
             &world.exits(1, &["release", "order"]),
-            "the customer may have the copy",
+            "the customer may have the resent copy",
         );
         assert_eq!(
             [world.status(&original), world.status(&copy)],

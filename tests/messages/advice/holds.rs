@@ -165,7 +165,7 @@ fn the_flags_that_status_prints_select_the_same_in_resend_and_handled() {
         }
         assert_has(
             &branch.run(&format!("onceward resend {flags}")),
-            &["it is a copy that has failed too"],
+            &["it is a resent copy that has failed too"],
         );
         assert_has(
             &branch.run(&format!("onceward handled {flags}")),

@@ -97,7 +97,7 @@ fn a_replaced_version_follows_its_correction_and_that_ones_copy() {
     }
     assert_has(
         &browser.get(&format!("/message?id={chosen}")),
-        &["<h1>Yes, a copy was delivered."],
+        &["<h1>Yes, a resent copy was delivered."],
     );
 }
 

@@ -192,13 +192,16 @@ fn the_comparison_names_a_copy_and_claims_no_failure_that_is_unproven() {
     let path = format!("/release?id={}", version(world, "a", 2));
     assert_has(
         &browser.get(&path),
-        &["A copy: Waiting", &copy[3..], "gets both"],
+        &["A resent copy: Waiting", &copy[3..], "gets both"],
     );
 
     world.exits(0, &["resume"]);
     wait("the copy is sent", || world.status(&copy) == "SENT");
     let question = browser.get(&path);
-    assert_has(&question, &["A copy: Sent", "both will have gone out"]);
+    assert_has(
+        &question,
+        &["A resent copy: Sent", "both will have gone out"],
+    );
     assert!(!question.contains("was not sent"));
     assert_has(&korean(&browser, &path), &["이미 재발송되었습니다"]);
 

@@ -72,7 +72,7 @@ fn an_alimtalk_goes_again_only_after_the_question_about_its_fallback() {
     assert!(
         browser
             .get(&format!("/message?id={id}"))
-            .contains("A copy is waiting")
+            .contains("A resent copy is waiting")
     );
     assert!(korean(&browser, RESEND).contains("추정합니다"));
     browser.post(RESEND, &format!("{ALL}&lost_fallbacks=1"));
@@ -91,7 +91,7 @@ fn copies_wait_for_the_morning_unless_somebody_names_them() {
     world.exits(0, &["resend", "3:0001"]);
     wait("the named one arrives", || count(world, "DELIVERED") == 1);
     let plan = world.exits(0, &["resend", "--undelivered", "--dry-run"]);
-    assert!(plan.contains("2 copies will wait"), "{plan}");
+    assert!(plan.contains("2 resent copies will wait"), "{plan}");
 
     let browser = page.log_in(&[]);
     assert!(browser.get(RESEND).contains("2 of them will wait"));

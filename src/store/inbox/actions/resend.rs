@@ -181,7 +181,8 @@ fn delivered_after_all(original: &MessageId) -> String {
 /// The hold for a copy that a restore may have lost, and that may therefore have been sent.
 pub(in crate::store::inbox) fn possibly_repeated() -> InitialStatus {
     InitialStatus::Hold(
-        ReasonCode::Adopted.with("this copy may already have been made and sent before a restore"),
+        ReasonCode::Adopted
+            .with("this resent copy may already have been made and sent before a restore"),
     )
 }
 

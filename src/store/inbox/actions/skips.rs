@@ -226,7 +226,7 @@ impl fmt::Display for Skip {
             Self::NoLongerPrinted => "its job now prints another version of this key",
             Self::MatchedCancellation => "it has matched a bulk cancellation",
             Self::InvalidNumber => "the vendor says that its number is invalid",
-            Self::Copy => "it is a copy that has failed too",
+            Self::Copy => "it is a resent copy that has failed too",
         })
     }
 }

@@ -203,14 +203,14 @@ impl fmt::Display for Objection {
             Self::Reported(status) => {
                 return write!(f, "a report shows that the vendor did receive it, and it is {status}. See `onceward show`");
             }
-            Self::Copied => "it was resent, and the customer may have the copy. See `onceward show`",
+            Self::Copied => "it was resent, and the customer may have the resent copy. See `onceward show`",
             Self::Superseded => "a correction with its key has been released. Use `onceward cancel` with this ID",
             Self::Cancelled => "it was cancelled, so it cannot be sent again. See `onceward show`",
             Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available, or add it again, as `onceward status` says. Then run `onceward adopt` if `status` still asks for it",
             Self::CancelledInDoubt => CANCELLED_IN_DOUBT,
             Self::FallbackUnreported => {
                 "the customer may have it: the account had no credit, but the vendor has not reported on the fallback text. To send it again anyway, \
-                 use the page, or run `onceward resend` with its ID or --undelivered on a terminal, without --yes, and answer the question"
+                 use the page, or run `onceward resend` with its ID or --undelivered on a terminal, without --yes, and confirm"
             }
             Self::Unproven(Status::Pending | Status::Sending) => "it has not finished yet",
             Self::Unproven(Status::Held | Status::Parked) => "it has not finished yet. Use `onceward release`",
