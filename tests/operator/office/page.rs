@@ -71,6 +71,12 @@ fn an_uploaded_file_is_previewed_and_applied_only_after_confirmation() {
         assert!(proposal.contains(words), "{proposal}");
     }
 
+    let elsewhen = "phone,sent at,result\n010-5555-0000,2020-01-01 09:00,delivered";
+    world.write("elsewhen.csv", elsewhen);
+    let warning = upload("/reconcile", "file=@elsewhen.csv");
+    assert!(warning.contains("1건은 시각만 다릅니다"), "{warning}");
+    assert!(!proposal.contains("시각만 다릅니다"), "{proposal}");
+
     let preview = upload("/reconcile", "file=@large.csv");
     assert_eq!(world.status("ow-a"), "ERROR");
     submit(&world, "/reconcile", &preview, &[]);
