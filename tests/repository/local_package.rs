@@ -49,11 +49,19 @@ fn the_format_is_that_of_the_system() {
 
 #[test]
 fn too_little_memory_and_swap_is_a_warning() {
-    for (swap_kb, is_warned) in [(0, true), (4_000_000, false)] {
+    for (ram_kb, swap_kb, container_limit, is_warned) in [
+        ("2000000", 0, "max", true),
+        ("2000000", 4_000_000, "max", false),
+        ("9000000", 0, "2000000000", true),
+        ("9000000", 0, "8000000000", false),
+        ("unknown", 0, "max", false),
+    ] {
         let meminfo =
-            format!("MemTotal: 2000000 kB\\nMemFree: 9000000 kB\\nSwapTotal: {swap_kb} kB\\n");
-        let command =
-            format!("cat() {{ printf '{meminfo}'; }}; export -f cat; packaging/check-tools");
+            format!("MemTotal: {ram_kb} kB\\nMemFree: 9000000 kB\\nSwapTotal: {swap_kb} kB\\n");
+        let cat = format!(
+            "case $1 in */meminfo) printf '{meminfo}' ;; */memory.max) echo {container_limit} ;; *) false ;; esac"
+        );
+        let command = format!("cat() {{ {cat}; }}; export -f cat; packaging/check-tools");
         let done = run_with(&format!("{BUILD_TOOLS} dpkg-deb"), "1.200.0", &command);
 
         let said = String::from_utf8_lossy(&done.stderr);
