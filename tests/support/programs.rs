@@ -10,8 +10,8 @@ use std::sync::{Arc, OnceLock};
 
 use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 
-/// The variables that a started program inherits. They only say where tools and files are, or
-/// configure the tests. A final `_` makes a name a prefix.
+/// The variables that a started program inherits. They only say where tools and files are, name
+/// the user, or configure the tests. A final `_` makes a name a prefix.
 const INHERITED: &[&str] = &[
     "CARGO_",
     "CLASSPATH",
@@ -23,6 +23,7 @@ const INHERITED: &[&str] = &[
     "PATH",
     "PYENV_",
     "RUSTUP_",
+    "SUDO_USER",
     "TEST_",
     "TMPDIR",
 ];
