@@ -456,16 +456,16 @@ fn confirm_bulk(
         return Err(Refusal::new(Kind::Usage, text));
     }
 
-    if !is_narrowed && selected.request.action == Action::Cancel && std::io::stdin().is_terminal() {
-        let risk = match source {
-            Some(source) if is_sweeping => {
-                format!("No filter narrows the source {source}, and cancelling cannot be undone")
-            }
-            _ => {
-                "Without a filter, bulk resends will skip every message that was lost so far".into()
-            }
-        };
-        return question.confirm(&format!("{} {risk}.", plan.text), false);
+    if let Some(source) = source
+        && is_sweeping
+        && selected.request.action == Action::Cancel
+        && std::io::stdin().is_terminal()
+    {
+        let warning = format!(
+            "{} No filter narrows the source {source}, and cancelling cannot be undone.",
+            plan.text
+        );
+        return question.confirm(&warning, false);
     }
     confirm_release(question, || Ok(plan))
 }

@@ -87,14 +87,14 @@ fn assert_has(text: &str, parts: &[&str]) {
 
 #[test]
 #[ignore = "needs script"]
-fn a_cancellation_without_a_filter_asks_although_nothing_waits() {
+fn a_cancellation_without_a_filter_does_not_ask_if_nothing_waits() {
     let world = World::new();
     world.faults(&["status=400"]);
     let _agent = world.start();
     world.ends(&world.insert("rejected"), "FAILED", 0);
 
-    let declined = on_terminal(&world, "onceward cancel --all", "n");
-    assert_eq!(declined.code, 1, "{}", declined.text());
+    let done = on_terminal(&world, "onceward cancel --all", "n");
+    assert_eq!(done.code, 0, "{}", done.text());
     let said = run(&world, 0, "onceward resend --all --dry-run");
-    assert!(said.contains("1 message would be"), "{said}");
+    assert!(said.contains("has matched a bulk cancellation"), "{said}");
 }
