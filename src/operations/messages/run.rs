@@ -204,7 +204,7 @@ impl<'a> Run<'a> {
         for name in &followed {
             if !operator.has_read_since(name, begun)? {
                 self.changed.text += &format!(
-                    " The table of {name} could not be read, so its new rows are not stopped. Run this again when it is readable."
+                    " The table of {name} could not be read in time, so its new rows are not stopped. Run this again."
                 );
                 // At least one may be left. But a list has no row in such a table.
                 self.changed.in_outboxes += u32::from(!is_batch(filter));
