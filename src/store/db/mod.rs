@@ -36,8 +36,8 @@ pub(crate) mod whole_file;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rusqlite::Connection;
 use rusqlite::config::DbConfig;
+use rusqlite::{Connection, ErrorCode};
 
 pub(crate) use self::connection::open_for_shell;
 pub use self::connection::{BUSY_TIMEOUT, Use, check_file, create, open};
@@ -91,13 +91,30 @@ pub(crate) fn keep_files_open(reader: &Connection) -> rusqlite::Result<()> {
 /// Fails if the file is damaged. Use a read-only connection, which ignores CHECK constraints:
 /// PARKED rows may violate them.
 pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
-    let verdict: String =
-        connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
+    let verdict = match connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0)) {
+        // An application's virtual table can need code that only the application has.
+        Err(error) if error.sqlite_error_code() == Some(ErrorCode::Unknown) => {
+            verdict_on_ordinary_tables(connection)?
+        }
+        verdict => verdict?,
+    };
     if verdict != "ok" {
         let findings = verdict.replace('\n', " ");
         return Err(other(format!("{}{findings}", damage::FAILED_CHECK)));
     }
     Ok(())
+}
+
+/// The first finding in any table that is not virtual, or else `ok`.
+fn verdict_on_ordinary_tables(connection: &Connection) -> rusqlite::Result<String> {
+    connection.query_row(
+        "SELECT coalesce((SELECT found.integrity_check
+                            FROM sqlite_schema AS object, pragma_integrity_check(object.name) AS found
+                           WHERE object.type = 'table' AND object.rootpage > 0
+                             AND found.integrity_check <> 'ok'), 'ok')",
+        [],
+        |row| row.get(0),
+    )
 }
 
 /// Like [`begin_new_log`], but fails at once instead of waiting for a reader or writer.

@@ -184,6 +184,28 @@ fn a_backup_whose_index_cannot_be_rebuilt_is_still_restored() {
 }
 
 #[test]
+fn a_virtual_table_that_cannot_be_tested_fails_no_backup_and_hides_no_damage() {
+    let world = World::new();
+    let tables = "CREATE VIRTUAL TABLE notes USING fts5(text, tokenize = ascii);
+         INSERT INTO notes VALUES ('a b');
+         CREATE TABLE extra (key); CREATE INDEX extra_key ON extra (key);
+         PRAGMA writable_schema = 1;
+         UPDATE sqlite_schema SET sql = replace(sql, 'ascii', 'mecab') WHERE name = 'notes'";
+    world.open("outbox").execute_batch(tables).unwrap();
+
+    let backup = folder(&world, &format!("daily/{}", daily(&world, 0)[0]));
+
+    let stale = Page::read(&world, "outbox", "extra_key");
+    let insert = "INSERT INTO extra VALUES (1)";
+    world.open("outbox").execute_batch(insert).unwrap();
+    stale.put_back(&world);
+    assert!(daily(&world, 74)[1].ends_with("_damaged"));
+
+    world.lose_disk();
+    lacks(&world.exits(0, &["restore", &backup]), "is damaged");
+}
+
+#[test]
 fn an_unreadable_page_raises_the_problem_too() {
     let world = World::new();
     let sound = daily(&world, 0);
