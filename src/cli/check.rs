@@ -69,6 +69,8 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     let settings = Settings::load(path)?;
     let count = settings.destinations.len();
     let file = settings.file.clone();
+    // Before root becomes the state's owner, because systemd does not answer a uid without an account.
+    let service = ServiceUser::of(&settings);
     let context = Context::new(settings)?;
 
     if args.ledger {
@@ -107,7 +109,6 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
         );
     }
 
-    let service = ServiceUser::of(&context.settings);
     if let Some(obstacle) = service.and_then(|service| service.obstacle(&context.settings)) {
         if !context.has_agent() {
             // Every other test would run as the wrong user, and advise giving files to it.

@@ -177,6 +177,23 @@ fn a_new_uid_fails_check_until_its_commands_have_run_and_the_stranger_gets_no_se
 
 #[test]
 #[ignore = "needs root and mount namespaces"]
+fn root_may_own_the_witness_folder_but_a_uid_without_an_account_may_not_own_the_state() {
+    namespace::run(
+        &(UNIT.to_owned()
+            + r#"onceward init
+           sed -i "s/127.0.0.1:7790/$VENDOR/" /etc/onceward/onceward.toml
+           install -d -o root -g onceward -m 770 /var/lib/onceward-witness
+           onceward check
+
+           sed -i '1a id -un > /dev/null || exit 1' bin/systemctl
+           chown -R 4242 /var/lib/onceward /etc/onceward/*.password
+           if onceward check > said; then exit 1; fi
+           grep 'belongs to uid 4242' said"#),
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
 fn only_the_units_actual_user_and_the_default_state_directory_are_compared() {
     namespace::run(
         &(UNIT.to_owned()

@@ -64,15 +64,16 @@ impl ServiceUser {
         let state_dir = &settings.agent.state_dir;
         let witness_dir = inbox::witness_dir(state_dir);
 
-        // Root may own the top folder, as it does a mount point.
-        let top = user::owner_of(state_dir).map(|_| state_dir.clone());
+        // Root may own these two, as it does a mount point.
+        let tops = [state_dir.clone(), witness_dir.clone()]
+            .into_iter()
+            .filter(|folder| user::owner_of(folder).is_some());
         let private = [
             state_dir.join("inbox"),
             inbox::path(state_dir),
-            witness_dir.clone(),
             witness_dir.join("witness"),
         ];
-        let (path, found) = top.into_iter().chain(private).find_map(|path| {
+        let (path, found) = tops.chain(private).find_map(|path| {
             let found = path.metadata().ok()?;
             (found.uid() != self.uid).then_some((path, found))
         })?;
