@@ -112,17 +112,21 @@ impl Preset {
         Self::all().any(|preset| values(&preset.settings_for(&file)).as_ref() == Some(&found))
     }
 
+    /// The time zone that `init` writes on this system.
+    pub fn zone() -> String {
+        system_zone().unwrap_or_else(|| "Asia/Seoul".into())
+    }
+
     /// The text of the settings file.
     pub fn settings(&self, state_dir: &Path, socket: &Path) -> String {
         let quoted = |path: &Path| serde_json::Value::from(path.to_string_lossy()).to_string();
-        let zone = system_zone().unwrap_or_else(|| "Asia/Seoul".into());
 
         include_str!("sample.toml")
             .replace("@NAME@", self.name)
             .replace("@KEYS@", self.keys.trim_end())
             .replace("@STATE_DIR@", &quoted(state_dir))
             .replace("@SOCKET@", &quoted(socket))
-            .replace("@TIMEZONE@", &zone)
+            .replace("@TIMEZONE@", &Self::zone())
     }
 }
 

@@ -59,20 +59,23 @@ impl Repository {
     ) -> Result<Settings, Refusal> {
         let snapshot = self.choose(name)?;
         let present = match Settings::load_despite_mistakes(settings_file) {
-            Ok((settings, _)) => Some(settings.agent.state_dir),
+            Ok((settings, _)) => Some(settings.agent),
             Err(SettingsError::Missing(_)) => None,
             Err(error) => return Err(error.into()),
         };
 
         let mut may_have_samples = false;
-        if let Some(state_dir) = &present {
+        if let Some(agent) = &present {
+            let state_dir = &agent.state_dir;
             let usage = usage(state_dir)?;
             let is_used = usage == Usage::HasHistory;
             let is_own = is_used && self.is_own(&snapshot.branch, state_dir)?;
 
             // After a purge, `init` writes its samples beside the branch's used databases.
             let has_sample = |bytes: Vec<u8>| Preset::has_written(settings_file, &bytes);
-            let was_reinstalled = is_own && std::fs::read(settings_file).is_ok_and(has_sample);
+            let was_reinstalled = is_own
+                && agent.timezone.iana_name() == Some(&*Preset::zone())
+                && std::fs::read(settings_file).is_ok_and(has_sample);
             may_have_samples = usage == Usage::Initialised || was_reinstalled;
 
             if is_used && !is_own {
@@ -105,7 +108,7 @@ impl Repository {
 
         let (settings, _) = Settings::load_despite_mistakes(settings_file)?;
         let state_dir = &settings.agent.state_dir;
-        if present.as_ref() != Some(state_dir)
+        if present.as_ref().map(|agent| &agent.state_dir) != Some(state_dir)
             && matches!(usage(state_dir), Ok(Usage::HasHistory) | Err(_))
         {
             let text = format!(

@@ -904,3 +904,21 @@ fn a_snapshot_of_the_samples_leads_to_the_real_settings() {
     assert_eq!(read("jobs/shipped.sql"), "SELECT 'written again'");
     assert_eq!(world.rows("outbox", "SELECT count(*) FROM outbox"), "3");
 }
+
+#[test]
+#[ignore = "needs restic"]
+fn a_used_servers_sample_with_another_time_zone_is_not_replaced() {
+    let (world, repository) = (World::new(), Repository::new());
+    repository.give_to(&world);
+    world.insert("a");
+    stored(&world);
+
+    fs::remove_file(world.path("onceward.toml")).unwrap();
+    world.exits(0, &["init"]);
+    let read = || fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let changed = read().replace("\ntimezone = ", "\ntimezone = 'Pacific/Chatham' # ");
+    world.write("onceward.toml", &changed);
+
+    world.exits(0, &["restore", "--offsite"]);
+    assert_eq!(read(), changed);
+}
