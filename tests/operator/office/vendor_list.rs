@@ -325,3 +325,23 @@ fn the_row_of_an_earlier_request_is_proposed_too() {
     let list = format!("발송일시,수신번호,결과\n{first},010-5555-0000,성공");
     assert_eq!(rows_named(&world, &list), "2");
 }
+
+#[test]
+fn another_customers_message_explains_no_row_with_a_rounded_cell() {
+    let world = World::new();
+    unknown(&world, "other", "01055550001");
+    unknown(&world, "a", "01055550000");
+    let first = in_seoul(&world);
+
+    world.skip(Duration::from_secs(3_600));
+    world.faults(&["reset"]);
+    run(&world, &["settle", "ow-a", "--not-sent", "--note", "asked"]);
+    let _agent = world.start();
+    wait("it is unknown again", || world.status("ow-a") == "ERROR");
+
+    for cells in ["1.23457E+11,010-5555-0000", "1,8.2106E+11"] {
+        let list = format!("일련,상대,발송일시,결과\n{cells},{first},성공");
+        let said = settle(&world, &list, &["--dry-run"]).text();
+        assert!(said.contains("2 proposed, 0 not in the list"), "{said}");
+    }
+}

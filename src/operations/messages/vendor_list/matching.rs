@@ -227,7 +227,8 @@ impl<'a> Matcher<'a> {
 
         for &index in &addressed {
             let message = &self.messages[index];
-            has_scheduled |= message.due_ms > message.earliest_ms;
+            let has_number = by_number.binary_search(&index).is_ok();
+            has_scheduled |= has_number && message.due_ms > message.earliest_ms;
 
             // "Not in the list" would invite a resend, so a time that cannot be read rules nothing
             // out.
@@ -236,13 +237,15 @@ impl<'a> Matcher<'a> {
                 continue;
             }
 
-            let basis = if by_number.binary_search(&index).is_ok() {
+            let basis = if has_number {
                 latest_ms.map_or(Basis::Number, Basis::NumberAndTime)
             } else {
                 Basis::RoundedNumber(latest_ms)
             };
             let evidence = self.evidence(sheet, row, columns, index, basis);
-            if times.is_empty() || was_due(message, &times) {
+
+            // Only a message to the same number can explain a row, and a rounded one is not known.
+            if times.is_empty() || !has_number || was_due(message, &times) {
                 self.keep(index, evidence);
             } else {
                 early.push((index, evidence));
@@ -252,7 +255,7 @@ impl<'a> Matcher<'a> {
         if has_scheduled {
             self.timed_rows.push(TimedRow {
                 times,
-                addressed,
+                addressed: by_number,
                 early,
             });
         }
