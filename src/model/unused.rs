@@ -16,6 +16,9 @@ const TEXT_CHARS_MAX: usize = 200;
 pub(crate) const ACTION: &str = "action";
 pub(crate) const KEY: &str = "dedup_key";
 
+/// The cause of the one entry that all empty request bodies share.
+pub(crate) const EMPTY_BODY: &str = "the request's body is empty";
+
 /// Input that was not used. Apart from the key, it quotes no value.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct UnusedInput {

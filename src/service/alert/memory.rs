@@ -1,6 +1,6 @@
-//! Deduplicates a hook's alerts. A problem is reported when it begins, daily while it lasts, and
-//! when it is resolved, but at most once per interval. An alert stays pending until it is
-//! delivered.
+//! Deduplicates a hook's alerts. A problem is reported when it begins, when it gains a new case,
+//! daily while it lasts, and when it is resolved, but at most once per interval. An alert stays
+//! pending until it is delivered.
 //!
 //! # Invariant
 //!
@@ -44,6 +44,8 @@ pub struct Lasting {
     pub korean_resolved: String,
     /// How long the problem must last to be reported.
     pub after: Duration,
+    /// The number of its newest case, if each new one is to be reported.
+    pub newest: Option<i64>,
 }
 
 /// A hook's alert history, stored in `inbox.db`.
@@ -101,6 +103,9 @@ struct Known {
     korean_resolved: String,
     /// Whether the problem was reported as ongoing, and not yet as resolved.
     lasts: bool,
+    /// The newest case that the last alert has covered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    newest: Option<i64>,
 }
 
 /// An alert that is due.
@@ -112,6 +117,7 @@ pub struct News {
     resolved: Option<String>,
     korean_resolved: String,
     is_early: bool,
+    newest: Option<i64>,
 }
 
 /// A group of messages whose alert is due, if any of them is still in trouble.
@@ -134,6 +140,7 @@ impl News {
             resolved: None,
             is_early: false,
             korean_resolved: String::new(),
+            newest: None,
         }
     }
 
@@ -151,6 +158,7 @@ impl News {
             resolved: Some(problem.resolved.clone()),
             is_early: false,
             korean_resolved: problem.korean_resolved.clone(),
+            newest: problem.newest,
         }
     }
 
@@ -328,7 +336,11 @@ impl Memory {
             if let Some(known) = known.filter(|known| known.lasts) {
                 self.differs.remove(&problem.name);
                 self.due.remove(&problem.name);
-                if known.told_ms.is_some() && known.is_quiet(REPEAT_EVERY.max(interval), now_ms) {
+
+                let has_new_case = problem.newest.unwrap_or(0) > known.newest.unwrap_or(0);
+                if has_new_case && known.is_quiet(interval, now_ms) {
+                    news.push(News::of(problem));
+                } else if known.told_ms.is_some() && known.is_quiet(REPEAT_EVERY.max(interval), now_ms) {
                     news.push(News::repeating(problem));
                 }
                 continue;
@@ -382,6 +394,7 @@ impl Memory {
                 lasts: one.resolved.is_some(),
                 resolved: one.resolved.clone().unwrap_or_default(),
                 korean_resolved: one.korean_resolved.clone(),
+                newest: one.newest,
                 ..Known::default()
             };
             self.differs.remove(&one.name);
@@ -407,6 +420,7 @@ mod tests {
             resolved: "down".into(),
             korean_resolved: "해결".into(),
             after,
+            newest: None,
         }];
         let start = crate::base::clock::mono();
         let mut memory = Memory::default();
@@ -433,6 +447,7 @@ mod tests {
             resolved: "the outage is over".into(),
             korean_resolved: String::new(),
             after: Duration::from_secs(30),
+            newest: None,
         }];
         let mut untold = 0;
         for (second, messages, lasts, works, lines) in [
@@ -512,6 +527,7 @@ mod tests {
             resolved: "it has lasted".into(),
             korean_resolved: "끝".into(),
             after: Duration::ZERO,
+            newest: None,
         }];
 
         let begin = Instant::now();

@@ -32,6 +32,7 @@ use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
 use crate::store::inbox::problems::outages::Summary;
+use crate::store::inbox::problems::unused;
 use crate::store::inbox::{self, Explained};
 
 const UNREADABLE: &str = "inbox.db cannot be read";
@@ -143,6 +144,7 @@ impl Notifier {
             resolved: UNREADABLE.into(),
             korean_resolved: korean::resolved(korean::UNREADABLE),
             after: Duration::ZERO,
+            newest: None,
         });
 
         self.problems
@@ -206,6 +208,13 @@ impl Notifier {
             self.memory.add_summary(ended.since_ms, alert);
         }
 
+        // Read after the survey, so that no entry which an alert has counted raises another.
+        let is_unused = |one: &Problem| one.kind == ProblemKind::InputUnused;
+        let mut newest_unused = None;
+        if problems.iter().any(is_unused) {
+            newest_unused = Some(unused::newest(inbox, clock::wall_ms())?);
+        }
+
         // A hook is not told of its own failure.
         let is_this_hook = |one: &&Problem| {
             one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name()
@@ -217,6 +226,7 @@ impl Notifier {
             let advice = adviser.on_problem(one).unwrap_or_default();
             lasting.alert.text += &advice.english;
             lasting.alert.korean += &advice.korean;
+            lasting.newest = newest_unused.filter(|_| is_unused(one));
             Some(lasting)
         };
         self.problems = problems

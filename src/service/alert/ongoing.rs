@@ -68,6 +68,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
                 resolved: "the messages that waited for over a day have been dealt with".into(),
                 korean_resolved: korean::reminder_resolved(problem.kind),
                 after: Duration::ZERO,
+                newest: None,
             });
         }
         UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => return None,
@@ -110,6 +111,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         resolved,
         korean_resolved: korean::problem_resolved(problem),
         after,
+        newest: None,
     })
 }
 

@@ -116,6 +116,8 @@ keys! {
 
     // Alerts, events and metrics.
     Alerts = "alerts " => Backup,
+    /// The id of the last entry of unused input that was no repeat.
+    LastNewUnused = "last new unused input" => Highest,
     Outage = "outage" => Backup,
     LastOutage = "last outage" => Backup,
     EventWebhook = "event webhook" => Backup,

@@ -1,15 +1,21 @@
 //! The table `unused_input`: input that was refused or partly ignored. A refusal counts as ended
 //! once its key has a message, so accepting a message needs no write here.
+//!
+//! New input raises another alert, and a repeat does not. The ids tell them apart:
+//!
+//! - A new entry gets a higher id than any before it, even if that one was deleted.
+//! - A repeat of a key keeps the id of its entry.
+//! - A repeat without a key gets an entry of its own, but does not raise [`newest`].
 
 use std::collections::{HashMap, HashSet};
 
 use rusqlite::{Connection, Result, Row, params};
 
 use crate::model::recipient::RecipientSearch;
-use crate::model::unused::{KEPT_MAX, UnusedInput};
+use crate::model::unused::{EMPTY_BODY, KEPT_MAX, UnusedInput};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::Turn;
 use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 pub(crate) const SHOWN_MS: i64 = 7 * 86_400_000;
 
@@ -34,6 +40,42 @@ pub(crate) fn open(inbox: &Connection, now_ms: i64) -> Result<Vec<UnusedInput>> 
         ))?
         .query_map([now_ms, SHOWN_MS], entry)?
         .collect()
+}
+
+/// The id of the newest open entry, apart from later repeats. If repeats have displaced that entry,
+/// they stand for it.
+pub(crate) fn newest(inbox: &Connection, now_ms: i64) -> Result<i64> {
+    inbox
+        .prepare_cached(&format!(
+            "SELECT ifnull(max(id), ?3) FROM unused_input WHERE id <= ?3 AND {IS_OPEN}"
+        ))?
+        .query_row([now_ms, SHOWN_MS, last_new_id(inbox)?], |row| row.get(0))
+}
+
+/// Zero while all entries are from a release before 0.12.0.
+fn last_new_id(inbox: &Connection) -> Result<i64> {
+    let stored = meta(inbox, Meta::LastNewUnused)?;
+    Ok(stored.and_then(|id| id.parse().ok()).unwrap_or(0))
+}
+
+/// What an input has in common with its repeats: its key or else its origin, its field and its cause.
+#[derive(PartialEq, Eq, Hash)]
+enum Fault {
+    OfKey([String; 3]),
+    OfOrigin([String; 3]),
+}
+
+impl Fault {
+    fn of(input: &UnusedInput) -> Self {
+        match &input.dedup_key {
+            Some(key) => Self::OfKey([key, &input.field, &input.cause].map(String::clone)),
+            None => Self::of_origin(input),
+        }
+    }
+
+    fn of_origin(input: &UnusedInput) -> Self {
+        Self::OfOrigin([&input.origin, &input.field, &input.cause].map(String::clone))
+    }
 }
 
 fn entry(row: &Row<'_>) -> Result<UnusedInput> {
@@ -64,25 +106,67 @@ impl Turn<'_> {
     /// Stores entries, each of which replaces the earlier entry of its key. Keeps only the latest
     /// [`KEPT_MAX`].
     pub(crate) fn note_unused(&self, source: &str, inputs: &[UnusedInput]) -> Result<()> {
-        let mut insert = self.prepare_cached(
-            "INSERT OR REPLACE INTO unused_input (at_ms, source, dedup_key, origin, field, cause) SELECT ?1, ?2, ?3, ?4, ?5, ?6
-              WHERE NOT (?2 = 'outbox' AND NOT (?4 GLOB 'job *' AND ?5 IN ('action', 'dedup_key'))
-                         AND EXISTS (SELECT 1 FROM inbox WHERE source = ?2 AND dedup_key = ?3))",
-        )?;
-        for UnusedInput {
+        if inputs.is_empty() {
+            return Ok(());
+        }
+
+        let open = self.open_faults(source)?;
+        let mut last_new_id = last_new_id(self)?;
+        for input in inputs {
+            let repeated = open.get(&Fault::of(input));
+            let has_one_entry = input.dedup_key.is_some() || input.cause == EMPTY_BODY;
+
+            if has_one_entry && let Some(id) = repeated {
+                self.prepare_cached(
+                    "UPDATE unused_input SET at_ms = ?2, origin = ?3 WHERE id = ?1",
+                )?
+                .execute(params![id, input.at_ms, input.origin])?;
+            } else if self.insert_unused(source, input, last_new_id)? && repeated.is_none() {
+                last_new_id = self.last_insert_rowid();
+            }
+        }
+        set_meta(self, Meta::LastNewUnused, &last_new_id.to_string())?;
+
+        self.prepare_cached("DELETE FROM unused_input WHERE id <= (SELECT id FROM unused_input ORDER BY id DESC LIMIT 1 OFFSET ?1)")?
+            .execute([KEPT_MAX as i64])
+            .map(drop)
+    }
+
+    /// The ids of a source's open entries, by the faults that would repeat them.
+    fn open_faults(&self, source: &str) -> Result<HashMap<Fault, i64>> {
+        let mut select = self.prepare_cached(&format!(
+            "SELECT * FROM unused_input WHERE source = ?3 AND {IS_OPEN}"
+        ))?;
+        let mut rows = select.query(params![self.now_ms, SHOWN_MS, source])?;
+
+        let mut faults = HashMap::new();
+        while let Some(row) = rows.next()? {
+            let (id, input) = (row.get("id")?, entry(row)?);
+            faults.insert(Fault::of(&input), id);
+            faults.insert(Fault::of_origin(&input), id);
+        }
+        Ok(faults)
+    }
+
+    /// Adds an entry with an id above `after_id`, unless it has ended already. Returns whether it did.
+    fn insert_unused(&self, source: &str, input: &UnusedInput, after_id: i64) -> Result<bool> {
+        let UnusedInput {
             at_ms,
             dedup_key,
             origin,
             field,
             cause,
-        } in inputs
-        {
-            insert.execute(params![at_ms, source, dedup_key, origin, field, cause])?;
-        }
+        } = input;
 
-        self.prepare_cached("DELETE FROM unused_input WHERE id <= (SELECT id FROM unused_input ORDER BY id DESC LIMIT 1 OFFSET ?1)")?
-            .execute([KEPT_MAX as i64])
-            .map(drop)
+        let inserted = self
+            .prepare_cached(
+                "INSERT OR REPLACE INTO unused_input (id, at_ms, source, dedup_key, origin, field, cause)
+                 SELECT 1 + max(?7, ifnull((SELECT max(id) FROM unused_input), 0)), ?1, ?2, ?3, ?4, ?5, ?6
+                  WHERE NOT (?2 = 'outbox' AND NOT (?4 GLOB 'job *' AND ?5 IN ('action', 'dedup_key'))
+                             AND EXISTS (SELECT 1 FROM inbox WHERE source = ?2 AND dedup_key = ?3))",
+            )?
+            .execute(params![at_ms, source, dedup_key, origin, field, cause, after_id])?;
+        Ok(inserted > 0)
     }
 
     /// Ends the entries of a job that are not among the invalid lines of its last run, and keeps
