@@ -927,6 +927,7 @@ CREATE VIEW v_record AS
   -- Was this customer told? One row per message, with its state and what it waits for. Times are in UTC.
   -- Numbers are in international form: search for phone = '+821012345678', because '010-1234-5678' finds nothing.
   -- phone becomes NULL after [retention] bodies (30 days by default), or after `onceward erase`. Search by dedup_key then.
+  -- Input that was refused, as for a mistyped number, has no row here. The table unused_input has its key and cause.
   -- SENT means only that the vendor has accepted the message. It has arrived if delivery = 'DELIVERED'.
   -- With ERROR or in_doubt = 1, the customer may have it. With resent = 1, a resent copy has its own result, in a newer row.
   -- replaced_by is the message_id of the correction that went instead.

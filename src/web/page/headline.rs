@@ -1,5 +1,5 @@
-//! The headings of the message list. For a search, the heading answers whether the customer was
-//! notified.
+//! The headings of the message list. For a search, the heading counts what was sent. It never says
+//! "Yes", because a message with a mistyped number is not found under the right one.
 
 use super::Visit;
 use super::list::correction;
@@ -109,14 +109,10 @@ impl Visit<'_> {
         };
 
         let are_all_sent = went == page.messages.len();
-        let headline = if are_all_sent && went == 1 {
-            say!(words, "Yes, it was sent.", "네, 발송했습니다.")
+        let headline = if are_all_sent && all == "1" {
+            say!(words, "1 message was sent.", "1건을 발송했습니다.")
         } else if are_all_sent {
-            say!(
-                words,
-                "Yes, all {all} were sent.",
-                "네, {all}건 모두 발송했습니다."
-            )
+            say!(words, "{all} messages were sent.", "{all}건을 발송했습니다.")
         } else if went == 0 && self.are_all_corrected(page)? {
             say!(
                 words,

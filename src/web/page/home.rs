@@ -149,7 +149,7 @@ impl Visit<'_> {
             due_later => words.due_later(&all.later),
             chart => self.chart()?,
             problems => cards,
-            unused => Vec::from_iter(all.unused_input.iter().map(|input| words.unused_row(input))),
+            unused => self.unused_rows(&all.unused_input)?,
             causes => Serde(self.causes()?),
             broken => all.unusable_sources().join(", "),
             to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),

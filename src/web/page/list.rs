@@ -212,6 +212,7 @@ impl Visit<'_> {
             title, tabs, rows, number, next, days, remarks, destination,
             may_resend, may_release, is_partial, is_shared,
             batch => self.field("batch"),
+            omits_unused => is_search && !self.overview.unused_input.is_empty(),
             second => subtitle.join(" "),
             hint => missing.map(|(_, hint)| hint),
             may_handle => problem.is_some() && !page.messages.is_empty(),

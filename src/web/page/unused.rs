@@ -3,9 +3,38 @@
 
 use minijinja::{Value, context};
 
+use super::Visit;
 use super::words::{Words, say};
 use crate::base::text::pattern::captures;
-use crate::model::unused::UnusedInput;
+use crate::model::unused::{EMPTY_BODY, UnusedInput};
+use crate::operations::Refusal;
+use crate::store::inbox::lists::batches;
+
+const WRONG_NUMBER: &str = "전화번호가 없거나 올바르지 않습니다";
+const UNFIT_CHARACTER: &str = "이모지처럼 문자로 보낼 수 없는 글자가 있습니다";
+
+impl Visit<'_> {
+    pub(super) fn unused_rows(&self, inputs: &[UnusedInput]) -> Result<Vec<Value>, Refusal> {
+        let reader = self.operator.read()?;
+
+        let mut rows = Vec::new();
+        for input in inputs {
+            // A list whose first upload was refused has no page.
+            let list = match list_name(input) {
+                Some(name) if batches::definition(&reader, name)?.is_some() => Some(name),
+                _ => None,
+            };
+            rows.push(context! { list, ..self.words.unused_row(input) });
+        }
+        Ok(rows)
+    }
+}
+
+/// The name of the list that an entry is about, or whose row it is about.
+fn list_name(input: &UnusedInput) -> Option<&str> {
+    let key = input.dedup_key.as_ref()?;
+    key.strip_prefix(batches::PREFIX)?.split(':').next()
+}
 
 impl Words {
     /// The heading for `count` entries, of which `newest` are shown.
@@ -29,7 +58,7 @@ impl Words {
         )
     }
 
-    pub(super) fn unused_row(&self, input: &UnusedInput) -> Value {
+    fn unused_row(&self, input: &UnusedInput) -> Value {
         let (origin, cause) = if self.ko {
             (korean_origin(&input.origin), korean_cause(input))
         } else {
@@ -54,11 +83,18 @@ fn korean_origin(origin: &str) -> String {
 fn korean_cause(input: &UnusedInput) -> String {
     if let Some(place) = captures!(r"^row (\d+)(?:, column (\w+))?$", &input.field) {
         let column = place.get(2).map(|letter| format!(" {}열", letter.as_str()));
-        return format!(
-            "명단의 {}행{} 내용을 사용할 수 없습니다",
-            &place[1],
-            column.unwrap_or_default()
-        );
+        let place = format!("명단의 {}행{}", &place[1], column.unwrap_or_default());
+        return match input.cause.as_str() {
+            "invalid number" | "invalid recipient" => format!("{place}: {WRONG_NUMBER}"),
+            "invalid character" => format!("{place}: {UNFIT_CHARACTER}"),
+            _ => format!("{place} 내용을 사용할 수 없습니다"),
+        };
+    }
+    if input.cause.ends_with("text message cannot carry") {
+        return UNFIT_CHARACTER.into();
+    }
+    if input.cause == EMPTY_BODY {
+        return "요청 내용이 비어 있습니다".into();
     }
     if input.cause.starts_with("differs") {
         return "먼저 접수된 메시지와 다른 값은 반영하지 않았습니다".into();
@@ -73,7 +109,7 @@ fn korean_cause(input: &UnusedInput) -> String {
 
     let cause = match input.field.split('.').next().unwrap_or_default() {
         "" => "요청을 읽거나 저장하지 못했습니다",
-        "recipient" | "to" => "전화번호가 없거나 올바르지 않습니다",
+        "recipient" | "to" => WRONG_NUMBER,
         "dedup_key" | "key" => "키가 없거나 올바르지 않습니다",
         "kind" => "메시지 종류가 없거나 올바르지 않습니다",
         "payload" | "text" => "메시지 내용이 없거나 올바르지 않습니다",
