@@ -9,7 +9,7 @@ use super::{Call, ORIGIN, Route};
 use crate::ingest;
 use crate::ingest::json::Invalid;
 use crate::ingest::new_message::NewMessage;
-use crate::model::unused::UnusedInput;
+use crate::model::unused::{EMPTY_BODY, UnusedInput};
 use crate::operations::messages::enqueue::Put;
 use crate::operations::messages::known::PutWithStatus;
 use crate::operations::messages::show::Story;
@@ -18,6 +18,7 @@ use crate::web::ask::json;
 
 /// Maximum entries of unused input per request. Only a body that consists of junk has more lines.
 const BATCH_NOTED_MAX: usize = 20_000;
+const BATCH_TYPE: &str = "application/x-ndjson";
 
 /// The response to a batch.
 #[derive(Serialize, JsonSchema)]
@@ -32,7 +33,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Queue a message or a batch. Retrying is safe")
             .body::<NewMessage>()
             .body_as(Content::of::<String>(
-                "application/x-ndjson",
+                BATCH_TYPE,
                 "A batch has one JSON object per line, and may be empty.",
             ))
             .returns::<PutWithStatus>(201, "The message is queued.")
@@ -71,6 +72,11 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     let parsed = ingest::json::body(call.body)
         .map_err(|error| Refusal::new(Kind::BadData, error))
         .inspect_err(|refusal| call.note_unused(vec![refusal.as_unused(ORIGIN, None)]))?;
+
+    // A failed encoder can leave the body empty, as PHP's does for a name that was cut.
+    if parsed.is_empty() && !is_declared_batch(call) {
+        call.note_unused(vec![UnusedInput::new(ORIGIN, None, "", EMPTY_BODY)]);
+    }
 
     // A valid message has `None` here until the agent has answered.
     let mut results: Vec<Option<Put>> = Vec::new();
@@ -121,4 +127,10 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
         Put::Bad { .. } => 422,
     };
     Ok(json(status, &done.with_status(one)))
+}
+
+fn is_declared_batch(call: &Call<'_>) -> bool {
+    let content_type = call.head.header("Content-Type").unwrap_or_default();
+    let media_type = content_type.split(';').next().unwrap_or_default();
+    media_type.trim().eq_ignore_ascii_case(BATCH_TYPE)
 }
