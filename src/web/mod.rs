@@ -8,6 +8,7 @@
 //!
 //! - The number of connections and every wait are bounded, so that a slow or hostile client blocks
 //!   only its own connection.
+//! - No connection is dropped for lack of a thread. It waits in the kernel's queue.
 //! - A body is read only after its request is admitted, by `guard.rs` or `proxy.rs`.
 //! - `/v1/ask/` is served only on the Unix socket.
 //! - A request keeps the settings that it began with, even if they are reloaded meanwhile.
@@ -27,14 +28,14 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use onceward_wire::{Answer, Connection, Head, NoRequest};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
-use rustix::net::{SocketFlags, accept_with, sockopt};
+use rustix::net::{SocketFlags, accept_with, listen, sockopt};
 
 use self::guard::Token;
 pub(crate) use self::page::{Language, ListResults, Spreadsheet};
@@ -45,8 +46,10 @@ use crate::operations::Operator;
 use crate::operations::access::who;
 use crate::store::outbox::waker::Waker;
 
-/// Maximum connections per listener, so that a flood on one never blocks the other.
+/// Maximum connections that are served per listener, so that a flood on one never blocks the other.
 const CONNECTIONS_MAX: usize = 32;
+/// Connections that can wait for a thread. A Unix socket has the kernel's maximum by default.
+const TCP_BACKLOG: i32 = 1_024;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bounds both reading a whole request and writing its response.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,8 +75,41 @@ struct Listener {
     fd: OwnedFd,
     /// The access control of the loopback listener. `None` for the Unix socket.
     token: Option<Token>,
-    /// Counts the open connections, each of which holds a clone.
-    open: Arc<()>,
+    open: Arc<OpenConnections>,
+}
+
+/// The number of connections that a listener serves.
+#[derive(Default)]
+struct OpenConnections(AtomicUsize);
+
+impl OpenConnections {
+    fn is_full(&self) -> bool {
+        self.0.load(Ordering::SeqCst) >= CONNECTIONS_MAX
+    }
+}
+
+/// Counts a connection until it is dropped, and then lets the next one in.
+struct Seat {
+    open: Arc<OpenConnections>,
+    waker: Waker,
+}
+
+impl Seat {
+    fn take(open: &Arc<OpenConnections>, waker: &Waker) -> Self {
+        open.0.fetch_add(1, Ordering::SeqCst);
+        Self {
+            open: open.clone(),
+            waker: waker.clone(),
+        }
+    }
+}
+
+impl Drop for Seat {
+    fn drop(&mut self) {
+        if self.open.0.fetch_sub(1, Ordering::SeqCst) == CONNECTIONS_MAX {
+            self.waker.interrupt();
+        }
+    }
 }
 
 impl Server {
@@ -97,6 +133,7 @@ impl Server {
         if let Some(address) = settings.http {
             let listener = TcpListener::bind(address).map_err(named(&address))?;
             listener.set_nonblocking(true)?;
+            listen(&listener, TCP_BACKLOG)?;
             let token = Some(Token::new(listener.local_addr()?, settings.token.clone()));
             listeners.push(Listener {
                 fd: listener.into(),
@@ -169,13 +206,18 @@ fn bind_socket(path: &Path) -> io::Result<UnixListener> {
 
 fn accept(shared: &Arc<Shared>, listeners: &[Listener]) {
     while !shared.stopping.load(Ordering::SeqCst) {
+        let with_room = || listeners.iter().filter(|one| !one.open.is_full());
+
         let mut fds = vec![PollFd::new(shared.waker.fd(), PollFlags::IN)];
-        for listener in listeners {
+        for listener in with_room() {
             fds.push(PollFd::new(&listener.fd, PollFlags::IN));
         }
         let _ = poll(&mut fds, None);
+        if !fds[0].revents().is_empty() {
+            shared.waker.drain();
+        }
 
-        for listener in listeners {
+        for listener in with_room() {
             let begun = match accept_with(&listener.fd, SocketFlags::CLOEXEC) {
                 Err(Errno::WOULDBLOCK) => continue,
                 Err(error) => Err(error.into()),
@@ -192,28 +234,21 @@ fn accept(shared: &Arc<Shared>, listeners: &[Listener]) {
     }
 }
 
-/// Starts the thread of a connection, or closes it if its listener has too many.
+/// Starts the thread of a connection.
 fn start_connection(
     shared: &Arc<Shared>,
     stream: UnixStream,
     listener: &Listener,
 ) -> io::Result<()> {
-    if Arc::strong_count(&listener.open) > CONNECTIONS_MAX {
-        return Ok(());
-    }
-
     stream.set_write_timeout(Some(IO_TIMEOUT))?;
     if listener.token.is_some() {
         sockopt::set_tcp_nodelay(&stream, true)?;
     }
 
     let shared = shared.clone();
-    let open = listener.open.clone();
+    let seat = Seat::take(&listener.open, &shared.waker);
     let token = listener.token.clone();
-    let work = move || {
-        let _open = open;
-        serve(&shared, stream, token.as_ref());
-    };
+    let work = move || serve(&shared, stream, token.as_ref(), &seat);
     std::thread::Builder::new()
         .name("request".into())
         .spawn(work)?;
@@ -221,7 +256,7 @@ fn start_connection(
 }
 
 /// Answers the requests of one connection, until it closes or the server stops.
-fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>) {
+fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat) {
     let on_socket = token.is_none();
     let mut connection =
         Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT).with_body_limit(uploads::BYTES_MAX);
@@ -268,8 +303,8 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>) {
         let answer =
             answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
 
-        // Closing the connection frees the buffer of a large body.
-        let keep_alive = head.keep_alive && slot.is_none();
+        // Closing the connection frees the buffer of a large body, or a thread for the next client.
+        let keep_alive = head.keep_alive && slot.is_none() && !seat.open.is_full();
         if connection.answer(&answer, keep_alive).is_err() || !keep_alive {
             return;
         }

@@ -103,7 +103,7 @@ impl Waker {
     }
 
     /// Resets the eventfd after a poll has reported it, so that the next poll blocks.
-    pub(super) fn drain(&self) {
+    pub(crate) fn drain(&self) {
         let _ = rustix::io::read(&self.0.fd, &mut [0u8; 8]);
     }
 }
