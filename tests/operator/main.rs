@@ -12,6 +12,7 @@ mod backups;
 mod bad_morning;
 mod chat_services;
 mod cli_and_api;
+mod connections;
 mod containers;
 mod counters;
 mod duplicates;

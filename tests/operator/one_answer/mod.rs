@@ -5,6 +5,7 @@ mod problems;
 mod replaced;
 mod sql;
 mod unused;
+mod unused_alerts;
 mod waiting;
 
 use std::any::Any;

@@ -9,7 +9,7 @@ use rustix::pty::{OpenptFlags, openpt};
 use serde_json::json;
 
 use super::{SOLAPI, Scene, slowly};
-use crate::support::{World, ports};
+use crate::support::{World, ports, wait};
 
 fn post_to(mut stream: impl Read + Write, path: &str, cookie: &str, body: &str) -> u16 {
     let headers = format!(
@@ -24,7 +24,7 @@ fn post_to(mut stream: impl Read + Write, path: &str, cookie: &str, body: &str) 
     String::from_utf8_lossy(&start[9..]).parse().unwrap()
 }
 
-fn post(world: &World, body: &str) -> u16 {
+pub(super) fn post(world: &World, body: &str) -> u16 {
     post_to(
         UnixStream::connect(world.path("socket")).unwrap(),
         "/v1/messages",
@@ -33,7 +33,7 @@ fn post(world: &World, body: &str) -> u16 {
     )
 }
 
-fn message(key: &str, recipient: &str) -> String {
+pub(super) fn message(key: &str, recipient: &str) -> String {
     json!({"dedup_key": key, "kind": "K", "destination": "sol", "recipient": recipient, "payload": {"text": "Hello"}}).to_string() + "\n"
 }
 
@@ -50,7 +50,7 @@ fn keys(world: &World) -> String {
     .join(" ")
 }
 
-fn enqueue<'a>(key: &'a str, recipient: &'a str) -> [&'a str; 11] {
+pub(super) fn enqueue<'a>(key: &'a str, recipient: &'a str) -> [&'a str; 11] {
     [
         "enqueue", "--key", key, "--kind", "K", "--dest", "sol", "--to", recipient, "--text",
         "Hello",
@@ -207,4 +207,86 @@ fn a_terminal_a_preview_and_a_stranger_raise_nothing() {
         401
     );
     assert_eq!(keys(&world), "");
+}
+
+#[test]
+fn all_empty_bodies_share_one_entry_unless_they_are_declared_as_batches() {
+    let scene = Scene::start(World::with(SOLAPI));
+    let post_as = |content_type: &str, body: &str| {
+        let mut stream = UnixStream::connect(scene.world.path("socket")).unwrap();
+        let length = body.len();
+        write!(stream, "POST /v1/messages HTTP/1.1\r\nConnection: close\r\nContent-Type: {content_type}\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
+
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        assert!(response.starts_with("HTTP/1.1 200") && response.ends_with(r#"{"messages":[]}"#));
+    };
+    let causes = || scene.sql("SELECT cause FROM unused_input");
+
+    post_as("application/x-ndjson", "");
+    post_as("Application/X-NDJSON; charset=utf-8", "\n");
+    assert_eq!(causes(), "");
+
+    post_as("application/json", "");
+    post_as("application/x-www-form-urlencoded", " \r\n");
+    assert_eq!(post(&scene.world, ""), 200);
+    assert_eq!(causes(), "the request's body is empty");
+}
+
+#[test]
+fn a_search_only_counts_and_says_that_it_omits_unused_input() {
+    let scene = Scene::start(World::with(SOLAPI));
+    let (world, cookie) = (&scene.world, scene.log_in());
+    post(world, &message("booked", "010-2000-0001"));
+    wait("it is sent", || world.count("SENT") == 1);
+
+    let search = |number: &str| scene.get(&format!("/list?lang=en&q={number}"), &cookie);
+    let link = r#"href="/#unused""#;
+    let found = search("01020000001");
+    assert!(found.contains("<h1>1 message was sent.") && !found.contains(link));
+
+    post(world, &message("moved", "010-200-001"));
+    for number in ["01020000001", "01020000002"] {
+        assert!(search(number).contains(link), "{number}");
+    }
+    assert!(scene.get("/", &cookie).contains(r#"id="unused""#));
+    assert!(!scene.get("/list", &cookie).contains(link));
+
+    world.exits(0, &["handled", "--unused"]);
+    assert!(!search("01020000001").contains(link));
+}
+
+#[test]
+fn the_korean_page_names_the_common_causes_and_links_to_a_list() {
+    let scene = Scene::start(World::with(SOLAPI));
+    let (world, cookie) = (&scene.world, scene.log_in());
+    post(world, &message("number", "010-12"));
+    post(
+        world,
+        &message("emoji", "010-2000-0001").replace("Hello", "🌸"),
+    );
+
+    let rows = "Name,Phone\nAnn,010-2000-0002\nBob,010-12\n🌸,010-2000-0003\n";
+    world.write("rows.csv", rows);
+    let file = world.path("rows.csv").display().to_string();
+    let send = ["send", "--dest", "sol", "--text", "Dear #{Name}", "--yes"];
+    let job = ["--job", "visits", "--overdue", "1h", "--", "cat", &file];
+    world.exits(0, &[&send[..], &["--batch", "visits"], &job].concat());
+    world.exits(65, &[&send[..], &["--batch", "refused", &file]].concat());
+
+    let home = scene.get("/?lang=ko", &cookie);
+    assert_eq!(
+        home.matches("전화번호가 없거나 올바르지").count(),
+        3,
+        "{home}"
+    );
+    assert_eq!(
+        home.matches("문자로 보낼 수 없는 글자").count(),
+        2,
+        "{home}"
+    );
+
+    let link = r#"<a href="/batches?batch=visits"><b>"#;
+    assert_eq!(home.matches(link).count(), 2, "{home}");
+    assert!(!home.contains("batch=refused"), "that list has no page");
 }

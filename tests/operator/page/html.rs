@@ -290,7 +290,7 @@ fn a_list_that_may_miss_something_says_so_and_nobody_waits_long_for_it() {
     support::wait("it is sent", || page.world.count("SENT") == 1);
     let html = browser.get("/list?lang=en&q=5678");
     assert!(
-        html.contains("Yes, it was sent.") && html.contains("messages may be missing"),
+        html.contains("<h1>1 message was sent.") && html.contains("messages may be missing"),
         "{html}"
     );
 }

@@ -49,7 +49,7 @@ fn an_alimtalk_goes_again_only_after_the_question_about_its_fallback() {
     assert!(
         !browser
             .get("/list?q=01020000001")
-            .contains("Yes, it was sent")
+            .contains("message was sent")
     );
     let story = browser.get(&format!("/message?id={id}"));
     assert!(story.contains("probably not delivered") && story.contains(">Send again<"));
