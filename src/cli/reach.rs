@@ -16,6 +16,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
+
 use super::agent_stream::AgentStream;
 use super::logging;
 use super::print::errln;
@@ -156,6 +158,19 @@ fn wait_for_relays(operator: &Operator) -> Result<(), Refusal> {
 
 /// Sends a request to the running agent. Returns `None` if no agent is running.
 pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Answer>, Refusal> {
+    let body = || {
+        serde_json::to_vec(request).map_err(|error| Refusal::new(Kind::BadData, error.to_string()))
+    };
+    post_to_agent(socket, &format!("/v1/ask/{}", R::NAME), &[], body)
+}
+
+/// Like [`ask_agent`], for any request. The body is made only if an agent is running.
+pub(super) fn post_to_agent<T: DeserializeOwned, B: AsRef<[u8]>>(
+    socket: &Path,
+    path: &str,
+    headers: &[(&str, &str)],
+    body: impl FnOnce() -> Result<B, Refusal>,
+) -> Result<Option<T>, Refusal> {
     let stream = match UnixStream::connect(socket) {
         Ok(stream) => stream,
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
@@ -177,12 +192,11 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
         ))
     };
 
-    let body = serde_json::to_vec(request)
-        .map_err(|error| Refusal::new(Kind::BadData, error.to_string()))?;
-    let path = format!("/v1/ask/{}", R::NAME);
+    let body = body()?;
     let user = who::this_user();
+    let headers = [&[("Onceward-User", user.as_str())], headers].concat();
     let stream = AgentStream::new(stream, socket).map_err(|error| broken(&error))?;
-    let (status, answer) = onceward_wire::post(stream, &path, &[("Onceward-User", &user)], &body)
+    let (status, answer) = onceward_wire::post(stream, path, &headers, body.as_ref())
         .map_err(|error| broken(&error))?;
 
     if status == 200 {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::review::for_each_line;
+use super::output::for_each_line;
 use super::run::Run;
 use crate::ingest::{job_line, route};
 use crate::model::message::Message;
@@ -103,11 +103,11 @@ impl Cancellations {
         Ok(report)
     }
 
-    /// What a run would do to the stored messages, and to these `new` ones whose keys it cancels.
+    /// What a run would do to the stored messages, and to the new ones with these keys.
     pub(super) fn preview(
         &self,
         operator: &Operator,
-        new: &[Message],
+        new_keys: &[String],
     ) -> Result<CancellationsReport, Refusal> {
         let mut report = self.empty_report();
 
@@ -116,9 +116,9 @@ impl Cancellations {
                 report.count_with_key(effect, &change.key);
             }
         }
-        for message in new {
-            if !report.cancelled_keys.contains(&message.dedup_key) {
-                report.count_with_key(Cancellation::Stops, &message.dedup_key);
+        for key in new_keys {
+            if !report.cancelled_keys.contains(key) {
+                report.count_with_key(Cancellation::Stops, key);
             }
         }
         Ok(report)

@@ -40,7 +40,6 @@ use crate::store::inbox::{self, OWN};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{adopt, own_path, put};
 
-const MESSAGES_PER_TURN: usize = 256;
 /// Maximum number of texts, and of invalid lines, in a report.
 const SHOWN_MAX: usize = 1_000;
 const DAMAGED_SHOWN_MAX: usize = 20;
@@ -109,57 +108,98 @@ impl Request for PreviewJob {
     type Answer = Succeeded<LinesReport>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
-        let cancellations = Cancellations::in_output(&self.output.0)?;
-        let review = Review::of(operator, &self.output.0, &cancellations)?;
-        review.require_period()?;
+        preview(operator, &self.name, &self.output.0, &self.session)
+    }
+}
 
-        let settings = &operator.settings;
-        let job = jobs::named(&*operator.read()?, &self.name)?;
-        let mut findings = review.findings();
-        let mut is_new_job = true;
-        if let Some(job) = &job {
-            self.session.check(job)?;
-            let has_other_zone = self.session.has_other_zone_than(job);
-            findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
-            is_new_job = job.is_new || has_other_zone || may_have_lost_keys(job, operator)?;
+pub(super) fn preview(
+    operator: &Operator,
+    name: &str,
+    output: &[u8],
+    session: &Session,
+) -> Result<Succeeded<LinesReport>, Refusal> {
+    let cancellations = Cancellations::in_output(output)?;
+    let review = Review::of(operator, output, &cancellations)?;
+    review.require_period()?;
+
+    let settings = &operator.settings;
+    let job = jobs::named(&*operator.read()?, name)?;
+    let mut findings = review.findings();
+    let mut is_new_job = true;
+    if let Some(job) = &job {
+        session.check(job)?;
+        let has_other_zone = session.has_other_zone_than(job);
+        findings.warn_if(has_other_zone, job_warning::ZONE_CHANGED);
+        is_new_job = job.is_new || has_other_zone || may_have_lost_keys(job, operator)?;
+    }
+
+    let mut new_keys = Vec::new();
+    review.for_each_chunk(settings, output, &review.cancelled, |messages| {
+        new_keys.extend(messages.iter().map(|message| message.dedup_key.clone()));
+        Ok(())
+    })?;
+    let cancelled = cancellations.preview(operator, &new_keys)?;
+
+    let mut report = report(operator, &review, cancelled, is_new_job, |_| true)?;
+    // Only a dry run shows keys. A run's output goes to a journal, and a key may contain a phone
+    // number.
+    for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
+        if let Some(key) = &line.key {
+            error.text += &format!(" (key {key})");
         }
+    }
+    report.damaged_keys = keys_of_lines(output, &report.damaged_lines);
+    report.previews = previews(&review, settings, output)?;
 
-        let cancelled = cancellations.preview(operator, &review.cancelled)?;
-        let mut report = report(operator, &review, cancelled, is_new_job, |_| true)?;
-        // Only a dry run shows keys. A run's output goes to a journal, and a key may contain a
-        // phone number.
-        for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
-            if let Some(key) = &line.key {
-                error.text += &format!(" (key {key})");
+    Ok(findings.preview(job.as_ref(), session, report))
+}
+
+/// The first messages that a run would store. They are never more than an upload could have.
+fn previews(
+    review: &Review,
+    settings: &Settings,
+    output: &[u8],
+) -> Result<Vec<LinePreview>, Refusal> {
+    let new = &review.new[..review.new.len().min(SHOWN_MAX)];
+    let conflicts = &review.conflicts[..review.conflicts.len().min(SHOWN_MAX - new.len())];
+
+    let mut previews = Vec::new();
+    let mut bytes = 0;
+    for numbers in [new, conflicts] {
+        review.for_each_chunk(settings, output, numbers, |messages| {
+            for message in messages {
+                bytes += message.payload.len() as u64;
+                if bytes <= limits::UPLOAD.0 {
+                    previews.extend(LinePreview::of(message, settings));
+                }
             }
-        }
-        report.damaged_keys = keys_of_lines(&self.output.0, &report.damaged_lines);
+            Ok(())
+        })?;
+    }
+    Ok(previews)
+}
 
-        for message in review.new.iter().chain(&review.conflicts).take(SHOWN_MAX) {
-            let JobLine {
-                message, rendered, ..
-            } = prepare(message, settings);
-            let Some(outgoing) = rendered.map(|rendered| rendered.apply(message.clone())) else {
-                continue;
-            };
+impl LinePreview {
+    fn of(message: &Message, settings: &Settings) -> Option<Self> {
+        let JobLine {
+            message, rendered, ..
+        } = prepare(message, settings);
+        let outgoing = rendered?.apply(message.clone());
 
-            let preview = Preview::of(&message, &outgoing, settings);
-            let payload = preview.texts.is_empty().then_some(outgoing.payload);
-            report.previews.push(LinePreview {
-                key: outgoing.dedup_key,
-                preview,
-                payload,
-            });
-        }
-
-        Ok(findings.preview(job.as_ref(), &self.session, report))
+        let preview = Preview::of(&message, &outgoing, settings);
+        let payload = preview.texts.is_empty().then_some(outgoing.payload);
+        Some(Self {
+            key: outgoing.dedup_key,
+            preview,
+            payload,
+        })
     }
 }
 
 /// The keys of the output's lines with these numbers.
 fn keys_of_lines(output: &[u8], numbers: &[u64]) -> BTreeMap<u64, String> {
     let mut keys = BTreeMap::new();
-    let Ok(lines) = Lines::new(output, limits::UPLOAD) else {
+    let Ok(lines) = Lines::new(output, limits::JOB_OUTPUT) else {
         return keys;
     };
 
@@ -173,7 +213,11 @@ fn keys_of_lines(output: &[u8], numbers: &[u64]) -> BTreeMap<u64, String> {
     keys
 }
 
-fn enqueue(run: &mut Run<'_>, output: &[u8], session: &Session) -> Result<LinesReport, Refusal> {
+pub(super) fn enqueue(
+    run: &mut Run<'_>,
+    output: &[u8],
+    session: &Session,
+) -> Result<LinesReport, Refusal> {
     let cancellations = Cancellations::in_output(output)?;
     let cancelled = cancellations.apply(run)?;
 
@@ -211,16 +255,19 @@ fn enqueue_messages(
         doubt_invalid_keys(run, &review)?;
     }
 
-    let new_chunks = review.new.chunks(MESSAGES_PER_TURN);
-    for messages in review.cancelled.chunks(MESSAGES_PER_TURN).chain(new_chunks) {
-        run.job.last_new_ms = Some(clock::wall_ms());
-        insert(run, messages, cancellations)?;
-        let _ = kill::point("job-after-chunk");
-        OwnOutbox::open(operator)?.run(|outbox| put::put_ingested(outbox, messages))?;
+    let settings = &operator.settings;
+    for numbers in [&review.cancelled, &review.new] {
+        review.for_each_chunk(settings, output, numbers, |messages| {
+            run.job.last_new_ms = Some(clock::wall_ms());
+            insert(run, messages, cancellations)?;
+            let _ = kill::point("job-after-chunk");
+            OwnOutbox::open(operator)?.run(|outbox| put::put_ingested(outbox, messages))?;
+            Ok(())
+        })?;
     }
-    for messages in review.conflicts.chunks(MESSAGES_PER_TURN) {
-        insert(run, messages, cancellations)?;
-    }
+    review.for_each_chunk(settings, output, &review.conflicts, |messages| {
+        insert(run, messages, cancellations)
+    })?;
     review.record_printed(run)?;
 
     // `Run::watch` stores this in the run's last turn.

@@ -3,11 +3,13 @@
 //! The command runs the program (`src/cli/job/`), and passes its whole output to the agent in one
 //! request. `lines.rs` queues the messages of `enqueue --job`, after `cancellations.rs` has applied
 //! its cancellations. `list.rs` uploads the list of `send --job`, and `run.rs` keeps the job's
-//! record for both.
+//! record for both. `large.rs` takes an output of lines that is too large for an ordinary request.
 
 mod cancellations;
+mod large;
 mod lines;
 mod list;
+mod output;
 mod review;
 mod run;
 mod session;
@@ -17,6 +19,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::cancellations::{CancellationsReport, cancels_any_key};
+pub(crate) use self::large::{LargeRun, WAY_OUT, is_large};
 pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
 pub(crate) use self::list::{PreviewListJob, SendJob};
 use self::run::Run;

@@ -18,10 +18,10 @@ use rusqlite::Connection;
 use serde::de::IgnoredAny;
 
 use super::cancellations::Cancellations;
+use super::output::for_each_line;
 use super::run::{Findings, Run, digest_of};
 use crate::base::clock;
-use crate::base::text::limits;
-use crate::base::text::lines::{Line, LineError, Lines};
+use crate::base::text::lines::{Line, LineError};
 use crate::config::Settings;
 use crate::ingest::damage;
 use crate::ingest::job_line::{self, Parsed};
@@ -40,15 +40,19 @@ use crate::store::inbox::queue::keep_first;
 
 /// Maximum number of invalid lines that are kept. Further ones are only counted.
 const INVALID_MAX: usize = 10_000;
+/// More than any valid key has. An invalid one can be as long as its line.
+const KEY_CHARS_KEPT: usize = 256;
 const UPDATES_PER_TURN: usize = 256;
 
 #[derive(Default)]
 pub(super) struct Review {
-    pub(super) new: Vec<Message>,
-    /// New messages whose keys the run cancels.
-    pub(super) cancelled: Vec<Message>,
-    /// Messages whose keys are known with other content.
-    pub(super) conflicts: Vec<Message>,
+    pub(super) now_ms: i64,
+    /// The numbers of the lines with new messages. `output.rs` reads their messages.
+    pub(super) new: Vec<u64>,
+    /// Those of new messages whose keys the run cancels.
+    pub(super) cancelled: Vec<u64>,
+    /// Those of messages whose keys are known with other content.
+    pub(super) conflicts: Vec<u64>,
     /// For each key that has several versions: the fingerprints of those that were printed.
     printed: BTreeMap<String, BTreeSet<String>>,
     pub(super) known: u32,
@@ -77,7 +81,6 @@ struct Reviewer<'a> {
     settings: &'a Settings,
     inbox: &'a Connection,
     cancellations: &'a Cancellations,
-    now_ms: i64,
     last_tenth: LastTenth,
     /// The content of each new key.
     seen: HashMap<String, String>,
@@ -101,14 +104,16 @@ impl Review {
             settings,
             inbox: &snapshot,
             cancellations,
-            now_ms,
             last_tenth,
             seen: HashMap::new(),
             occurrences: HashMap::new(),
-            review: Self::default(),
+            review: Self {
+                now_ms,
+                ..Self::default()
+            },
         };
 
-        for_each_line(output, |line| reviewer.line(line))?;
+        for_each_line(output, |line| Ok(reviewer.line(line)?))?;
 
         let review = reviewer.review;
         if review.has_lines() && !review.has_json {
@@ -139,9 +144,9 @@ impl Review {
         Ok(())
     }
 
-    fn add_conflict(&mut self, message: Message) {
-        self.add_printed(&message.dedup_key, fingerprint::of(&message));
-        self.conflicts.push(message);
+    fn add_conflict(&mut self, line: &Line, message: &Message) {
+        self.add_printed(&message.dedup_key, fingerprint::of(message));
+        self.conflicts.push(line.number);
     }
 
     fn add_printed(&mut self, key: &str, fingerprint: String) {
@@ -181,24 +186,6 @@ impl Review {
             query to a recent period. Nothing was queued";
         Err(Refusal::new(Kind::Conflict, text))
     }
-}
-
-/// Passes each line of a program's output to `work`.
-pub(super) fn for_each_line(
-    output: &[u8],
-    mut work: impl FnMut(&Line) -> rusqlite::Result<()>,
-) -> Result<(), Refusal> {
-    let unreadable = |error| {
-        Refusal::new(
-            Kind::BadData,
-            format!("the program's output is not readable text: {error}"),
-        )
-    };
-
-    for line in Lines::new(output, limits::UPLOAD).map_err(unreadable)? {
-        work(&line.map_err(unreadable)?)?;
-    }
-    Ok(())
 }
 
 /// Whether a line is meant as a message, even an invalid one, and is not the program's own output.
@@ -264,7 +251,7 @@ impl Reviewer<'_> {
                 None => self.repeat(&message)?,
             },
             (Err(_), Some(_)) => self.review.known += 1,
-            (Ok(message), None) => match message.accept(self.settings, self.now_ms) {
+            (Ok(message), None) => match message.accept(self.settings, self.review.now_ms) {
                 Ok(accepted) => {
                     if !is_cancelled {
                         let warnings = accepted.job_warnings(self.settings);
@@ -291,7 +278,7 @@ impl Reviewer<'_> {
         let since_ms = known
             .as_ref()
             .and_then(|known| self.last_tenth.retained_since_ms(known));
-        let since_ms = since_ms.unwrap_or(self.now_ms);
+        let since_ms = since_ms.unwrap_or(self.review.now_ms);
         self.review.oldest_key_ms =
             Some(self.review.oldest_key_ms.unwrap_or(since_ms).min(since_ms));
         Ok(known)
@@ -308,7 +295,7 @@ impl Reviewer<'_> {
         }
 
         // The stored number has the destination's spelling.
-        let Ok(accepted) = line.accept(self.settings, self.now_ms) else {
+        let Ok(accepted) = line.accept(self.settings, self.review.now_ms) else {
             return Ok(None);
         };
         let message = accepted.message;
@@ -331,7 +318,7 @@ impl Reviewer<'_> {
     /// Sorts a message whose key has other content already.
     fn other_content(&mut self, line: &Line, message: Message) {
         if !self.cancellations.has_key(&message.dedup_key) {
-            return self.review.add_conflict(message);
+            return self.review.add_conflict(line, &message);
         }
 
         let error = FieldError::new(
@@ -348,7 +335,7 @@ impl Reviewer<'_> {
             return Ok(());
         }
 
-        let content = match line.accept(self.settings, self.now_ms) {
+        let content = match line.accept(self.settings, self.review.now_ms) {
             Ok(accepted) => fingerprint::of(&accepted.message),
             Err(_) => fingerprint::of_parts(&line.kind, &line.recipient, &line.payload_text()),
         };
@@ -369,17 +356,12 @@ impl Reviewer<'_> {
             Some(first) if *first == content => self.review.known += 1,
             Some(_) => self.other_content(line, message),
             None => {
-                self.seen.insert(message.dedup_key.clone(), content);
-                let message = Message {
-                    message_id: lines::message_id(&message),
-                    ..message
-                };
-
                 if self.cancellations.has_key(&message.dedup_key) {
-                    self.review.cancelled.push(message);
+                    self.review.cancelled.push(line.number);
                 } else {
-                    self.review.new.push(message);
+                    self.review.new.push(line.number);
                 }
+                self.seen.insert(message.dedup_key, content);
             }
         }
     }
@@ -425,7 +407,7 @@ impl Reviewer<'_> {
         self.review.invalid_lines.push(InvalidLine {
             number: line.number,
             digest,
-            key,
+            key: key.map(|key| key.chars().take(KEY_CHARS_KEPT).collect()),
             error,
         });
     }

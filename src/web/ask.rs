@@ -1,12 +1,12 @@
 //! `POST /v1/ask/NAME`: how commands reach a running agent. The request and its response or refusal
 //! are JSON.
 
-use onceward_wire::Answer;
+use onceward_wire::{Answer, Head};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::erase::Erase;
-use crate::jobs::{EnqueueJob, PreviewJob, PreviewListJob, RemoveJob, SendJob};
+use crate::jobs::{EnqueueJob, LargeRun, PreviewJob, PreviewListJob, RemoveJob, SendJob};
 use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
@@ -82,6 +82,15 @@ fn parse<R: DeserializeOwned>(request: &[u8]) -> Result<R, Refusal> {
 pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
     match operator.answer(name, body, who) {
         Ok(answer) => Answer::json(200, answer),
+        Err(refusal) => refused(&refusal),
+    }
+}
+
+/// The one request whose body is not JSON.
+pub(super) fn large_run(operator: &Operator, head: &Head, output: &[u8]) -> Answer {
+    let request = parse::<LargeRun>(head.header(LargeRun::HEADER).unwrap_or_default().as_bytes());
+    match request.and_then(|request| request.answer(operator, output)) {
+        Ok(succeeded) => json(200, &succeeded),
         Err(refusal) => refused(&refusal),
     }
 }

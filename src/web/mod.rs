@@ -42,6 +42,7 @@ pub(crate) use self::page::{Language, ListResults, Spreadsheet};
 use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
 use crate::config::ListenSettings;
+use crate::jobs::LargeRun;
 use crate::operations::Operator;
 use crate::operations::access::who;
 use crate::store::outbox::waker::Waker;
@@ -69,6 +70,7 @@ struct Shared {
     /// Counts the requests in flight, each of which holds a clone.
     in_flight: Arc<()>,
     uploads: uploads::Slots,
+    gate: uploads::Gate,
 }
 
 struct Listener {
@@ -148,6 +150,7 @@ impl Server {
             stopping: AtomicBool::new(false),
             in_flight: Arc::default(),
             uploads: uploads::Slots::default(),
+            gate: uploads::Gate::default(),
         });
         let accepting = shared.clone();
         let thread = std::thread::Builder::new()
@@ -258,8 +261,8 @@ fn start_connection(
 /// Answers the requests of one connection, until it closes or the server stops.
 fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat) {
     let on_socket = token.is_none();
-    let mut connection =
-        Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT).with_body_limit(uploads::BYTES_MAX);
+    let mut connection = Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT)
+        .with_body_limit(uploads::body_limit(on_socket));
 
     while !shared.stopping.load(Ordering::SeqCst) {
         let head = match connection.head() {
@@ -269,6 +272,10 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
         };
         let _in_flight = shared.in_flight.clone();
         let operator = shared.operator();
+
+        if on_socket && uploads::is_large_run(&head) {
+            return serve_large_run(shared, connection, &head);
+        }
 
         let is_upload = uploads::is_upload(&operator, &head);
         let slot = match shared.uploads.admit(&head, is_upload) {
@@ -297,11 +304,10 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
             return api::note_unread_body(&operator, &head);
         };
 
-        let answer = operator.health().guard(Thread::Api, || {
+        let answer = guarded(&operator, || {
+            let _no_large_run = is_upload.then(|| shared.gate.enter());
             answer(&operator, &head, body, &who, on_socket)
         });
-        let answer =
-            answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
 
         // Closing the connection frees the buffer of a large body, or a thread for the next client.
         let keep_alive = head.keep_alive && slot.is_none() && !seat.open.is_full();
@@ -309,6 +315,31 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
             return;
         }
     }
+}
+
+/// Answers a job's large run on the socket, and closes its connection.
+fn serve_large_run(shared: &Shared, mut connection: Connection<UnixStream>, head: &Head) {
+    if let Err(answer) = admit(&shared.operator(), head, None) {
+        return connection.refuse(&answer);
+    }
+
+    let alone = shared.gate.enter_alone();
+    let operator = shared.operator();
+    connection.extend_deadline(uploads::TIMEOUT);
+    if let Ok(output) = connection.body(head) {
+        let answer = guarded(&operator, || ask::large_run(&operator, head, output));
+        let _ = connection.answer(&answer, false);
+    }
+
+    // The buffer is freed before the next one is filled.
+    drop(connection);
+    drop(alone);
+}
+
+/// Turns a panic into a response.
+fn guarded(operator: &Operator, work: impl FnOnce() -> Answer) -> Answer {
+    let answer = operator.health().guard(Thread::Api, work);
+    answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")))
 }
 
 impl Shared {
@@ -339,6 +370,8 @@ fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str, on_socket: b
     let _ = crate::base::kill::point("api-before-answer");
 
     match head.path().strip_prefix("/v1/ask/") {
+        // A command asks with an empty body whether this release takes a large run.
+        Some(_) if on_socket && head.path() == LargeRun::PATH => ask::json(200, &()),
         Some(name) if on_socket => ask::by_name(operator, name, body, who),
         _ if page::is_at(head.path()) => page::answer(operator, head, body),
         _ => api::answer(operator, head, body, who),

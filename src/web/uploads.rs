@@ -1,16 +1,21 @@
 //! Requests that carry a file. They may be larger and slower than others, so only a few are read at
 //! a time.
+//!
+//! A job's large run needs so much memory that it is served alone. It waits for the other uploads,
+//! and they wait for it.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 
 use onceward_wire::{Answer, BODY_BYTES_MAX, Head};
 
 use super::page;
+use crate::base::text::limits;
+use crate::jobs::LargeRun;
 use crate::operations::Operator;
 
 /// Maximum size of an upload's body. It holds the largest file in base64.
-pub(super) const BYTES_MAX: usize = 16 << 20;
+const BYTES_MAX: usize = 16 << 20;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 const CONCURRENT_MAX: usize = 2;
 
@@ -30,6 +35,36 @@ const UPLOAD_PATHS: &[&str] = &[
 #[derive(Clone, Default)]
 pub(super) struct Slots(Arc<()>);
 
+/// Keeps a large run and any other upload from being served at the same time.
+#[derive(Default)]
+pub(super) struct Gate(RwLock<()>);
+
+impl Gate {
+    /// Waits until no upload is being served.
+    pub(super) fn enter_alone(&self) -> RwLockWriteGuard<'_, ()> {
+        self.0.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until no large run is being served.
+    pub(super) fn enter(&self) -> RwLockReadGuard<'_, ()> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The largest body that any route of a listener takes.
+pub(super) fn body_limit(on_socket: bool) -> usize {
+    if on_socket {
+        limits::JOB_OUTPUT.0 as usize
+    } else {
+        BYTES_MAX
+    }
+}
+
+/// Whether a request on the socket has the output of a large run.
+pub(super) fn is_large_run(head: &Head) -> bool {
+    head.method == "POST" && head.path() == LargeRun::PATH && head.body_bytes > 0
+}
+
 /// Whether the request may take up to [`TIMEOUT`] and [`BYTES_MAX`].
 pub(super) fn is_upload(operator: &Operator, head: &Head) -> bool {
     head.method == "POST"
@@ -42,10 +77,12 @@ impl Slots {
         if head.body_bytes <= BODY_BYTES_MAX {
             return Ok(None);
         }
-        if !is_upload {
+
+        let limit = if is_upload { BYTES_MAX } else { BODY_BYTES_MAX };
+        if head.body_bytes > limit {
             return Err(Answer::text(
                 413,
-                format!("The request body exceeds the limit of {BODY_BYTES_MAX} bytes.\n"),
+                format!("The request body exceeds the limit of {limit} bytes.\n"),
             ));
         }
 

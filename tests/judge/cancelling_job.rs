@@ -1,6 +1,6 @@
 //! An application that only inserts messages and cancellations, and a job that prints all of them:
 //! with kills, a correction, a resend, an erasure and a restore. Each customer has one key, so the
-//! vendor's count says who got what.
+//! vendor's count says who got what. The same happens with an output of more than 10 MiB.
 
 use std::time::Duration;
 
@@ -15,6 +15,8 @@ const CROWD: u32 = 300;
 struct Application {
     world: World,
     rows: Vec<Value>,
+    /// Blank lines before the rows.
+    padding: String,
 }
 
 fn recipient(customer: u32) -> String {
@@ -47,7 +49,7 @@ impl Application {
     #[track_caller]
     fn run_job(&self, code: i32) -> String {
         let lines = String::from_iter(self.rows.iter().map(|row| format!("{row}\n")));
-        self.world.write("rows", &lines);
+        self.world.write("rows", &(self.padding.clone() + &lines));
 
         let file = self.world.path("rows").display().to_string();
         self.world.exits(
@@ -91,9 +93,20 @@ impl Application {
 #[test]
 #[ignore = "a long scenario"]
 fn what_a_job_has_cancelled_never_reaches_the_vendor() {
+    cancel_through_faults(String::new());
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn what_a_large_run_has_cancelled_never_reaches_the_vendor() {
+    cancel_through_faults((" ".repeat(100 << 10) + "\n").repeat(110));
+}
+
+fn cancel_through_faults(padding: String) {
     let mut shop = Application {
         world: World::new(),
         rows: Vec::new(),
+        padding,
     };
     let agent = shop.world.start();
     shop.send(1);
@@ -188,4 +201,13 @@ fn what_a_job_has_cancelled_never_reaches_the_vendor() {
     assert_eq!(shop.at_vendor(), ["visit:1", "visit:7", "visit:8"]);
     assert_eq!(shop.world.count("HELD"), 0);
     shop.world.exits(0, &["check", "--ledger"]);
+
+    // After the erasure and the restore, each invalid row still raises an alert of its own.
+    let agent = shop.world.start();
+    for (customer, alert) in [(20, "1 message could not"), (21, "2 messages could not")] {
+        shop.insert(customer, "Booked", Some(12));
+        shop.run_job(0);
+        shop.world.skip(Duration::from_secs(15 * 60));
+        shop.world.hurry(alert, || agent.log().contains(alert));
+    }
 }

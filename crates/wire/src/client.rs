@@ -2,6 +2,8 @@
 
 use std::io::{self, Read, Write};
 
+use crate::BODY_BYTES_MAX;
+
 /// POSTs JSON, and returns the response's status and body. The connection cannot be reused.
 pub fn post(
     mut socket: impl Read + Write,
@@ -17,7 +19,14 @@ pub fn post(
         "Content-Type: application/json\r\nContent-Length: {}\r\n\r\n",
         json.len()
     );
-    socket.write_all(&[request.as_bytes(), json].concat())?;
+
+    // An ordinary request is one write. A large body is not copied for that.
+    if json.len() <= BODY_BYTES_MAX {
+        socket.write_all(&[request.as_bytes(), json].concat())?;
+    } else {
+        socket.write_all(request.as_bytes())?;
+        socket.write_all(json)?;
+    }
 
     let mut answer = Vec::new();
     socket.read_to_end(&mut answer)?;

@@ -174,6 +174,15 @@ impl<S: Socket> Connection<S> {
             self.socket.write_all(CONTINUE)?;
         }
 
+        // Doubling would touch up to twice the size of a large body. The pages of this buffer count
+        // only once they are written. With a high limit, it is also too large for the allocator to
+        // keep after the request.
+        if head.body_bytes > BODY_BYTES_MAX && self.buffer.len() < end {
+            let mut buffer = vec![0; head.bytes + self.body_limit.max(head.body_bytes)];
+            buffer[..self.filled].copy_from_slice(&self.buffer[..self.filled]);
+            self.buffer = buffer;
+        }
+
         while self.filled < end {
             self.read_more()?;
         }

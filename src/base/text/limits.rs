@@ -11,6 +11,10 @@ pub(crate) const ID_LIST: Limit = Limit(32 << 20);
 pub(crate) const TABLE_FILE: Limit = Limit(128 << 20);
 /// A file that is sent to the agent, which reads it in memory.
 pub(crate) const UPLOAD: Limit = Limit(10 << 20);
+/// The lines of a job's run.
+pub(crate) const JOB_OUTPUT: Limit = Limit(64 << 20);
+/// The number of those lines, if they exceed [`UPLOAD`].
+pub(crate) const JOB_LINES: u64 = 60_000;
 /// All parts of an xlsx file after decompression.
 pub(crate) const UNPACKED_WORKBOOK: Limit = Limit(256 << 20);
 /// The shared strings or styles of an xlsx file. Unlike sheets, they are not streamed.

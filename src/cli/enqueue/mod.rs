@@ -12,7 +12,7 @@ pub(super) use self::batch::{print_preview, summary};
 use self::file::from_file;
 use self::wait::wait_for;
 use super::input::Input;
-use super::job::{self, Job, JobArgs};
+use super::job::{self, Job, JobArgs, Prints};
 use super::other_sources;
 use super::payload::PayloadArgs;
 use super::print::{errln, outln};
@@ -99,7 +99,9 @@ pub struct Args {
 
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if args.job.job.is_some() {
-        let run = args.job.run_program(&args.input, args.dry_run)?;
+        let run = args
+            .job
+            .run_program(&args.input, Prints::Lines, args.dry_run)?;
         let job = Job {
             settings,
             dry_run: args.dry_run,

@@ -26,7 +26,11 @@ const LATIN1_ADVICE: &str = "If the tables hold UTF-8 in latin1 columns, put the
 pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     let timeout = file.overdue.min(TIMEOUT_MAX);
     let attempt = |collation| -> Result<Ended, Refusal> {
-        Ok(program::run(client::mysql(file, collation)?, timeout))
+        Ok(program::run(
+            client::mysql(file, collation)?,
+            file.prints(),
+            timeout,
+        ))
     };
 
     let run = begin_run(name, file.overdue);
@@ -69,7 +73,9 @@ fn has_mixed_collations(errors: &str) -> bool {
 
 fn suggests_utf8_in_latin1(ended: &Ended) -> bool {
     match &ended.output {
-        Ok(bytes) => damage::has_part_read_as_western(&String::from_utf8_lossy(bytes)),
+        Ok(bytes) => bytes
+            .utf8_chunks()
+            .any(|chunk| damage::has_part_read_as_western(chunk.valid())),
         // A Korean literal has met such a column.
         Err(_) => is_match!(r"(?m)^ERROR \d+ .*\blatin1", &ended.errors),
     }

@@ -96,7 +96,8 @@ pub(super) fn mysql(file: &JobFile, collation: Collation) -> Result<Command, Ref
         zone_of(file)
     ));
     if file.reminders.is_none() {
-        command.args(["--raw", "--skip-column-names"]);
+        // Without --quick, the client holds the whole result, and can exceed the job's memory.
+        command.args(["--raw", "--skip-column-names", "--quick"]);
     }
 
     if let Some(host) = &database.host {

@@ -91,7 +91,12 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
 fn run_query(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     match file.database.kind {
         DatabaseKind::Mariadb | DatabaseKind::Mysql => charset::run(name, file),
-        DatabaseKind::Postgresql => Ok(run_command(name, file.overdue, client::psql(file)?)),
+        DatabaseKind::Postgresql => Ok(run_command(
+            name,
+            file.overdue,
+            client::psql(file)?,
+            file.prints(),
+        )),
         DatabaseKind::Sqlite => quoting::run(name, file),
     }
 }

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use toml::de::DeValue;
 use toml::{Table, Value};
 
+use super::program::Prints;
 use crate::base::text::lines::read_file;
 use crate::base::text::pattern::captures;
 use crate::base::user;
@@ -69,6 +70,14 @@ struct Header {
 }
 
 impl JobFile {
+    pub(super) fn prints(&self) -> Prints {
+        if self.reminders.is_some() {
+            Prints::List
+        } else {
+            Prints::Lines
+        }
+    }
+
     pub(super) fn read(settings: &Path, name: &str) -> Result<Self, Refusal> {
         let folder = settings.with_file_name(JOBS_FOLDER);
         let path = folder.join(format!("{name}.sql"));

@@ -16,6 +16,7 @@ mod client;
 mod client_error;
 pub(super) mod command;
 mod file;
+mod large;
 mod program;
 mod quoting;
 mod unit;
@@ -27,6 +28,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use self::program::Ended;
+pub(super) use self::program::Prints;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::{enqueue, lists};
@@ -40,7 +42,7 @@ use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
-use crate::operations::{Kind, Refusal, Request};
+use crate::operations::{Kind, Refusal};
 
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 const OVERDUE_MAX: Duration = Duration::from_secs(400 * 86_400);
@@ -87,7 +89,12 @@ pub(super) fn only_file(input: &[OsString]) -> Result<Option<&Path>, Refusal> {
 impl JobArgs {
     /// Runs the program after `--`. Call this before loading the settings, when root switches to
     /// the agent's user.
-    pub(super) fn run_program(&self, words: &[OsString], dry_run: bool) -> Result<JobRun, Refusal> {
+    pub(super) fn run_program(
+        &self,
+        words: &[OsString],
+        prints: Prints,
+        dry_run: bool,
+    ) -> Result<JobRun, Refusal> {
         // A file that somebody meant as the input must not be executed.
         let after_dashes = std::env::args_os()
             .skip_while(|word| word != "--")
@@ -109,7 +116,7 @@ impl JobArgs {
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
         let name = self.job.as_deref().unwrap_or_default();
-        Ok(run_command(name, overdue, command))
+        Ok(run_command(name, overdue, command, prints))
     }
 }
 
@@ -129,9 +136,9 @@ fn begin_run(name: &str, overdue: Duration) -> JobRun {
 }
 
 /// Runs a program, and passes its error output on.
-fn run_command(name: &str, overdue: Duration, command: Command) -> JobRun {
+fn run_command(name: &str, overdue: Duration, command: Command, prints: Prints) -> JobRun {
     let run = begin_run(name, overdue);
-    end_run(run, program::run(command, overdue.min(TIMEOUT_MAX)))
+    end_run(run, program::run(command, prints, overdue.min(TIMEOUT_MAX)))
 }
 
 fn end_run(run: JobRun, ended: Ended) -> JobRun {
@@ -154,24 +161,33 @@ pub(super) struct Job<'a> {
 }
 
 impl Job<'_> {
-    pub(super) fn enqueue(&self, run: JobRun) -> Result<(), Refusal> {
+    pub(super) fn enqueue(&self, mut run: JobRun) -> Result<(), Refusal> {
         let context = Context::load(self.settings)?;
         let name = run.name.clone();
-        let output = run.output.as_ref().map(|bytes| bytes.0.clone());
-        let output = output.unwrap_or_default();
 
-        let Succeeded {
-            report, warnings, ..
-        } = if self.dry_run {
-            context.ask(&PreviewJob {
+        // Only an agent that is too old for a large run can ignore cancellations.
+        let output = match &run.output {
+            Ok(output) if !jobs::is_large(&output.0) => output.0.clone(),
+            _ => Vec::new(),
+        };
+
+        let socket = &context.settings.listen.socket;
+        let succeeded = match large::ask(socket, &mut run, self.dry_run)? {
+            Some(succeeded) => succeeded,
+            None if self.dry_run => context.ask(&PreviewJob {
                 name: name.clone(),
                 session: run.session.clone(),
                 output: output_of(run)?,
-            })?
-        } else {
-            submit(&context, &EnqueueJob(run))?
+            })?,
+            None => context.ask(&EnqueueJob(run))?,
         };
+        if !self.dry_run {
+            remark_on_run(&context, &succeeded);
+        }
 
+        let Succeeded {
+            report, warnings, ..
+        } = succeeded;
         if self.json {
             print::json(&report)?;
         } else {
@@ -213,7 +229,9 @@ impl Job<'_> {
                 },
             })?
         } else {
-            submit(&context, &SendJob { run, options })?
+            let succeeded = context.ask(&SendJob { run, options })?;
+            remark_on_run(&context, &succeeded);
+            succeeded
         };
 
         match &report {
@@ -275,12 +293,7 @@ fn output_of(run: JobRun) -> Result<FileBytes, Refusal> {
     run.output.map_err(|why| Refusal::new(Kind::No, why))
 }
 
-fn submit<T>(
-    context: &Context,
-    request: &impl Request<Answer = Succeeded<T>>,
-) -> Result<Succeeded<T>, Refusal> {
-    let succeeded = context.ask(request)?;
-
+fn remark_on_run<T>(context: &Context, succeeded: &Succeeded<T>) {
     if let Some(gap_ms) = succeeded.gap_ms {
         errln!(
             "This is the first successful run in {}. If the query covers a shorter period, it has missed events.",
@@ -290,7 +303,6 @@ fn submit<T>(
     if !context.has_agent() {
         errln!("The agent is not running. Queued messages wait until it starts.");
     }
-    Ok(succeeded)
 }
 
 /// Prints the warnings, except those that the run's output already shows.

@@ -15,6 +15,7 @@ use super::client_error::{ClientError, is_routine_notice};
 use crate::base::clock;
 use crate::base::text::{format, limits};
 use crate::cli::print::errln;
+use crate::jobs::WAY_OUT;
 
 const POLL: Timespec = Timespec {
     tv_sec: 0,
@@ -22,6 +23,24 @@ const POLL: Timespec = Timespec {
 };
 /// Only the end of the error output is passed on.
 const ERROR_BYTES_MAX: usize = 64 << 10;
+
+/// What a program's output is meant to be, which decides its limit.
+#[derive(Clone, Copy)]
+pub(in crate::cli) enum Prints {
+    Lines,
+    List,
+}
+
+impl Prints {
+    fn check(self, output: &[u8]) -> Result<(), Failure> {
+        let bytes = output.len() as u64;
+        match self {
+            Self::Lines if bytes > limits::JOB_OUTPUT.0 => Err(Failure::LinesTooLarge),
+            Self::List if bytes > limits::UPLOAD.0 => Err(Failure::ListTooLarge),
+            _ => Ok(()),
+        }
+    }
+}
 
 /// Why a run failed. The text is stored, so it quotes nothing that the program printed.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +52,9 @@ pub(super) enum Failure {
     #[error("the program did not finish within {} and was killed", format::span(clock::ms(*.0)))]
     Timeout(Duration),
     #[error("the program printed more than {}, and was killed", limits::UPLOAD)]
-    TooMuchOutput,
+    ListTooLarge,
+    #[error("the program printed more than {}, {WAY_OUT}", limits::JOB_OUTPUT)]
+    LinesTooLarge,
     #[error("the program exited with {0}")]
     Exit(i32),
     #[error("the program was killed by a signal")]
@@ -62,9 +83,9 @@ impl Ended {
     }
 }
 
-pub(super) fn run(command: Command, timeout: Duration) -> Ended {
+pub(super) fn run(command: Command, prints: Prints, timeout: Duration) -> Ended {
     let mut errors = Errors::default();
-    let output = read_output(command, &mut errors, timeout);
+    let output = read_output(command, prints, &mut errors, timeout);
 
     let text = String::from_utf8_lossy(&errors.pipe.bytes);
     let lines = text.split_inclusive('\n');
@@ -76,6 +97,7 @@ pub(super) fn run(command: Command, timeout: Duration) -> Ended {
 
 fn read_output(
     mut command: Command,
+    prints: Prints,
     errors: &mut Errors,
     timeout: Duration,
 ) -> Result<Vec<u8>, Failure> {
@@ -92,7 +114,7 @@ fn read_output(
 
     let mut output = Pipe::new(child.stdout.take());
     errors.pipe = Pipe::new(child.stderr.take());
-    let status = wait(&mut child, &mut output, errors, timeout);
+    let status = wait(&mut child, prints, &mut output, errors, timeout);
     if status.is_err() {
         if has_own_group {
             let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
@@ -140,6 +162,7 @@ impl Errors {
 /// process may still be writing.
 fn wait(
     child: &mut Child,
+    prints: Prints,
     output: &mut Pipe,
     errors: &mut Errors,
     timeout: Duration,
@@ -154,9 +177,7 @@ fn wait(
         // `|` does not short-circuit, so both pipes are read.
         let is_active = output.read_some()? | errors.pipe.read_some()?;
 
-        if output.bytes.len() as u64 > limits::UPLOAD.0 {
-            return Err(Failure::TooMuchOutput);
-        }
+        prints.check(&output.bytes)?;
         errors.shorten();
         if let Some(status) = status
             && !is_active

@@ -16,7 +16,11 @@ use crate::operations::Refusal;
 pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     let timeout = file.overdue.min(TIMEOUT_MAX);
     let attempt = |quoting| -> Result<Ended, Refusal> {
-        Ok(program::run(client::sqlite3(file, quoting)?, timeout))
+        Ok(program::run(
+            client::sqlite3(file, quoting)?,
+            file.prints(),
+            timeout,
+        ))
     };
 
     let mut run = begin_run(name, file.overdue);

@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 use super::preview::{print_changes, print_preview, print_rows, print_warnings};
 use crate::base::text::limits;
 use crate::cli::input::{self, Input, unreadable};
-use crate::cli::job::{self, Job, JobArgs};
+use crate::cli::job::{self, Job, JobArgs, Prints};
 use crate::cli::print::{self, errln, outln};
 use crate::cli::reach::Context;
 use crate::cli::unused::Unused;
@@ -62,7 +62,9 @@ pub(in crate::cli) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> 
             ));
         }
 
-        let run = args.job.run_program(&args.input, args.dry_run)?;
+        let run = args
+            .job
+            .run_program(&args.input, Prints::List, args.dry_run)?;
         let job = Job {
             settings: path,
             dry_run: args.dry_run,

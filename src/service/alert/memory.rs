@@ -340,7 +340,9 @@ impl Memory {
                 let has_new_case = problem.newest.unwrap_or(0) > known.newest.unwrap_or(0);
                 if has_new_case && known.is_quiet(interval, now_ms) {
                     news.push(News::of(problem));
-                } else if known.told_ms.is_some() && known.is_quiet(REPEAT_EVERY.max(interval), now_ms) {
+                } else if known.told_ms.is_some()
+                    && known.is_quiet(REPEAT_EVERY.max(interval), now_ms)
+                {
                     news.push(News::repeating(problem));
                 }
                 continue;

@@ -112,7 +112,11 @@ impl Visit<'_> {
         let headline = if are_all_sent && all == "1" {
             say!(words, "1 message was sent.", "1건을 발송했습니다.")
         } else if are_all_sent {
-            say!(words, "{all} messages were sent.", "{all}건을 발송했습니다.")
+            say!(
+                words,
+                "{all} messages were sent.",
+                "{all}건을 발송했습니다."
+            )
         } else if went == 0 && self.are_all_corrected(page)? {
             say!(
                 words,

@@ -2,6 +2,7 @@
 
 mod cancellations;
 mod clocks;
+mod large;
 mod lines;
 mod lists;
 mod output;

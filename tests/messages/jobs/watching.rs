@@ -16,7 +16,11 @@ fn a_failed_program_queues_nothing_and_none_of_its_words_are_stored() {
             "15m",
             "SQL error",
         ),
-        ("yes", "15m", "more than 10 MiB"),
+        (
+            "yes",
+            "15m",
+            "more than 64 MiB, so it needs the steps in docs/developers/mysql.md#above-the-limit",
+        ),
         ("sleep 600 &", "1s", "did not finish"),
     ] {
         let script = format!("cat {file}; echo hunter2 >&2; {script}");

@@ -1,0 +1,193 @@
+//! Runs above 10 MiB. `bench/run jobs` measures their memory at both limits.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::os::unix::net::UnixListener;
+
+use serde_json::{Value, json};
+
+use super::{JOB, established, line, line_with, output, problems, run};
+use crate::support::{World, ports, wait};
+
+/// Pads an output to more than 10 MiB, with lines that take little work.
+fn padded(world: &World, first: &[Value], last: &[Value], blank_lines: usize) -> String {
+    let text = |lines: &[Value]| String::from_iter(lines.iter().map(|line| format!("{line}\n")));
+    let blank = " ".repeat((11 << 20) / blank_lines) + "\n";
+
+    let file = output(world, &[]);
+    std::fs::write(
+        &file,
+        text(first) + &blank.repeat(blank_lines) + &text(last),
+    )
+    .unwrap();
+    file
+}
+
+#[track_caller]
+fn run_file(world: &World, code: i32, file: &str) -> String {
+    world.exits(code, &[&JOB[..], &["cat", file]].concat())
+}
+
+fn cancel(key: &str) -> Value {
+    json!({"action": "cancel", "dedup_key": key})
+}
+
+fn status_of(world: &World, key: &str) -> String {
+    let sql = format!("SELECT status FROM inbox WHERE dedup_key = '{key}'");
+    world.rows("inbox", &sql)
+}
+
+#[test]
+fn a_large_run_is_one_run() {
+    let world = World::new();
+    let _agent = established(&world);
+    let later = line_with("reminder", "not_before_ms", world.now_ms() + 3_600_000);
+    run(&world, 0, std::slice::from_ref(&later));
+
+    let first = [line("a"), later, line("called-off")];
+    let last = [line("order"), cancel("reminder"), cancel("called-off")];
+    let file = padded(&world, &first, &last, 100);
+
+    let script = format!("cat {file}; exit 3");
+    world.exits(1, &[&JOB[..], &["sh", "-c", &script]].concat());
+    let dry_run = [&JOB[..3], &["--dry-run", "--", "cat", &file]].concat();
+    assert!(world.exits(0, &dry_run).contains("1 new, 2 already known"));
+    assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox"), "2");
+
+    assert!(run_file(&world, 0, &file).contains("2 messages cancelled"));
+    wait("the order is sent", || status_of(&world, "order") == "SENT");
+    for key in ["reminder", "called-off"] {
+        assert_eq!(status_of(&world, key), "CANCELLED");
+    }
+    assert_eq!(world.vendor.ledger().all().len(), 2);
+    assert_eq!(problems(&world), "");
+}
+
+#[test]
+fn a_new_job_holds_every_message_of_a_large_run_also_without_an_agent() {
+    let long = |number: u32| {
+        let text = json!({"text": "a".repeat(50_000)});
+        line_with(&number.to_string(), "payload", text)
+    };
+
+    for has_agent in [true, false] {
+        let world = World::new();
+        let _agent = has_agent.then(|| world.start());
+        let lines = Vec::from_iter((0..30).map(long));
+
+        run_file(&world, 0, &padded(&world, &lines[..25], &lines[25..], 100));
+        assert_eq!(world.count("HELD"), 30);
+    }
+}
+
+#[test]
+fn only_a_large_run_has_a_limit_of_lines() {
+    let world = World::new();
+    let _agent = established(&world);
+
+    let said = run_file(&world, 1, &padded(&world, &[line("b")], &[], 60_000));
+    let way_out = "docs/developers/mysql.md#above-the-limit";
+    assert!(said.contains(way_out), "{said}");
+    assert!(
+        world
+            .rows("inbox", "SELECT failure FROM v_job")
+            .ends_with(way_out)
+    );
+    assert_eq!(status_of(&world, "b"), "");
+
+    let said = run_file(&world, 0, &padded(&world, &[], &[line("b")], 59_999));
+    assert!(said.contains("1 new"), "{said}");
+
+    world.write("small", &format!("{}{}", "\n".repeat(70_000), line("c")));
+    let said = run_file(&world, 0, world.path("small").to_str().unwrap());
+    assert!(said.contains("1 new"), "{said}");
+}
+
+#[test]
+fn large_runs_at_once_all_succeed() {
+    let world = World::new();
+    let _agent = world.start();
+    let file = padded(&world, &[line("b")], &[], 100);
+
+    std::thread::scope(|scope| {
+        for name in ["one", "two", "three"] {
+            let job = [
+                "enqueue",
+                "--job",
+                name,
+                "--overdue",
+                "1h",
+                "--",
+                "cat",
+                &file,
+            ];
+            let mut command = world.program(&job);
+            scope.spawn(move || assert!(command.output().unwrap().status.success()));
+        }
+    });
+    assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox"), "1");
+}
+
+#[test]
+fn a_list_and_the_other_routes_keep_their_limit() {
+    let (world, address) = (World::new(), ports::reserve());
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let listen = format!("[listen]\nhttp = '{address}'");
+    world.write("onceward.toml", &settings.replace("[listen]", &listen));
+    let _agent = world.start();
+
+    let list = ["send", "--batch", "b", "--text", "Hello", "--yes"];
+    let said = world.exits(1, &[&list[..], &JOB[1..], &["yes"]].concat());
+    assert!(said.contains("more than 10 MiB"), "{said}");
+
+    let is_too_large = |mut stream: &mut dyn ReadWrite, name: &str, bytes: usize| {
+        let head = format!("POST /v1/ask/{name} HTTP/1.1\r\nHost: localhost");
+        write!(&mut stream, "{head}\r\nContent-Length: {bytes}\r\n\r\n").unwrap();
+
+        let mut start = [0; 12];
+        stream.read_exact(&mut start).unwrap();
+        start.ends_with(b"413")
+    };
+    let socket = || std::os::unix::net::UnixStream::connect(world.path("socket")).unwrap();
+    assert!(is_too_large(&mut socket(), "enqueue_job", 17 << 20));
+    assert!(is_too_large(&mut socket(), "large_run", 65 << 20));
+    assert!(is_too_large(
+        &mut TcpStream::connect(address).unwrap(),
+        "large_run",
+        11 << 20
+    ));
+}
+
+trait ReadWrite: Read + Write {}
+impl<T: Read + Write> ReadWrite for T {}
+
+#[test]
+fn an_older_agent_is_told_that_the_run_has_failed() {
+    let world = World::new();
+    let listener = UnixListener::bind(world.path("socket")).unwrap();
+    let older_agent = std::thread::spawn(move || {
+        let mut requests = Vec::new();
+        for stream in listener.incoming().take(2) {
+            let wait = crate::support::wait_limit();
+            let mut connection = onceward_wire::Connection::new(stream.unwrap(), wait, wait);
+            let head = connection.head().unwrap();
+            let body = String::from_utf8_lossy(connection.body(&head).unwrap());
+            requests.push(format!("{} {body}", head.path()));
+
+            let refusal = json!({"kind": "not_found", "text": "unknown request"});
+            let answer = onceward_wire::Answer::json(404, refusal.to_string());
+            connection.answer(&answer, false).unwrap();
+        }
+        requests
+    });
+
+    let file = padded(&world, &[line("b")], &[], 100);
+    let mut command = world.program(&[&JOB[..], &["cat", &file]].concat());
+    assert!(!command.output().unwrap().status.success());
+    let requests = older_agent.join().unwrap();
+    assert!(
+        requests[1].starts_with("/v1/ask/enqueue_job")
+            && requests[1].contains("needs a restart of the agent"),
+        "{requests:?}"
+    );
+}
