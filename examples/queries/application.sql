@@ -10,13 +10,16 @@ time_zone = "UTC"
 overdue = "2m"
 */
 
+-- Whatever the server's default is, a row that may still be rolled back must send nothing.
+SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;
+
 SELECT JSON_OBJECT(
-  'action', action,
+  'action', LOWER(action),
   'dedup_key', dedup_key,
   'kind', kind,
   'recipient', recipient,
   -- This makes an object of the text, and removes the line breaks of indented JSON. No payload can spoil a cancellation.
-  'payload', JSON_EXTRACT(IF(action = 'cancel', NULL, payload), '$'),
+  'payload', JSON_EXTRACT(IF(LOWER(action) = 'cancel', NULL, payload), '$'),
   'not_before_ms', not_before_ms,
   'expires_at_ms', expires_at_ms)
 FROM onceward_message

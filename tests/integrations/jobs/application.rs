@@ -70,7 +70,11 @@ fn follow_the_page(shop: &Shop, database: &MySql, flavour: Flavour, webhook_port
             &manual::path("").display().to_string(),
         )
         .replace("127.0.0.1:8080", &format!("127.0.0.1:{webhook_port}"));
+    run_commands(shop, database, flavour, &commands);
+}
 
+fn run_commands(shop: &Shop, database: &MySql, flavour: Flavour, commands: &str) {
+    let root = shop.world.path("").display().to_string();
     let program = shop.world.program(&[]);
     let output = programs::command("bash")
         .args([
@@ -165,4 +169,102 @@ fn the_page_works_on_mysql_8() {
 #[ignore = "needs MySQL 9"]
 fn the_page_works_on_mysql_9() {
     the_page_works_on(Flavour::MySql9);
+}
+
+/// A shop that has followed the page, and has sent its first text.
+fn established(flavour: Flavour) -> (Shop, MySql) {
+    let shop = Shop::new(&flavour.client());
+    let database = MySql::start(flavour);
+    follow_the_page(&shop, &database, flavour, receive_events().0);
+    wait("the first text is sent", || shop.world.count("SENT") == 1);
+    (shop, database)
+}
+
+fn the_page_has_no_trap_on(flavour: Flavour) {
+    let (shop, database) = established(flavour);
+    let [send, schedule, ..] = blocks("sql")[..] else {
+        panic!("the page has other SQL")
+    };
+
+    // A prepared transaction stays open after its session.
+    database.sql("SET GLOBAL TRANSACTION ISOLATION LEVEL READ UNCOMMITTED");
+    database.sql(&format!("XA START 'a'; {send} XA END 'a'; XA PREPARE 'a'"));
+    assert!(shop.job(0, &["messages"]).contains("0 new"));
+
+    database.sql(schedule);
+    database.sql("INSERT INTO onceward_message (dedup_key, action) VALUES ('REMINDER:41:20300101110500:1', 'CANCEL')");
+    assert!(shop.job(0, &["messages"]).contains("1 message cancelled"));
+
+    let zero = "SET sql_mode = ''; INSERT INTO onceward_message (inserted_at, dedup_key) VALUES ('0000-00-00', 'zero')";
+    assert!(
+        database
+            .error_of(zero)
+            .to_lowercase()
+            .contains("constraint")
+    );
+    database.sql("XA ROLLBACK 'a'");
+
+    leave_the_limit(&shop, &database, flavour);
+}
+
+/// A notice of which the job has queued a part, before the rest stops it.
+fn leave_the_limit(shop: &Shop, database: &MySql, flavour: Flavour) {
+    let notice = |key: &str, customer: u32| {
+        database.sql(&format!(
+            "INSERT INTO onceward_message (dedup_key, kind, recipient, payload)
+             VALUES ('{key}', 'NOTICE', '010-2000-000{customer}', JSON_OBJECT('text', '휴무 안내 {customer}'))"
+        ));
+    };
+    notice("queued", 1);
+    shop.job(0, &["messages"]);
+
+    // Two keys differ only in case. Rows that are far too long take little work.
+    notice("waiting", 2);
+    notice("WAITING", 3);
+    database.sql(
+        "INSERT INTO onceward_message (dedup_key, kind, recipient, payload)
+         WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 70)
+         SELECT 'WAITING', 'NOTICE', '010-2000-0004', JSON_OBJECT('text', REPEAT('a', 1000000)) FROM n;
+         INSERT INTO onceward_message (dedup_key, action) VALUES ('WAITING', 'cancel')",
+    );
+    database.sql(blocks("sql")[0]);
+    assert!(
+        shop.job(1, &["messages"])
+            .contains("mysql.md#above-the-limit")
+    );
+
+    let steps = PAGE.split("```sh\n").skip(1);
+    let steps = String::from_iter(steps.map(|step| step.split("   ```").next().unwrap()));
+    run_commands(shop, database, flavour, &steps.replace("\n   ", "\n"));
+    shop.job(0, &["messages"]);
+
+    wait("the rest is sent", || shop.world.count("SENT") == 4);
+    assert_eq!(shop.messages("PENDING") + &shop.messages("HELD"), "");
+    assert_eq!(
+        shop.texts(),
+        [
+            "Hello from MySQL",
+            "Order 1842 is ready.",
+            "휴무 안내 1",
+            "휴무 안내 2"
+        ]
+    );
+}
+
+#[test]
+#[ignore = "needs MariaDB"]
+fn the_page_has_no_trap_on_mariadb() {
+    the_page_has_no_trap_on(Flavour::MariaDb);
+}
+
+#[test]
+#[ignore = "needs MySQL 8"]
+fn the_page_has_no_trap_on_mysql_8() {
+    the_page_has_no_trap_on(Flavour::MySql8);
+}
+
+#[test]
+#[ignore = "needs MySQL 9"]
+fn the_page_has_no_trap_on_mysql_9() {
+    the_page_has_no_trap_on(Flavour::MySql9);
 }

@@ -122,6 +122,11 @@ impl MySql {
         let output = self.as_root(sql).arg("shop").output().unwrap();
         assert!(output.status.success(), "{output:?}");
     }
+
+    pub fn error_of(&self, sql: &str) -> String {
+        let output = self.as_root(sql).arg("shop").output().unwrap();
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    }
 }
 
 impl Drop for MySql {
