@@ -12,7 +12,7 @@
 //! | Other content for a key that the run cancels | It is unused input, whatever its route. |
 //! | An invalid action | It is unused input, even if its key is known. |
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use rusqlite::Connection;
 use serde::de::IgnoredAny;
@@ -38,10 +38,12 @@ use crate::store::inbox::jobs::Digest;
 use crate::store::inbox::jobs::lines::{self, KnownKey, LastTenth};
 use crate::store::inbox::queue::keep_first;
 
-/// Maximum number of invalid lines that are kept. Further ones are only counted.
+/// Maximum number of invalid lines that are kept. Earlier ones are only counted, because a query
+/// prints its new rows last.
 const INVALID_MAX: usize = 10_000;
-/// More than any valid key has. An invalid one can be as long as its line.
-const KEY_CHARS_KEPT: usize = 256;
+/// Of an invalid line's key and error, either of which can be as long as the line. No valid key has
+/// so many characters.
+const CHARS_KEPT: usize = 400;
 const UPDATES_PER_TURN: usize = 256;
 
 #[derive(Default)]
@@ -57,7 +59,7 @@ pub(super) struct Review {
     printed: BTreeMap<String, BTreeSet<String>>,
     pub(super) known: u32,
     pub(super) invalid: u32,
-    pub(super) invalid_lines: Vec<InvalidLine>,
+    pub(super) invalid_lines: VecDeque<InvalidLine>,
     /// The earliest time from which the retention of a selected key counts, or may count.
     pub(super) oldest_key_ms: Option<i64>,
     /// A selected key is in the last tenth of its retention.
@@ -393,8 +395,8 @@ impl Reviewer<'_> {
     ) {
         self.review.invalid += 1;
 
-        if self.review.invalid_lines.len() >= INVALID_MAX {
-            return;
+        if self.review.invalid_lines.len() == INVALID_MAX {
+            self.review.invalid_lines.pop_front();
         }
 
         // The digest identifies the line from run to run, although its number changes.
@@ -404,11 +406,12 @@ impl Reviewer<'_> {
             None => self.next_occurrence(line.text.as_deref().unwrap_or_default()),
         };
 
-        self.review.invalid_lines.push(InvalidLine {
+        let shortened = |text: &str| String::from_iter(text.chars().take(CHARS_KEPT));
+        self.review.invalid_lines.push_back(InvalidLine {
             number: line.number,
             digest,
-            key: key.map(|key| key.chars().take(KEY_CHARS_KEPT).collect()),
-            error,
+            key: key.as_deref().map(shortened),
+            error: FieldError::new(&shortened(&error.field), shortened(&error.problem)),
         });
     }
 }

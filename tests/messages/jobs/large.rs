@@ -191,3 +191,31 @@ fn an_older_agent_is_told_that_the_run_has_failed() {
         "{requests:?}"
     );
 }
+
+#[test]
+fn an_error_does_not_quote_a_whole_line() {
+    let world = World::new();
+    let said = run(
+        &world,
+        0,
+        &[line_with("a", "destination", "x".repeat(60_000))],
+    );
+    assert!(said.contains("destination") && said.len() < 2_000, "{said}");
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn an_invalid_line_after_ten_thousand_others_is_reported() {
+    let world = World::new();
+    let _agent = world.start();
+    let mut lines = Vec::from_iter((0..10_000).map(|key| json!({"dedup_key": key.to_string()})));
+    run(&world, 0, &lines);
+    world.exits(0, &["handled", "--unused"]);
+
+    lines.push(json!({"dedup_key": "order"}));
+    run(&world, 0, &lines);
+    assert_eq!(
+        world.rows("inbox", "SELECT dedup_key FROM unused_input"),
+        "order"
+    );
+}
