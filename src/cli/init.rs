@@ -82,6 +82,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     let made = initialised.made;
     print_file(&sqlite::own_path(state_dir), made.outbox);
     print_file(&inbox::path(state_dir), made.inbox);
+    print_place(&settings, writes_settings && Preset::lacks_system_zone());
 
     for warning in volumes::warnings(&settings) {
         errln!("\nWarning: {warning}.");
@@ -127,6 +128,29 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         warn_of_lost_settings(&config, state_dir, &samples);
     }
     Ok(())
+}
+
+fn print_place(settings: &Settings, is_fallback_zone: bool) {
+    let agent = &settings.agent;
+    let remark = if is_fallback_zone {
+        " (only a fallback, because this system's zone names no place)"
+    } else {
+        ""
+    };
+    outln!("\nTime zone of send times: {}{remark}", agent.zone_name());
+
+    let remark = if agent.has_region {
+        ""
+    } else {
+        " (the default)"
+    };
+    outln!(
+        "Region of phone numbers without a country code: {}{remark}",
+        agent.region
+    );
+    outln!(
+        "If your customers are elsewhere, set timezone and region under [agent] before you start the agent."
+    );
 }
 
 /// Whether the databases have had a message or an opt-out. One that cannot be read counts as used.

@@ -76,6 +76,9 @@ fn start(settings: Settings) -> Result<Embedded, Refusal> {
     for warning in volumes::warnings(&settings) {
         log::warn!("{warning}");
     }
+    if let Some(warning) = settings.region_warning() {
+        log::warn!("{warning}");
+    }
 
     Embedded::start_with(&Arc::new(settings))
 }

@@ -5,6 +5,7 @@
 //! values (`src/settings/reader.rs`). The ways to load differ in which secrets they read, and in
 //! which problems they tolerate.
 
+mod abroad;
 mod intact;
 mod references;
 mod reread;

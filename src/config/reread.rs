@@ -77,6 +77,9 @@ impl Settings {
         for destination in &mut self.destinations {
             destination.region = running.agent.region;
         }
+        if self.agent.region != running.agent.region {
+            self.agent.has_region = running.agent.has_region;
+        }
 
         let keys = [
             (

@@ -117,6 +117,11 @@ impl Preset {
         system_zone().unwrap_or_else(|| "Asia/Seoul".into())
     }
 
+    /// Whether [`Self::zone`] is only the fallback.
+    pub fn lacks_system_zone() -> bool {
+        system_zone().is_none()
+    }
+
     /// The text of the settings file.
     pub fn settings(&self, state_dir: &Path, socket: &Path) -> String {
         let quoted = |path: &Path| serde_json::Value::from(path.to_string_lossy()).to_string();

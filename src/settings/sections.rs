@@ -34,11 +34,17 @@ pub struct AgentSettings {
     pub timezone: TimeZone,
     /// The region of phone numbers that have no country code.
     pub region: Region,
+    /// Whether `region` is written, and not only the default.
+    pub(crate) has_region: bool,
     /// The daily period in which late messages wait.
     pub(crate) quiet_hours: Option<(Time, Time)>,
 }
 
 impl AgentSettings {
+    pub(crate) fn zone_name(&self) -> &str {
+        self.timezone.iana_name().unwrap_or("UTC")
+    }
+
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
         const ZONE: &str = "'Asia/Seoul'";
         // Errors must not quote phone numbers.
@@ -65,6 +71,8 @@ impl AgentSettings {
             ),
         };
 
+        let region: Option<Region> = section.optional("region", "'KR'", region);
+
         let agent = Self {
             state_dir: section.get("state_dir", "'/var/lib/onceward'", path(secrets.beside)),
             environment: section.get("environment", "'production'", some_text),
@@ -72,7 +80,8 @@ impl AgentSettings {
             timezone: section
                 .optional("timezone", ZONE, zone)
                 .unwrap_or_else(default_zone),
-            region: section.get("region", "'KR'", region),
+            region: region.unwrap_or_default(),
+            has_region: region.is_some(),
             quiet_hours: section.get("quiet_hours", "[]", period),
         };
 

@@ -35,6 +35,8 @@ pub(crate) const TYPE: AdapterType = AdapterType {
 password = "file:bizppurio.password"
 from = "0212345678"              # your sender number, as registered with the vendor
 rate = "20/s"
+#kakao_channel = "YOUR_SENDER_KEY" # needed for Alimtalk
+#advertising = { name = "YOUR_BUSINESS_NAME", opt_out_number = "080-123-4567" } # needed for advertising
 "#,
     sample_secrets: &[SAMPLE_PASSWORD_FILE],
     read: |section, secrets| Arc::new(BizPpurioSettings::read(section, secrets)),

@@ -281,7 +281,12 @@ fn render_neutral(
 ) -> Result<Rendered, Unfit> {
     let class = strictest(input, expanded.is_advertising);
     let mut content = expanded.content;
-    if region != Region::KOREA && !input.recipient.starts_with('+') {
+
+    // `+0…` is a national number with a stray plus.
+    let recipient = &input.recipient;
+    if region != Region::KOREA
+        && !(recipient.starts_with('+') && recipient::has_country_code(recipient))
+    {
         content.region.get_or_insert_with(|| region.to_string());
     }
     fit_channels(&mut content, destination)?;

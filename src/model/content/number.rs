@@ -22,7 +22,11 @@ impl Number {
             })
         });
         number.ok_or_else(|| {
-            let detail = format!("recipient: is not a valid phone number for region {region}; write foreign numbers with + and the country code");
+            let detail = if recipient::has_country_code(text) {
+                "recipient: is not a valid phone number; check its country code and its digits".to_owned()
+            } else {
+                format!("recipient: is not a valid phone number for region {region}; write foreign numbers with + and the country code")
+            };
             ContentError::new(ReasonCode::InvalidRecipient, detail)
         })
     }

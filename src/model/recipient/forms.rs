@@ -2,6 +2,7 @@
 
 use super::plan::Origin;
 use super::{Confidence, Recipient, Region, frozen, frozen_key, keys, phone, spelling};
+use crate::base::text::pattern::is_match;
 
 /// The spelling that commands write to `suppress`: a normal form if that means the same, and
 /// otherwise the text itself.
@@ -62,7 +63,30 @@ pub(crate) fn for_korean_vendor(text: &str, country: Option<&str>) -> String {
 
 /// The E.164 form of a recipient that clearly means one phone number.
 pub(crate) fn for_sending(text: &str, region: Region) -> Option<String> {
+    let e164 = for_matching(text, region)?;
+
+    // Nobody dials a leading 0 under the calling code 1, so this is another country's national
+    // number. Without its 0, it is a stranger's.
+    (!e164.starts_with("+1") || !has_trunk_zero(text)).then_some(e164)
+}
+
+/// Like [`for_sending`], but for the keys that opt-outs match, which must never become fewer.
+pub(super) fn for_matching(text: &str, region: Region) -> Option<String> {
     unmistakable(text, Origin::Region(region))
+}
+
+/// Whether a number begins with a 0 that is no exit code.
+fn has_trunk_zero(text: &str) -> bool {
+    let Ok(Some(digits)) = spelling::digits(&spelling::clean(text)) else {
+        return false;
+    };
+    let is_dialled_abroad = digits.text.starts_with("00") || digits.text.starts_with("011");
+    digits.text.starts_with('0') && !is_dialled_abroad
+}
+
+/// Whether a number is written with `+` or `00`, and then a calling code.
+pub(crate) fn has_country_code(text: &str) -> bool {
+    is_match!(r"^\D*(\+|00)\W*[1-9]", &spelling::clean(text))
 }
 
 /// A region in which `text` clearly means the number `e164`.

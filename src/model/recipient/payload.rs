@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 
-use super::{Region, for_sending, frozen, keys, keys_in_country};
+use super::forms::for_matching;
+use super::{Region, frozen, keys, keys_in_country};
 
 type Fields<'a> = BTreeMap<String, &'a RawValue>;
 
@@ -18,7 +19,7 @@ pub(crate) fn keys_with_payload(text: &str, payload: &str, region: Region) -> Ve
         return usual;
     };
 
-    let mut all = Vec::from_iter(for_sending(text, other));
+    let mut all = Vec::from_iter(for_matching(text, other));
     for key in usual.into_iter().chain(keys(text, other)) {
         if !all.contains(&key) {
             all.push(key);
@@ -38,7 +39,7 @@ pub(crate) fn with_origin(text: &str, payload: &str, region: Region) -> String {
 /// The E.164 form of the recipient, if the payload overrides `region`.
 pub(crate) fn number_in_other_region(text: &str, payload: &str, region: Region) -> Option<String> {
     let other = named_region(payload).filter(|other| *other != region)?;
-    for_sending(text, other)
+    for_matching(text, other)
 }
 
 /// The payload without the field that only completes the recipient.

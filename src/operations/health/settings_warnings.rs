@@ -33,6 +33,7 @@ pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
         pasted_values(&format!("[{section}]"), section, value, &mut warnings);
     }
     warnings.extend(sample_senders(&file));
+    warnings.extend(settings.region_warning());
     warnings.extend(settings.references().iter().filter_map(pasted_secret));
 
     for text in warnings {

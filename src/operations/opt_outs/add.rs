@@ -107,11 +107,13 @@ impl ImportOptOuts {
         let mut valid = Vec::new();
         let mut has_doubtful = false;
         let mut has_numeric_ids = false;
+        let mut has_national = false;
 
         for (at, text) in self.recipients.iter().enumerate() {
             match recipient::strict::parse(text, region) {
                 Ok(Recipient::Phone(Phone { confidence, .. })) => {
-                    has_doubtful |= confidence == Confidence::Possible
+                    has_doubtful |= confidence == Confidence::Possible;
+                    has_national = has_national || !recipient::has_country_code(text);
                 }
                 parsed => {
                     let error = parsed.err().unwrap_or(RecipientError::NotAPhoneNumber);
@@ -140,6 +142,9 @@ impl ImportOptOuts {
             }
         }
 
+        if has_national {
+            result.warnings.extend(settings.national_opt_out_warning());
+        }
         if has_doubtful {
             result.warnings.push(format!(
                 "Some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code."
