@@ -109,7 +109,7 @@ impl<'a> Composer<'a> {
             .map(with_column)
             .collect::<Result<_, _>>()?;
         let key_columns = key_columns(&mailing, options, batch)?;
-        let row_times = RowTimes::new(options, &mailing, &settings.agent.timezone)?;
+        let row_times = RowTimes::new(options, &mailing, &settings.agent)?;
 
         let mut used = Vec::from_iter(variables.iter().map(|(_, column)| *column));
         used.extend(&key_columns);

@@ -25,6 +25,9 @@ pub(crate) struct ListReport {
     pub(crate) destination: String,
     pub(crate) phone_column: String,
     pub(crate) key_column: Option<String>,
+    /// The agent's time zone, in which the list's times were read.
+    #[serde(default)]
+    pub(crate) time_zone: String,
     /// The sheet of a workbook.
     #[serde(default)]
     pub(crate) sheet: Option<String>,

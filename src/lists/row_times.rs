@@ -2,24 +2,27 @@
 //!
 //! A date such as `1/5` needs its weekday, or another date in the column that has only one reading
 //! (`12/28`) and none in the opposite order (`28/12`). With Korean words and no year it has the
-//! month first, but also needs its weekday if the column has the day first.
+//! month first, but also needs its weekday if the column has the day first. `date_order.rs` has the
+//! exception for the region US.
 
 use jiff::civil::{DateTime, Time};
-use jiff::tz::TimeZone;
 use jiff::{Span, ToSpan, ZonedDateTime};
 
 use super::ListOptions;
+use super::date_order::ColumnOrder;
 use super::schedule::{Appointment, SENDING_DAY, Timing, end_of_day, has_hours, send_time};
 use super::survey::COLUMNS_MAX;
 use crate::base::clock;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
-use crate::base::text::time::{self, DateOrder};
+use crate::base::text::time::{self, TimeError};
+use crate::config::AgentSettings;
 use crate::spreadsheet::list::mailing::{self, Mailing};
 use crate::spreadsheet::table::Row;
 
 /// The columns of appointments are proposed from this many rows.
 const SAMPLE_ROWS: usize = 50;
+const AMBIGUOUS_IN_KOREAN: &str = "어느 숫자가 월인지 알 수 없습니다. ‘2027-01-05 14:30’처럼 적거나, 날짜 서식의 엑셀 파일로 올려 주세요";
 
 /// `--at-column`: a time for each row.
 pub(super) struct RowTimes {
@@ -30,7 +33,7 @@ pub(super) struct RowTimes {
     time_of_day: Option<Time>,
     /// Each message expires at the end of its sending day.
     ends_with_day: bool,
-    order: Option<DateOrder>,
+    pub(super) order: ColumnOrder,
     now: ZonedDateTime,
 }
 
@@ -38,7 +41,7 @@ impl RowTimes {
     pub(super) fn new(
         options: &ListOptions,
         mailing: &Mailing<'_>,
-        zone: &TimeZone,
+        agent: &AgentSettings,
     ) -> Result<Option<Self>, Remark> {
         let columns = Self::columns(options, mailing)?;
         if columns.is_empty() && options.before.is_none() {
@@ -80,7 +83,8 @@ impl RowTimes {
             ));
         }
 
-        let order = date_order(mailing.rows(), columns[0]);
+        let now = clock::local(clock::wall_ms(), &agent.timezone);
+        let order = ColumnOrder::of(mailing.rows(), columns[0], agent.region, &now);
         let ends_with_day = options.expires.as_deref() == Some(SENDING_DAY);
         Ok(Some(Self {
             columns,
@@ -88,7 +92,7 @@ impl RowTimes {
             time_of_day,
             ends_with_day,
             order,
-            now: clock::local(clock::wall_ms(), zone),
+            now,
         }))
     }
 
@@ -96,10 +100,10 @@ impl RowTimes {
     pub(super) fn of_appointments(
         columns: &[u32],
         mailing: &Mailing<'_>,
-        zone: &TimeZone,
+        agent: &AgentSettings,
     ) -> Option<Self> {
-        let order = date_order(mailing.rows(), *columns.first()?);
-        let now = clock::local(clock::wall_ms(), zone);
+        let now = clock::local(clock::wall_ms(), &agent.timezone);
+        let order = ColumnOrder::of(mailing.rows(), *columns.first()?, agent.region, &now);
         Some(Self {
             columns: columns.to_vec(),
             before: Some(Span::new()),
@@ -135,12 +139,13 @@ impl RowTimes {
 
     /// Proposes the time columns: the first one that has mostly dates, some of them upcoming. If
     /// they have no time of day, also the nearest column that has one.
-    pub(super) fn propose(mailing: &Mailing<'_>, zone: &TimeZone) -> Vec<u32> {
+    pub(super) fn propose(mailing: &Mailing<'_>, agent: &AgentSettings) -> Vec<u32> {
         let rows = Vec::from_iter(mailing.rows_with_phone().take(SAMPLE_ROWS));
-        let now = clock::local(clock::wall_ms(), zone);
+        let now = clock::local(clock::wall_ms(), &agent.timezone);
         // The appointments in these columns, if most rows have one.
         let read = |columns: Vec<u32>| {
-            let order = date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]);
+            let sample = mailing.rows().take(SAMPLE_ROWS);
+            let order = ColumnOrder::of(sample, columns[0], agent.region, &now);
             let before = Some(Span::new());
             let times = Self {
                 columns,
@@ -245,10 +250,19 @@ impl RowTimes {
         };
 
         // The date is first read alone, so that an error names the right column.
-        time::in_cell(texts[0], None, self.order, &self.now)
-            .map_err(|error| invalid(self.columns[0], &error))?;
+        self.order
+            .read(texts[0], None, &self.now)
+            .map_err(|error| {
+                let (column, mut remark) = invalid(self.columns[0], &error);
+                if error == TimeError::AmbiguousCell {
+                    remark.korean = AMBIGUOUS_IN_KOREAN.into();
+                }
+                (column, remark)
+            })?;
         let last = self.columns[texts.len() - 1];
-        let (day, time) = time::in_cell(texts[0], texts.get(1).copied(), self.order, &self.now)
+        let (day, time) = self
+            .order
+            .read(texts[0], texts.get(1).copied(), &self.now)
             .map_err(|error| invalid(last, &error))?;
 
         self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
@@ -302,15 +316,4 @@ impl RowTimes {
     pub(super) fn catches_up(&self) -> bool {
         self.before.is_some()
     }
-}
-
-/// The order of day and month in a column's typed dates. A workbook's date cells have their own
-/// formats, and say nothing about a date that is typed as text.
-fn date_order<'a>(rows: impl Iterator<Item = Row<'a>>, column: u32) -> Option<DateOrder> {
-    let typed = rows.filter_map(|row| {
-        row.cell_in(column)
-            .filter(|cell| cell.time.is_none())
-            .map(|cell| cell.text)
-    });
-    DateOrder::of_column(typed.map(mailing::without_text_mark))
 }

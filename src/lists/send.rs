@@ -231,6 +231,7 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
     report.source.clone_from(&batch.source);
     report.destination = composer.blank.destination.to_string();
     report.sheet = Some(mailing.sheet().name.clone()).filter(|name| !name.is_empty());
+    report.time_zone = plan.settings.agent.zone_name().to_owned();
     report.phone_column = mailing.describe(mailing.phone_column);
     report.key_column = Some(key_names(composer).join(", ")).filter(|names| !names.is_empty());
 

@@ -79,7 +79,7 @@ impl ListOptions {
         let chosen = RowTimes::columns(self, &mailing)
             .ok()
             .filter(|columns| !columns.is_empty());
-        let proposed = RowTimes::propose(&mailing, &agent.timezone);
+        let proposed = RowTimes::propose(&mailing, agent);
         let time_columns = chosen.as_ref().unwrap_or(&proposed);
 
         let used = Vec::from_iter(time_columns.iter().copied().chain([mailing.phone_column]));
@@ -88,7 +88,7 @@ impl ListOptions {
         });
         let consent = mailing.consent_columns();
 
-        let times = RowTimes::of_appointments(time_columns, &mailing, &agent.timezone);
+        let times = RowTimes::of_appointments(time_columns, &mailing, agent);
         let is_upcoming = |row: &Row<'_>| times.as_ref().is_none_or(|times| times.is_upcoming(row));
         let upcoming = mailing.rows_with_phone().filter(is_upcoming);
         let upcoming = Vec::from_iter(upcoming.take(SAMPLE_ROWS));
@@ -180,8 +180,8 @@ impl Survey {
             let options = ListOptions::of_batch(batch.clone());
             let (mailing, ..) = Mailing::to_survey(&sheets, &options.choices(), agent.region)?;
             let columns = RowTimes::columns(&options, &mailing)
-                .unwrap_or_else(|_| RowTimes::propose(&mailing, &agent.timezone));
-            let Some(times) = RowTimes::of_appointments(&columns, &mailing, &agent.timezone) else {
+                .unwrap_or_else(|_| RowTimes::propose(&mailing, agent));
+            let Some(times) = RowTimes::of_appointments(&columns, &mailing, agent) else {
                 continue;
             };
 

@@ -31,6 +31,9 @@ impl Plan<'_> {
         // About the file.
         all.extend(self.hidden_rows());
         all.extend(self.earlier_year());
+        if let Some(times) = &self.composer.row_times {
+            all.extend(times.order.warning());
+        }
         all.extend(self.unlisted_rows());
         if self.update.is_none() {
             all.extend(self.missing_rows());

@@ -25,3 +25,5 @@ pub(crate) const STRUCK_ROWS: &str = "STRUCK_ROWS";
 pub(crate) const IN_OTHER_BATCH: &str = "IN_OTHER_BATCH";
 /// The text names a day relative to today, such as "tomorrow".
 pub(crate) const RELATIVE_DAY: &str = "RELATIVE_DAY";
+/// The order of month and day is not the one that the region suggests, or only the region suggests it.
+pub(crate) const DATE_ORDER: &str = "DATE_ORDER";

@@ -9,7 +9,10 @@ use crate::lists::{Line, ListReport, RelatedReminder, RowAction, RowChange, RowR
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 
-pub(in crate::cli) fn print_preview(report: &ListReport, zone: &TimeZone) {
+pub(in crate::cli) fn print_preview(report: &ListReport, own_zone: &TimeZone) {
+    // Until a reload, the agent's zone can differ from that in the settings file.
+    let zone = &TimeZone::get(&report.time_zone).unwrap_or_else(|_| own_zone.clone());
+
     print_facts(report, zone);
     print_columns(report);
     print_days(report, zone);
@@ -65,6 +68,7 @@ fn print_facts(report: &ListReport, zone: &TimeZone) {
         ("Phone column", Some(report.phone_column.clone())),
         ("Key column", report.key_column.clone()),
         ("Destination", Some(report.destination.clone())),
+        ("Time zone", zone.iana_name().map(str::to_owned)),
         (
             "Send time",
             has_one_time.then(|| when(report.not_before_ms, zone)),

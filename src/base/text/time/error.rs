@@ -14,6 +14,10 @@ pub(crate) enum TimeError {
     OutOfRange,
     #[error("is ambiguous. Start with the four-digit year, as in 2026-12-01")]
     AmbiguousDate,
+    #[error(
+        "is ambiguous. Start with the four-digit year, as in 2026-12-01, or use an Excel workbook with date cells"
+    )]
+    AmbiguousCell,
     #[error("is ambiguous. Use the 24-hour clock, as in 15:00")]
     AmbiguousHour,
     #[error(
@@ -29,10 +33,10 @@ pub(crate) enum TimeError {
 impl TimeError {
     /// The same error for a cell, whose advice must not suggest relative forms such as `2h`.
     pub(super) fn in_cell(self) -> Self {
-        if self == Self::Unrecognized {
-            Self::UnrecognizedCell
-        } else {
-            self
+        match self {
+            Self::Unrecognized => Self::UnrecognizedCell,
+            Self::AmbiguousDate => Self::AmbiguousCell,
+            other => other,
         }
     }
 }

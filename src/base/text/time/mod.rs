@@ -18,7 +18,7 @@ use jiff::tz::{Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, ToSpan, ZonedDateTime};
 
 pub(crate) use self::cell::{has_other_zone, in_cell, lead_time, names_its_hour};
-use self::error::TimeError;
+pub(crate) use self::error::TimeError;
 pub(crate) use self::numeric::DateOrder;
 pub(crate) use self::of_day::time_of_day;
 use super::normalize;

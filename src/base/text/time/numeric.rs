@@ -13,10 +13,14 @@ impl DateOrder {
     /// The order of a column's dates: that of its unambiguous dates, if it has some and they all
     /// agree.
     pub(crate) fn of_column<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
-        let mut orders =
-            cells.filter_map(|cell| Numeric::find(&super::cell::fold(cell))?.only_order());
+        let mut orders = cells.filter_map(Self::of_cell);
         let first = orders.next()?;
         orders.all(|order| order == first).then_some(first)
+    }
+
+    /// The order of a date whose numbers allow only one.
+    pub(crate) fn of_cell(cell: &str) -> Option<Self> {
+        Numeric::find(&super::cell::fold(cell))?.only_order()
     }
 }
 
