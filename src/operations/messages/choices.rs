@@ -4,10 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use super::change::{Action, way_to_send};
 use super::replace;
+use super::sendable::hours_begin_ms;
 use super::story::Telling;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
+use crate::policy::Policy;
 use crate::store::inbox::actions::resend::Proof;
 use crate::store::inbox::doubt::{Grounds, objection};
 
@@ -65,8 +67,16 @@ impl Telling<'_> {
                 if self.record.due_ms > clock::wall_ms()
                     && way_to_send(self.record, self.operator).is_some()
                 {
-                    let release = choice("To send it ahead of schedule:", "release", " --now");
-                    all.insert(0, release);
+                    // No release gets round the advertising hours.
+                    let policy = Policy::new(&self.operator.settings);
+                    let text = match hours_begin_ms(self.record, &policy) {
+                        None => "To send it ahead of schedule:",
+                        Some(begin_ms) if begin_ms < self.record.due_ms => {
+                            "To send it when the advertising hours next begin:"
+                        }
+                        Some(_) => return all,
+                    };
+                    all.insert(0, choice(text, "release", " --now"));
                 }
                 all
             }

@@ -16,6 +16,7 @@
 //! A cancellation also marks the matches that it came too late for (`too_late.rs`). That searches the
 //! history, so it follows step 3. Those without a known failure can be many, and come last.
 
+use std::cell::RefCell;
 use std::collections::HashSet;
 
 use super::batch::{Changed, Changes};
@@ -29,6 +30,7 @@ use super::edit_check::EditCheck;
 use super::lift::Lift;
 use super::queue::nothing_selected;
 use super::replace;
+use super::sendable::hours_begin_ms;
 use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::too_late::{Marker, TooLate};
@@ -59,6 +61,8 @@ pub(super) struct Run<'a> {
     edits: EditCheck,
     reasons: Reasons,
     early: EarlyReminders,
+    /// The advertisements that `release --now` leaves waiting for their hours.
+    outside_hours: RefCell<HashSet<i64>>,
     earlier_holds: EarlierHolds,
     versions: Versions,
     canceller: Canceller<'a>,
@@ -94,6 +98,7 @@ impl<'a> Run<'a> {
             edits,
             reasons: Reasons::default(),
             early: EarlyReminders::default(),
+            outside_hours: RefCell::default(),
             earlier_holds: EarlierHolds::default(),
             versions,
             canceller,
@@ -423,6 +428,7 @@ impl<'a> Run<'a> {
             edits,
             reasons,
             early,
+            outside_hours,
             versions,
             changed,
             ..
@@ -447,6 +453,9 @@ impl<'a> Run<'a> {
             }
             if planned.at_once {
                 early.note(record, operator);
+                if hours_begin_ms(record, &policy).is_some() {
+                    outside_hours.borrow_mut().insert(record.id);
+                }
             }
             Ok(planned)
         };
@@ -493,7 +502,10 @@ impl<'a> Run<'a> {
                 };
                 self.changed.text.insert_str(0, &text);
             }
-            _ => self.change.summarize(&mut self.changed),
+            _ => {
+                let outside_hours = self.outside_hours.borrow().len() as u32;
+                self.change.summarize(&mut self.changed, outside_hours)
+            }
         }
 
         self.early.summarize(&mut self.changed);
@@ -511,8 +523,12 @@ fn wanted(filter: &Selection, states: &[Status]) -> Vec<Status> {
 }
 
 impl Change {
-    fn summarize(&self, changed: &mut Changed) {
-        match (self.action, self.dry_run) {
+    fn summarize(&self, changed: &mut Changed, outside_hours: u32) {
+        let action = match self.action {
+            Action::ReleaseNow if outside_hours > 0 => Action::Release,
+            action => action,
+        };
+        match (action, self.dry_run) {
             (Action::Hold, false) => changed.say("is on hold", "are on hold"),
             (Action::Release, false) => changed.say("is released", "are released"),
             (Action::ReleaseNow, false) => {
@@ -525,6 +541,10 @@ impl Change {
             (Action::Cancel, true) => changed.say("would be cancelled", "would be cancelled"),
         }
 
+        if outside_hours > 0 {
+            let many = words::count(outside_hours, "advertisement waits", "advertisements wait");
+            changed.text += &format!(" {many} for the advertising hours, even with --now.");
+        }
         if changed.oldest_days > 0 {
             changed.text += &format!(
                 " The oldest was due {} ago.",
