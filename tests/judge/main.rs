@@ -17,6 +17,7 @@ mod careless;
 mod credit;
 mod gateway;
 mod late_clerk;
+mod national_number;
 mod one_token;
 #[path = "../support/one_token_vendor.rs"]
 mod one_token_vendor;

@@ -7,6 +7,7 @@ mod scripted_server;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod abroad;
 mod alert_webhook;
 mod backups;
 mod bad_morning;

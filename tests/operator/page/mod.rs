@@ -1,5 +1,6 @@
 //! The page: its HTML as it is sent, and the whole of it in a real browser.
 
+mod abroad;
 mod balance;
 mod browser;
 mod buttons;

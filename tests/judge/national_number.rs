@@ -1,0 +1,50 @@
+//! A British national number at a branch in the US, through an outage, a restore and a careless
+//! operator. Without its 0, it is a stranger's.
+
+use crate::support::World;
+
+fn move_to(world: &World, region: &str) {
+    world
+        .configure("payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'");
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let agent = format!("[agent]\nregion = '{region}'");
+    world.write("onceward.toml", &settings.replace("[agent]", &agent));
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn it_reaches_nobody_until_the_region_is_corrected() {
+    let world = World::new();
+    move_to(&world, "US");
+    world.vendor.refuse(true).unwrap();
+    let agent = world.start();
+    let message = [
+        ("recipient", "'07812 555014'"),
+        ("payload", r#"'{"text":"Hi"}'"#),
+    ];
+    let id = world.insert_with("visit", &message);
+    world.ends(&id, "PARKED", 0);
+
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+    agent.kill();
+    world.lose_disk();
+    world.vendor.refuse(false).unwrap();
+    world.exits(0, &["restore", &backup]);
+
+    let agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    for command in [&["release", &id, "--yes"][..], &["resend", &id, "--yes"]] {
+        world.exits(1, command);
+    }
+    agent.stop();
+    assert_eq!(world.requests(&id), 0);
+
+    move_to(&world, "GB");
+    let _agent = world.start();
+    world.exits(0, &["release", &id, "--yes"]);
+    world.ends(&id, "SENT", 1);
+    let request = world.vendor.last_request(&id).unwrap().fields();
+    assert_eq!(request["to"], "+447812555014");
+}

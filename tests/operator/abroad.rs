@@ -1,0 +1,285 @@
+//! A branch outside Korea is told when it still has Korean settings, and its input is not misread.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::support::{World, programs};
+
+const TEXTS: &str = "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'";
+const TWILIO: &str = "[[destination]]\nname = 'tw'\ntype = 'twilio'\nurl = 'http://VENDOR'
+    account_sid = 'AC11111111111111111111111111111111'\nauth_token = 'file:password'\nfrom = '+13125550100'";
+const CHICAGO: &str = "timezone = 'America/Chicago'";
+const IN_THE_US: &str = "timezone = 'America/Chicago'\nregion = 'US'";
+const READ_AS_KOREAN: &str = "is read as Korean";
+
+fn set_place(world: &World, place: &str, more: &str) {
+    world.configure(&format!("{TEXTS}\n{more}"));
+    let settings = fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let agent = format!("[agent]\n{place}");
+    world.write("onceward.toml", &settings.replace("[agent]", &agent));
+}
+
+fn branch(place: &str) -> World {
+    let world = World::new();
+    set_place(&world, place, "");
+    world
+}
+
+#[test]
+fn init_names_the_zone_and_the_region() {
+    for (system_zone, said_zone) in [
+        ("UTC", "Asia/Seoul (only a fallback"),
+        ("America/Chicago", "America/Chicago\n"),
+        ("Asia/Seoul", "Asia/Seoul\n"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut init = programs::command(programs::onceward());
+        init.args(["init", "--dir"]).arg(folder.path());
+
+        let said = String::from_utf8(init.env("TZ", system_zone).output().unwrap().stdout).unwrap();
+        assert!(said.contains(said_zone) && said.contains(": KR"), "{said}");
+
+        // Each commented line works once it is used.
+        let file = folder.path().join("onceward.toml");
+        let mut settings = fs::read_to_string(&file).unwrap();
+        for key in ["region", "kakao_channel", "advertising"] {
+            assert!(settings.contains(&format!("\n#{key} = ")), "{key}");
+            settings = settings.replace(&format!("\n#{key}"), &format!("\n{key}"));
+        }
+        fs::write(&file, settings).unwrap();
+        let again = init.output().unwrap();
+        assert!(String::from_utf8(again.stdout).unwrap().contains(": US\n"));
+    }
+}
+
+#[test]
+fn check_and_the_start_warn_of_a_place_that_is_only_half_set() {
+    let world = World::new();
+    for (place, more, expected) in [
+        ("", "", ""),
+        (CHICAGO, "", "region is not set, although timezone is"),
+        ("", TWILIO, "region is not set, although the destination tw"),
+        ("region = 'US'", "", "region is US, but timezone is"),
+        ("region = 'KR'\ntimezone = 'UTC'", TWILIO, ""),
+        (IN_THE_US, TWILIO, ""),
+    ] {
+        set_place(&world, place, more);
+        let agent = world.start();
+
+        for said in [world.exits(0, &["check"]), agent.log()] {
+            let said = Vec::from_iter(said.split_whitespace()).join(" ");
+            let has_warning = said.contains("[agent] region");
+            assert!(said.contains(expected), "{place}: {said}");
+            assert_eq!(has_warning, !expected.is_empty(), "{place}: {said}");
+        }
+        agent.stop();
+    }
+}
+
+#[test]
+fn a_national_opt_out_warns_until_a_region_is_in_force() {
+    let world = branch(CHICAGO);
+    let agent = world.start();
+    let warnings = |arguments: &[&str]| {
+        let said = world.exits(0, &[&["suppress"], arguments].concat());
+        said.matches(READ_AS_KOREAN).count()
+    };
+
+    assert_eq!(warnings(&["add", "(312) 555-0199", "2125550199"]), 1);
+    assert_eq!(warnings(&["add", "+1 312 555 0198", "001 312 555 0195"]), 0);
+    world.write("stop.csv", "Phone\n(312) 555-0197\n(312) 555-0196\n");
+    assert_eq!(
+        warnings(&["import", world.path("stop.csv").to_str().unwrap()]),
+        1
+    );
+    assert_eq!(world.rows("outbox", "SELECT count(*) FROM suppress"), "6");
+
+    set_place(&world, IN_THE_US, "");
+    world.command(&["reload"]).exited_with_one_of(&[0, 1]);
+    assert_eq!(warnings(&["add", "(312) 555-0199"]), 1);
+
+    // The advice works.
+    agent.stop();
+    let _agent = world.start();
+    assert_eq!(warnings(&["add", "(312) 555-0199"]), 0);
+    let hello = [
+        ("recipient", "'+13125550199'"),
+        ("payload", r#"'{"text":"Hi"}'"#),
+    ];
+    world.ends(&world.insert_with("hello", &hello), "SKIPPED", 0);
+
+    let in_korea = branch("").exits(0, &["suppress", "add", "010-2000-0001"]);
+    assert!(!in_korea.contains(READ_AS_KOREAN));
+}
+
+#[test]
+fn a_leading_zero_is_invalid_under_the_calling_code_1() {
+    let world = World::new();
+    for (region, number, error) in [
+        ("US", "07812 555014", "for region US"),
+        ("US", "+07812 555014", "for region US"),
+        ("CA", "0 416 555 0199", "for region CA"),
+        ("US", "+1 555", "check its country code"),
+        ("US", "+1 0781 255 5014", ""),
+        ("US", "011 44 7812 555014", ""),
+        ("US", "011 1 781 255 5014", ""),
+        ("US", "001 781 255 5014", ""),
+        ("US", "(781) 255-5014", ""),
+        ("GB", "07812 555014", ""),
+    ] {
+        set_place(&world, &format!("region = '{region}'"), "");
+        let message = ["--key", "a", "--kind", "K", "--text", "Hi", "--to", number];
+        let code = if error.is_empty() { 0 } else { 65 };
+
+        let said = world.exits(code, &[&["enqueue", "--dry-run"], &message[..]].concat());
+        assert!(said.contains(error) && !said.contains("KR"), "{said}");
+    }
+}
+
+#[test]
+fn an_opt_out_with_a_leading_zero_blocks_what_it_did() {
+    let world = branch(IN_THE_US);
+    world.exits(0, &["suppress", "add", "07812 555014"]);
+
+    let _agent = world.start();
+    let hello = [
+        ("recipient", "'+17812555014'"),
+        ("payload", r#"'{"text":"Hi"}'"#),
+    ];
+    world.ends(&world.insert_with("hello", &hello), "SKIPPED", 0);
+}
+
+/// Previews a list with these send times.
+fn preview(world: &World, dates: &[&str], flags: &[&str]) -> String {
+    let rows = dates.iter().enumerate();
+    let rows = rows.map(|(row, date)| format!("+1312555010{row},{date} 14:30\n"));
+    world.write(
+        "list.csv",
+        &format!("Phone,When\n{}", String::from_iter(rows)),
+    );
+
+    let file = world.path("list.csv").display().to_string();
+    let send = [
+        "send",
+        &file,
+        "--batch",
+        "b",
+        "--text",
+        "Hi",
+        "--at-column",
+        "When",
+    ];
+    world
+        .command(&[&send[..], &["--dry-run"], flags].concat())
+        .out
+}
+
+#[test]
+fn only_an_ambiguous_american_date_is_read_month_first() {
+    let world = World::new();
+    world.set_now_ms(2_082_758_400_000); // 1 January 2036
+
+    // 3 April 2036 is a Thursday.
+    for (region, dates, days, invalid, warning) in [
+        (
+            "US",
+            &["3/4/2036", "03/05/2036"][..],
+            "03-04 03-05",
+            0,
+            "month first",
+        ),
+        ("US", &["3/4/2036", "3/14/2036"], "03-04 03-14", 0, ""),
+        (
+            "US",
+            &["3/4/2036", "31/1/2036"],
+            "01-31 04-03",
+            0,
+            "because row 3",
+        ),
+        (
+            "US",
+            &["3/4/2036", "31/1/2036", "1/30/2036"],
+            "01-30 01-31",
+            1,
+            "",
+        ),
+        ("US", &["3/4/2036", "Thu 3/4/2036"], "04-03", 1, ""),
+        ("US", &["3/4/2036", "31/1/36"], "", 2, ""),
+        (
+            "US",
+            &["3/4/2036", "3.5.2036", "3/6", "3/7/36"],
+            "03-04",
+            3,
+            "month first",
+        ),
+        ("US", &["3/3/2036"], "03-03", 0, ""),
+        ("CA", &["3/4/2036"], "", 1, ""),
+        ("GB", &["3/4/2036", "31/1/2036"], "01-31 04-03", 0, ""),
+    ] {
+        set_place(&world, &format!("{CHICAGO}\nregion = '{region}'"), "");
+        let report: Value = serde_json::from_str(&preview(&world, dates, &["--json"])).unwrap();
+
+        let read = report["days"].as_object().unwrap().keys();
+        let read = Vec::from_iter(read.map(|day| &day[5..])).join(" ");
+        assert_eq!(
+            (&*read, &report["invalid"]),
+            (days, &invalid.into()),
+            "{dates:?}"
+        );
+
+        let mut warnings = report["warnings"].as_array().unwrap().iter();
+        let about_order = warnings.find(|one| one["code"] == "DATE_ORDER");
+        let text = about_order.map_or("", |one| one["text"].as_str().unwrap());
+        assert!(
+            text.contains(warning) && text.is_empty() == warning.is_empty(),
+            "{dates:?}: {text}"
+        );
+    }
+
+    assert!(preview(&world, &["4.3.2036"], &[]).contains("workbook"));
+}
+
+#[test]
+fn a_preview_names_the_zone_that_the_agent_uses() {
+    let world = branch("");
+    let _agent = world.start();
+    set_place(&world, CHICAGO, "");
+    let said = preview(&world, &["2036-03-04"], &[]);
+    assert!(
+        said.contains("Asia/Seoul") && said.contains("at 14:30"),
+        "{said}"
+    );
+
+    world.exits(0, &["reload"]);
+    assert!(preview(&world, &["2036-03-04"], &[]).contains("America/Chicago"));
+}
+
+#[test]
+fn nothing_promises_to_send_an_advertisement_outside_its_hours() {
+    let world = World::new();
+    world.set_time_of_day(22);
+    let _agent = world.start();
+    let class = ("class", "'ADVERTISING'");
+    let next_week = (world.now_ms() + 7 * 86_400_000).to_string();
+    let due = world.insert_with("due", &[class]);
+    let later = world.insert_with("later", &[class, ("not_before_ms", &next_week)]);
+    world.hurry("both wait", || {
+        world.count("PENDING") == 2 && world.exits(0, &["show", &due]).contains("only from")
+    });
+
+    assert!(!world.exits(0, &["show", &due]).contains("--now"));
+    assert!(
+        world
+            .exits(0, &["show", &later])
+            .contains("when the advertising hours next begin")
+    );
+
+    for id in [&due, &later] {
+        let said = world.exits(0, &["release", "--now", id]);
+        assert!(
+            said.contains("waits for the advertising hours") && !said.contains("sent now"),
+            "{said}"
+        );
+    }
+}
