@@ -120,7 +120,7 @@ impl Restic {
         listed.map_err(|refusal| Failure {
             reach: match refusal.kind {
                 Kind::BadData => Reach::Refused,
-                _ => output::reach(&errors),
+                _ => output::reach(&errors, &self.0.repository),
             },
             refusal,
         })

@@ -77,13 +77,12 @@ pub(super) enum Reach {
 
 /// Network errors have too many forms to list, so an unknown error counts as one. That includes a
 /// failure of the password's command, which may need the network.
-pub(super) fn reach(errors: &str) -> Reach {
+pub(super) fn reach(errors: &str, repository: &str) -> Reach {
+    // S3 answers so while the clock is wrong, which NTP may correct within seconds.
+    const FORBIDDEN: &[&str] = &["403 forbidden", "(403)", "access denied"];
     const REFUSED: &[&str] = &[
         "401 unauthorized",
-        "403 forbidden",
         "(401)",
-        "(403)",
-        "access denied",
         "access key",
         "config or key",
         "executable file not found",
@@ -99,9 +98,15 @@ pub(super) fn reach(errors: &str) -> Reach {
     // restic goes on without its cache.
     let lines = errors.lines().filter(|line| !line.contains("open cache"));
     let errors = String::from_iter(lines).to_lowercase();
-    let has_any = |words: &[&str]| words.iter().any(|words| errors.contains(words));
 
-    if has_any(REFUSED) {
+    // Errors quote the repository's address, or parts of it, so its words prove nothing.
+    let address = repository.to_lowercase();
+    let says = |words: &&str| errors.contains(words) && !address.contains(words);
+    let has_any = |all: &[&str]| all.iter().any(says);
+
+    if has_any(FORBIDDEN) {
+        Reach::Unreachable
+    } else if has_any(REFUSED) {
         Reach::Refused
     } else if has_any(MISSING) {
         Reach::Missing
@@ -206,13 +211,34 @@ mod tests {
                 Reach::Unreachable,
             ),
             ("Fatal: wrong password or no key found", Reach::Refused),
-            ("Stat: Access Denied.", Reach::Refused),
+            ("Stat: Access Denied.", Reach::Unreachable),
+            (
+                "unexpected HTTP response (403): 403 Forbidden",
+                Reach::Unreachable,
+            ),
+            (
+                "unexpected HTTP response (401): 401 Unauthorized",
+                Reach::Refused,
+            ),
+            ("Permission denied (publickey)", Reach::Refused),
             (
                 "stat /mnt/nas/config: no such file or directory",
                 Reach::Missing,
             ),
         ] {
-            assert_eq!(reach(errors), expected, "{errors}");
+            assert_eq!(reach(errors, "/mnt/nas"), expected, "{errors}");
         }
+    }
+
+    #[test]
+    fn no_word_of_the_address_ends_the_attempts() {
+        let errors = "dial tcp: lookup signature-dental.example: no such host";
+        let reach_of = |repository| reach(errors, repository);
+
+        assert_eq!(
+            reach_of("rest:https://Signature-Dental.example/"),
+            Reach::Unreachable
+        );
+        assert_eq!(reach_of("/mnt/nas"), Reach::Refused);
     }
 }

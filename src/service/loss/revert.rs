@@ -15,6 +15,9 @@ pub(crate) const KOREAN_HEADLINE: &str =
     "이 서버가 이전 시점으로 되돌려졌거나 복제본이 실행되었습니다";
 /// The subject of the problem.
 pub(crate) const SUBJECT: &str = "revert";
+/// Otherwise new customers get the keys of old ones, and cancel their messages.
+const ADVANCE_NUMBERS: &str =
+    "If an application's database was in the image, advance its order numbers before you start it";
 
 /// The finding that has suspended sending, until a restore, another repository or `adopt`.
 pub(crate) fn suspending(settings: &Settings) -> Option<Ahead> {
@@ -74,7 +77,7 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
         None => [
             format!("{evidence}. Sending is suspended"),
             format!(
-                "After a revert, as to an image from your hosting company, {stop}. Then run `{restore}`, and follow the steps that it prints"
+                "After a revert, as to an image from your hosting company, {stop}. Then run `{restore}`, and follow the steps that it prints. {ADVANCE_NUMBERS}"
             ),
             format!("{clone}, run `{store}`, and then run `{adopt}` and follow its steps"),
         ],
@@ -83,7 +86,7 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
                 "{evidence}. This does not suspend sending, so messages may go twice or after an opt-out. While in doubt, run `onceward pause`"
             ),
             format!(
-                "After a revert, {stop}. Then delete the witness with `{delete_witness}`, and run `{restore}`"
+                "After a revert, {stop}. Then delete the witness with `{delete_witness}`, and run `{restore}`. {ADVANCE_NUMBERS}"
             ),
             format!("{clone}, and run `{store}`"),
         ],
@@ -114,6 +117,7 @@ pub(crate) fn korean(ahead: &Ahead, settings: &Settings) -> String {
 
     format!(
         "{consequence} 서버 담당자용 안내: 서버가 되돌려졌다면 애플리케이션과 에이전트를 중지한 뒤 다음을 실행하고, 출력되는 절차를 따르세요: {after_revert}. \
+         애플리케이션의 데이터베이스도 함께 되돌려졌다면, 애플리케이션을 시작하기 전에 주문 번호를 잃어버린 번호보다 크게 올리세요. \
          복제본이 있다면 복제본을 끄고, 복제본의 스냅숏은 절대 복원하지 마세요. 그런 다음 원본 서버의 restic.env에 새 저장소를 지정하고 다음을 실행하세요: {with_clone}."
     )
 }

@@ -124,13 +124,18 @@ fn a_reverted_machine_repeats_nothing_and_says_how_to_go_on() {
         home_page(&shop, "en"),
     ] {
         has(&report, &WAYS_OUT);
-        has(&report, &[SUSPENDED]);
+        has(&report, &[SUSPENDED, "advance its order numbers"]);
         lacks(&report, "delete the witness");
     }
     let korean = home_page(&shop, "ko");
     has(
         &korean,
-        &["되돌려졌거나 복제본이", WAYS_OUT[1], WAYS_OUT[4]],
+        &[
+            "되돌려졌거나 복제본이",
+            "주문 번호를",
+            WAYS_OUT[1],
+            WAYS_OUT[4],
+        ],
     );
 
     has(&boot(&mut shop, 0), &["Nothing was compared"]);
@@ -242,9 +247,10 @@ fn only_a_repository_that_cannot_be_reached_is_tried_again() {
         2) export RESTIC_REPOSITORY=$RESTIC_REPOSITORY/not-mounted ;;
         3) echo 'could not load snapshots: connection reset' >&2; echo '[]'; exit ;;
         4) echo '[]'; exit ;;
+        5) echo 'Fatal: unable to open config file: Stat: Access Denied.' >&2; exit 1 ;;
     esac"#
         .replace("CLOSED", &ports::reserve().to_string());
-    assert_eq!(compare_through(&shop, &comes_up_late), (Some(1), 5));
+    assert_eq!(compare_through(&shop, &comes_up_late), (Some(1), 6));
 
     shop.start_agent();
     has(&shop.exits(0, &["status"]), &[SUSPENDED, PROBLEM]);
