@@ -184,3 +184,51 @@ fn no_earlier_row_is_ruled_out_if_the_period_has_no_known_start() {
     wait("both are held", || world.count("HELD") == 2);
     assert_eq!(rows_proposed(&world, &[long_ago]), ["2", "3"]);
 }
+
+#[test]
+fn a_jobs_confirmation_explains_its_row_although_a_rerun_has_created_it() {
+    let world = World::new();
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+    world.skip(HOUR);
+    let sent_at = now(&world);
+    world.skip(HOUR);
+
+    world.lose_disk();
+    world.exits(0, &["restore", &backup]);
+    let _agent = world.start();
+    world.exits(0, &["adopt"]);
+
+    let line = |key: &str, time: &str| {
+        format!(
+            r#"{{"dedup_key":"{key}","kind":"K","recipient":"01020000001","payload":{{}}{time}}}"#
+        )
+    };
+    let tomorrow = format!(r#","not_before_ms":{}"#, world.now_ms() + 86_400_000);
+    let lines = line("confirmation", "") + "\n" + &line("reminder", &tomorrow);
+    world.exits(
+        0,
+        &[
+            "enqueue",
+            "--job",
+            "j",
+            "--overdue",
+            "9h",
+            "--",
+            "echo",
+            &lines,
+        ],
+    );
+
+    let history = format!("phone,sent at,result\n01020000001,{sent_at},delivered\n");
+    world.write("history.csv", &history);
+    let file = world.path("history.csv").display().to_string();
+    let done = world.command(&["settle", "--from", &file, "--json"]);
+
+    let answer: Value = serde_json::from_str(&done.out).expect(&done.error);
+    let matches = answer["matches"].as_array().unwrap().iter();
+    assert_eq!(
+        Vec::from_iter(matches.map(|one| &one["dedup_key"])),
+        ["confirmation"]
+    );
+}

@@ -7,7 +7,7 @@ use crate::base::text::pattern::{captures, is_match};
 use crate::spreadsheet::table::{Cell, Row, Sheet};
 
 /// How many rows at the top of a sheet are searched for the headings.
-const TITLE_ROWS_MAX: usize = 20;
+pub(super) const TITLE_ROWS_MAX: usize = 20;
 
 /// What a column holds.
 #[derive(Clone, Copy, PartialEq)]

@@ -473,6 +473,6 @@ fn has_rounded_number(row: &Row<'_>, columns: &Columns) -> bool {
     cells.into_iter().any(is_rounded_number)
 }
 
-fn may_be_an_address(text: &str) -> bool {
+pub(super) fn may_be_an_address(text: &str) -> bool {
     text.contains('@') || text.matches(char::is_numeric).count() >= 7
 }

@@ -18,6 +18,7 @@ mod columns;
 mod explained;
 mod masked;
 mod matching;
+mod summary;
 mod times;
 
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,7 @@ use crate::store::inbox::results::vendor_list::{self, Unsettled};
 use crate::store::inbox::{By, Did};
 
 const MESSAGES_PER_TURN: usize = 256;
+const NAMES_NO_MESSAGE: &str = "the file has no rows with message ids or phone numbers";
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -186,6 +188,13 @@ impl Request for SettleFromList {
             ..
         } = matcher;
 
+        // This comes after the matching, so that a wrong guess hides no row.
+        let can_name_any = |(sheet, columns)| summary::can_name_a_message(sheet, columns);
+        let has_matched = !found.is_empty() || !at_other_times.is_empty();
+        if !has_matched && !sheets.iter().zip(&layouts).any(can_name_any) {
+            return Err(Refusal::new(Kind::BadData, NAMES_NO_MESSAGE));
+        }
+
         let mut findings: Vec<_> = found
             .iter()
             .map(|(index, found)| (messages[*index].clone(), Finding::of(&found.strongest)))
@@ -241,7 +250,7 @@ impl SettleFromList {
         {
             format!("no column has the heading {name:?}")
         } else if !sheets.iter().zip(layouts).any(has_data) {
-            "the file has no rows with message ids or phone numbers".to_owned()
+            NAMES_NO_MESSAGE.to_owned()
         } else {
             return Ok(());
         };

@@ -109,7 +109,7 @@ impl SendTimes {
 }
 
 /// It also takes the formats that cannot be read, such as a spreadsheet's serial number.
-fn looks_like_time(text: &str) -> bool {
+pub(super) fn looks_like_time(text: &str) -> bool {
     const CHARS_MAX: usize = 32;
     text.chars().count() <= CHARS_MAX
         && is_match!(r"\d:\d\d|\d시|^20\d{6}T?\d{4,6}$|^\d{5}\.\d+$", text)

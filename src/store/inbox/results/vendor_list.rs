@@ -135,7 +135,11 @@ impl Unsettled {
         let may_be_rerun = recorded.created_at_ms > from_ms;
         let is_scheduled = recorded.not_before_ms > Some(recorded.created_at_ms);
         if may_be_rerun && !is_scheduled {
-            self.due_ms = from_ms.max(recorded.not_before_ms.unwrap_or(i64::MIN));
+            // A job's line without a send time is stored with the time of its run.
+            let send_time_ms = recorded
+                .not_before_ms
+                .filter(|ms| *ms != recorded.created_at_ms);
+            self.due_ms = from_ms.max(send_time_ms.unwrap_or(i64::MIN));
             self.send_at_ms = recorded.last_request_ms;
         }
     }
