@@ -1,6 +1,6 @@
 //! Workbooks from three other libraries. `make-workbooks.py` writes them.
 
-use super::{clinic, codes, json};
+use super::{clinic, codes, json, xlsx};
 use crate::support::rows_as_text;
 
 #[test]
@@ -43,4 +43,20 @@ fn cells_appear_as_the_sheet_shows_them_and_hidden_ones_are_left_out() {
             "{name}"
         );
     }
+}
+
+#[test]
+fn a_value_in_cdata_is_read() {
+    let world = clinic("");
+    let rows = [
+        xlsx::texts(&["Phone"]),
+        xlsx::texts(&["010-2000-0001"]),
+        "<c><v><![CDATA[1020000002]]></v></c>".to_owned(),
+    ];
+    let rows = String::from_iter(rows.map(|cells| format!("<row>{cells}</row>")));
+    let file = world.path("stop.xlsx");
+    xlsx::write(&file, &[], &format!("<sheetData>{rows}</sheetData>"));
+
+    let said = world.exits(0, &["suppress", "import", file.to_str().unwrap()]);
+    assert!(said.contains("2 opt-outs added"), "{said}");
 }
