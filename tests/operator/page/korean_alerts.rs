@@ -197,6 +197,10 @@ fn the_bad_morning_needs_only_the_alerts_and_the_page() {
         assert!(answer.status < 400, "{path}: {}", answer.body);
     }
 
+    // The log has a thread of its own, which reports only an outage that it has itself seen lasting.
+    world.hurry("the log has the outage", || {
+        page.agent.log().contains("alert: biz is unreachable")
+    });
     world.skip(10 * MINUTE);
     world.vendor.refuse(false).unwrap();
     alert(world, "[해결] biz 발송 업체와의 연결이 복구되었습니다");
@@ -206,7 +210,6 @@ fn the_bad_morning_needs_only_the_alerts_and_the_page() {
     assert_eq!(world.rows("inbox", "SELECT count(*) FROM v_attention"), "0");
     let requests = [&original, &conflict, &parked, &unknown].map(|id| world.requests(id));
     assert_eq!(requests, [0, 1, 1, 1]);
-    assert!(page.agent.log().contains("alert: biz is unreachable"));
     assert!(!page.agent.log().contains("습니다"));
 }
 
