@@ -81,12 +81,12 @@ impl ColumnOrder {
     pub(super) fn warning(&self) -> Option<Remark> {
         Some(match self.surprise? {
             Surprise::MonthAssumed => remark!(
-                remark_code::DATE_ORDER,
+                remark_code::MONTH_FIRST,
                 "dates such as 3/4/2027 are read month first, as March 4, because the region is US",
                 "국가 설정이 US이므로 3/4/2027 같은 날짜는 월을 먼저, 즉 3월 4일로 읽습니다"
             ),
             Surprise::DayFirst(row) => remark!(
-                remark_code::DATE_ORDER,
+                remark_code::DAY_FIRST,
                 "dates such as 3/4/2027 are read day first, as April 3, because row {row} has the day first. If that is a typo, correct it",
                 "{row}행의 날짜는 일이 먼저이므로 3/4/2027 같은 날짜도 4월 3일로 읽습니다. 잘못 적은 것이면 그 행을 고쳐 주세요"
             ),
@@ -107,6 +107,9 @@ fn has_day_first(text: &str, now: &ZonedDateTime) -> bool {
     let alone = read(None);
 
     DateOrder::of_cell(text) == Some(DateOrder::DayFirst)
-        || is_match!(r"^\D*(1[3-9]|2\d|3[01])/\d\d?/\d\d", text)
+        || is_match!(
+            r"(^|[^\d/.-])(1[3-9]|2\d|3[01])[/.-] ?\d\d?[/.-] ?\d\d",
+            text
+        )
         || alone.is_ok() && alone != read(Some(DateOrder::MonthFirst))
 }

@@ -51,8 +51,9 @@ pub(crate) fn explain(code: &str) -> String {
         "EARLY_APPOINTMENT" => {
             "some appointments are read as between 01:00 and 06:59. The query may print them in another time zone, such as UTC, or without PM"
         }
-        super::remark_code::DATE_ORDER => {
-            "its dates may have month and day the other way round. A dry run says how they are read. Let the query print them as 2027-03-04"
+        super::remark_code::MONTH_FIRST => "dates such as 3/4/2027 are read month first",
+        super::remark_code::DAY_FIRST => {
+            "dates such as 3/4/2027 are read day first, because one row has that order. A dry run names that row, which may have a typo"
         }
         "NIGHT" => {
             "some messages are due at night. The query may print its times in another time zone, such as UTC"

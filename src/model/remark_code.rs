@@ -25,5 +25,7 @@ pub(crate) const STRUCK_ROWS: &str = "STRUCK_ROWS";
 pub(crate) const IN_OTHER_BATCH: &str = "IN_OTHER_BATCH";
 /// The text names a day relative to today, such as "tomorrow".
 pub(crate) const RELATIVE_DAY: &str = "RELATIVE_DAY";
-/// The order of month and day is not the one that the region suggests, or only the region suggests it.
-pub(crate) const DATE_ORDER: &str = "DATE_ORDER";
+/// Ambiguous dates are read month first, only because the region is US.
+pub(crate) const MONTH_FIRST: &str = "MONTH_FIRST";
+/// Dates are read day first, although the region is US.
+pub(crate) const DAY_FIRST: &str = "DAY_FIRST";

@@ -3,9 +3,11 @@
 
 use crate::support::World;
 
+const TWILIO: &str = "[[destination]]\nname = 'tw'\ntype = 'twilio'\nurl = 'http://VENDOR'
+    account_sid = 'AC11111111111111111111111111111111'\nauth_token = 'file:password'\nfrom = '+13125550100'";
+
 fn move_to(world: &World, region: &str) {
-    world
-        .configure("payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'");
+    world.configure(TWILIO);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
     let agent = format!("[agent]\nregion = '{region}'");
     world.write("onceward.toml", &settings.replace("[agent]", &agent));
@@ -19,6 +21,7 @@ fn it_reaches_nobody_until_the_region_is_corrected() {
     world.vendor.refuse(true).unwrap();
     let agent = world.start();
     let message = [
+        ("destination", "'tw'"),
         ("recipient", "'07812 555014'"),
         ("payload", r#"'{"text":"Hi"}'"#),
     ];
@@ -46,5 +49,5 @@ fn it_reaches_nobody_until_the_region_is_corrected() {
     world.exits(0, &["release", &id, "--yes"]);
     world.ends(&id, "SENT", 1);
     let request = world.vendor.last_request(&id).unwrap().fields();
-    assert_eq!(request["to"], "+447812555014");
+    assert_eq!(request["To"], "+447812555014");
 }

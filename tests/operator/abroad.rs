@@ -118,7 +118,8 @@ fn a_leading_zero_is_invalid_under_the_calling_code_1() {
     let world = World::new();
     for (region, number, error) in [
         ("US", "07812 555014", "for region US"),
-        ("US", "+07812 555014", "for region US"),
+        ("US", "+07812 555014", "check its country code"),
+        ("DE", "+07812 555014", "check its country code"),
         ("CA", "0 416 555 0199", "for region CA"),
         ("US", "+1 555", "check its country code"),
         ("US", "+1 0781 255 5014", ""),
@@ -206,6 +207,7 @@ fn only_an_ambiguous_american_date_is_read_month_first() {
         ),
         ("US", &["3/4/2036", "Thu 3/4/2036"], "04-03", 1, ""),
         ("US", &["3/4/2036", "31/1/36"], "", 2, ""),
+        ("US", &["3/4/2036", "31. 1. 36"], "", 2, ""),
         (
             "US",
             &["3/4/2036", "3.5.2036", "3/6", "3/7/36"],
@@ -229,7 +231,7 @@ fn only_an_ambiguous_american_date_is_read_month_first() {
         );
 
         let mut warnings = report["warnings"].as_array().unwrap().iter();
-        let about_order = warnings.find(|one| one["code"] == "DATE_ORDER");
+        let about_order = warnings.find(|one| one["code"].as_str().unwrap().ends_with("_FIRST"));
         let text = about_order.map_or("", |one| one["text"].as_str().unwrap());
         assert!(
             text.contains(warning) && text.is_empty() == warning.is_empty(),

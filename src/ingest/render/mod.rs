@@ -281,12 +281,7 @@ fn render_neutral(
 ) -> Result<Rendered, Unfit> {
     let class = strictest(input, expanded.is_advertising);
     let mut content = expanded.content;
-
-    // `+0…` is a national number with a stray plus.
-    let recipient = &input.recipient;
-    if region != Region::KOREA
-        && !(recipient.starts_with('+') && recipient::has_country_code(recipient))
-    {
+    if region != Region::KOREA && !input.recipient.starts_with('+') {
         content.region.get_or_insert_with(|| region.to_string());
     }
     fit_channels(&mut content, destination)?;

@@ -22,7 +22,7 @@ impl Number {
             })
         });
         number.ok_or_else(|| {
-            let detail = if recipient::has_country_code(text) {
+            let detail = if text.starts_with('+') || recipient::has_country_code(text) {
                 "recipient: is not a valid phone number; check its country code and its digits".to_owned()
             } else {
                 format!("recipient: is not a valid phone number for region {region}; write foreign numbers with + and the country code")

@@ -67,7 +67,11 @@ pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
 
 /// When the advertising hours begin, if the message would wait for them even if it were due now.
 pub(super) fn hours_begin_ms(record: &Record, policy: &Policy) -> Option<i64> {
-    let now = clock::now();
+    // A wait for the clock would hide the hours.
+    let now = clock::Now {
+        trusted: true,
+        ..clock::now()
+    };
     let due_now = Message {
         not_before_ms: now.ms,
         ..record.outgoing()
