@@ -110,7 +110,7 @@ fn the_consumer_recipe_sets_a_known_name_with_other_content_aside() {
     let changed = recipe.replace("50", "500");
 
     let without_fingerprints = "CREATE TABLE applied (name TEXT PRIMARY KEY); INSERT INTO applied VALUES ('points for PAYMENT:76')";
-    let upgrade = block_with("docs/administrators/upgrades.md", "ALTER TABLE applied");
+    let upgrade = block_with("CHANGELOG.md", "ALTER TABLE applied");
     let upgraded = format!("{without_fingerprints}; {upgrade}");
     for earlier in ["", &upgraded] {
         let folder = tempfile::tempdir().unwrap();

@@ -49,7 +49,16 @@ fn the_program_and_every_crate_have_the_changelogs_version() {
 }
 
 #[test]
-fn every_earlier_release_has_its_pins_fixtures_and_notes() {
+fn every_release_after_the_first_begins_with_its_upgrade_notes() {
+    let changelog = read("CHANGELOG.md");
+    for release in headings().iter().filter(|release| *release != "0.1.0") {
+        let start = format!("\n## {release}\n\n### Upgrading\n");
+        assert!(changelog.contains(&start), "CHANGELOG.md lacks {start:?}");
+    }
+}
+
+#[test]
+fn every_earlier_release_has_its_pins_and_fixtures() {
     let earlier = headings().split_off(1);
     assert!(earlier.len() >= 3, "{earlier:?}");
     for release in earlier {
@@ -65,10 +74,6 @@ fn every_earlier_release_has_its_pins_fixtures_and_notes() {
             (
                 "docs/administrators/upgrades.md",
                 format!("\n| {release} |"),
-            ),
-            (
-                "docs/administrators/upgrades.md",
-                format!("## Notes for upgrading from {release}"),
             ),
         ] {
             assert!(read(file).contains(&text), "{file} lacks {text:?}");
