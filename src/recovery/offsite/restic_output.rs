@@ -78,21 +78,21 @@ pub(super) enum Reach {
 /// Network errors have too many forms to list, so an unknown error counts as one. That includes a
 /// failure of the password's command, which may need the network.
 pub(super) fn reach(errors: &str, repository: &str) -> Reach {
-    // S3 answers so while the clock is wrong, which NTP may correct within seconds.
-    const FORBIDDEN: &[&str] = &["403 forbidden", "(403)", "access denied"];
     const REFUSED: &[&str] = &[
         "401 unauthorized",
         "(401)",
-        "access key",
         "config or key",
         "executable file not found",
         "host key verification failed",
         "invalid backend",
         "parsing repository location failed",
         "permission denied",
-        "signature",
         "wrong password",
     ];
+    // A cloud answers so while the clock is wrong, which NTP may correct within seconds. Its text
+    // can then blame the key.
+    const FORBIDDEN: &[&str] = &[" 403", "(403)", "=403", "access denied"];
+    const WRONG_KEY: &[&str] = &["access key", "signature"];
     const MISSING: &[&str] = &["does not exist", "no such file"];
 
     // restic goes on without its cache.
@@ -104,9 +104,11 @@ pub(super) fn reach(errors: &str, repository: &str) -> Reach {
     let says = |words: &&str| errors.contains(words) && !address.contains(words);
     let has_any = |all: &[&str]| all.iter().any(says);
 
-    if has_any(FORBIDDEN) {
+    if has_any(REFUSED) {
+        Reach::Refused
+    } else if has_any(FORBIDDEN) {
         Reach::Unreachable
-    } else if has_any(REFUSED) {
+    } else if has_any(WRONG_KEY) {
         Reach::Refused
     } else if has_any(MISSING) {
         Reach::Missing
@@ -220,7 +222,14 @@ mod tests {
                 "unexpected HTTP response (401): 401 Unauthorized",
                 Reach::Refused,
             ),
-            ("Permission denied (publickey)", Reach::Refused),
+            (
+                "RESPONSE 403: the request's signature was not accepted",
+                Reach::Unreachable,
+            ),
+            (
+                "ssh: Access denied\nssh: Permission denied (publickey)",
+                Reach::Refused,
+            ),
             (
                 "stat /mnt/nas/config: no such file or directory",
                 Reach::Missing,
