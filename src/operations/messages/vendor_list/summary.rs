@@ -27,14 +27,15 @@ pub(super) fn can_name_a_message(sheet: &Sheet, columns: &Columns) -> bool {
         is_named(Role::Id)
             || is_named(Role::Recipient)
             || columns.ids(&row).into_iter().any(may_be_an_id)
-            || others.map(|cell| cell.text).any(may_be_a_number)
+            || others.map(|cell| cell.text).any(may_be_a_recipient)
     })
 }
 
 fn is_sender_heading(cell: &Cell<'_>) -> bool {
+    let heading = cell.text.split(['(', '[']).next().unwrap_or_default();
     is_match!(
-        r"^(발신자?|회신|발송|보낸|보내는)(사람|(전화)?번호)$|^발신자$|^(from|send|sender|callback)(phone)?(no|number)?$",
-        &comparable(cell.text)
+        r"^(발신자?|회신|발송|보낸|보내는)(사람|(전화)?번호)$|^발신자$|^(from|send|sender|callback)(phone)?(no|number)?$|^callerid$",
+        &comparable(heading)
     )
 }
 
@@ -43,8 +44,9 @@ fn may_be_an_id(text: &str) -> bool {
     !text.contains(' ') && text.contains(|one: char| one.is_ascii_digit()) && !is_time(text)
 }
 
-fn may_be_a_number(text: &str) -> bool {
-    is_rounded_number(text) || text.len() < 20 && may_be_an_address(text) && !is_time(text)
+fn may_be_a_recipient(text: &str) -> bool {
+    let is_a_sentence = text.contains(' ') && text.chars().count() >= 20;
+    is_rounded_number(text) || may_be_an_address(text) && !is_a_sentence && !is_time(text)
 }
 
 fn is_time(text: &str) -> bool {
