@@ -76,7 +76,8 @@ pub(super) enum Reach {
 }
 
 /// Network errors have too many forms to list, so an unknown error counts as one. That includes a
-/// failure of the password's command, which may need the network.
+/// failure of the password's command, which may need the network, and every 403. A cloud answers so
+/// while the clock is wrong, which NTP may correct within seconds.
 pub(super) fn reach(errors: &str, repository: &str) -> Reach {
     const REFUSED: &[&str] = &[
         "401 unauthorized",
@@ -89,10 +90,6 @@ pub(super) fn reach(errors: &str, repository: &str) -> Reach {
         "permission denied",
         "wrong password",
     ];
-    // A cloud answers so while the clock is wrong, which NTP may correct within seconds. Its text
-    // can then blame the key.
-    const FORBIDDEN: &[&str] = &[" 403", "(403)", "=403", "access denied"];
-    const WRONG_KEY: &[&str] = &["access key", "signature"];
     const MISSING: &[&str] = &["does not exist", "no such file"];
 
     // restic goes on without its cache.
@@ -105,10 +102,6 @@ pub(super) fn reach(errors: &str, repository: &str) -> Reach {
     let has_any = |all: &[&str]| all.iter().any(says);
 
     if has_any(REFUSED) {
-        Reach::Refused
-    } else if has_any(FORBIDDEN) {
-        Reach::Unreachable
-    } else if has_any(WRONG_KEY) {
         Reach::Refused
     } else if has_any(MISSING) {
         Reach::Missing
@@ -223,7 +216,7 @@ mod tests {
                 Reach::Refused,
             ),
             (
-                "RESPONSE 403: the request's signature was not accepted",
+                "List: the request's signature does not match",
                 Reach::Unreachable,
             ),
             (
@@ -241,13 +234,10 @@ mod tests {
 
     #[test]
     fn no_word_of_the_address_ends_the_attempts() {
-        let errors = "dial tcp: lookup signature-dental.example: no such host";
+        let errors = "stat /mnt/Wrong Password/config: host is down";
         let reach_of = |repository| reach(errors, repository);
 
-        assert_eq!(
-            reach_of("rest:https://Signature-Dental.example/"),
-            Reach::Unreachable
-        );
+        assert_eq!(reach_of("/mnt/Wrong Password"), Reach::Unreachable);
         assert_eq!(reach_of("/mnt/nas"), Reach::Refused);
     }
 }
