@@ -27,7 +27,7 @@ pub(super) fn can_name_a_message(sheet: &Sheet, columns: &Columns) -> bool {
         is_named(Role::Id)
             || is_named(Role::Recipient)
             || columns.ids(&row).into_iter().any(may_be_an_id)
-            || others.map(|cell| cell.text).any(may_be_a_recipient)
+            || others.map(|cell| cell.text).any(may_be_a_number)
     })
 }
 
@@ -44,9 +44,9 @@ fn may_be_an_id(text: &str) -> bool {
     !text.contains(' ') && text.contains(|one: char| one.is_ascii_digit()) && !is_time(text)
 }
 
-fn may_be_a_recipient(text: &str) -> bool {
-    let is_a_sentence = text.contains(' ') && text.chars().count() >= 20;
-    is_rounded_number(text) || may_be_an_address(text) && !is_a_sentence && !is_time(text)
+/// The matching looks for no number in a longer cell, so it would miss every message there.
+fn may_be_a_number(text: &str) -> bool {
+    is_rounded_number(text) || text.len() < 20 && may_be_an_address(text) && !is_time(text)
 }
 
 fn is_time(text: &str) -> bool {

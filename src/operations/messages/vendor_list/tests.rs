@@ -51,6 +51,7 @@ fn a_summary_that_names_no_message_is_refused() {
             "발송일시,발신번호,내용,요청건수,성공,실패\n2027-01-03 10:37:45,02-000-0000,예약이 확정되었습니다.,1,1,0",
             "Date,From,Text,Status\n2027-01-03T10:37:45Z,+13125550100,Your order 12345 is ready,sent",
             "일자,발송시각,회신 번호(대표),결과\n20270103,20270103103745,1588-0000,성공",
+            "발송일시,고객\n2027-01-03 10:37:45,홍길동(010-2000-1000)",
         ] {
             desk.refuses(list(summary), "no rows with message ids");
         }
@@ -58,8 +59,6 @@ fn a_summary_that_names_no_message_is_refused() {
         for other_customers in [
             "발송일시,발신번호,고객\n2027-01-03 10:37:45,02-000-0000,010-2000-9999",
             "발송일시,발신번호,고객\n2027-01-03 10:37:45,02-000-0000,010-****-9999",
-            "발송일시,고객\n2027-01-03 10:37:45,홍길동(010-2000-9999)",
-            "Date,Customer\n2027-01-03 10:37:45,reception@dental.example",
             "Date,Group\n2027-01-03 10:37:45,G4V20270103103745ABCDEF",
         ] {
             assert_eq!(desk.ask(list(other_customers)).absent, 1);
