@@ -223,12 +223,14 @@ fn a_jobs_confirmation_explains_its_row_although_a_rerun_has_created_it() {
     let history = format!("phone,sent at,result\n01020000001,{sent_at},delivered\n");
     world.write("history.csv", &history);
     let file = world.path("history.csv").display().to_string();
-    let done = world.command(&["settle", "--from", &file, "--json"]);
+    let proposed = || {
+        let done = world.command(&["settle", "--from", &file, "--json"]);
+        let answer: Value = serde_json::from_str(&done.out).expect(&done.error);
+        let matches = answer["matches"].as_array().unwrap().iter();
+        Vec::from_iter(matches.map(|one| one["dedup_key"].clone()))
+    };
+    assert_eq!(proposed(), ["confirmation"]);
 
-    let answer: Value = serde_json::from_str(&done.out).expect(&done.error);
-    let matches = answer["matches"].as_array().unwrap().iter();
-    assert_eq!(
-        Vec::from_iter(matches.map(|one| &one["dedup_key"])),
-        ["confirmation"]
-    );
+    world.exits(0, &["settle", "confirmation", "--sent"]);
+    assert!(proposed().is_empty());
 }

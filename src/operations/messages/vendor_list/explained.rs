@@ -60,7 +60,7 @@ impl Taken {
         if let Some(message) = addressed.first() {
             for sent in vendor_list::sent_to_same_number(inbox, message.id, is_failure)? {
                 if !self.is_listed(&sent.message_id, sent.vendor_ref.as_deref()) {
-                    periods.push((sent.id, sent.send_at_ms..=sent.send_at_ms));
+                    periods.push((sent.id, sent.earliest_ms..=sent.send_at_ms));
                 }
             }
         }

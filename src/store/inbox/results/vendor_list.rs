@@ -37,6 +37,8 @@ pub(crate) struct Sent {
     pub id: i64,
     pub message_id: MessageId,
     pub vendor_ref: Option<String>,
+    /// Before `send_at_ms` if a rerun may have created it after it was sent, as in `Unsettled::include`.
+    pub earliest_ms: i64,
     pub send_at_ms: i64,
 }
 
@@ -175,15 +177,21 @@ pub(crate) fn sent_to_same_number(
     with_failed: bool,
 ) -> rusqlite::Result<Vec<Sent>> {
     let requested = requested_ms(inbox)?;
+    let missing = LostHistory::read(inbox)?.missing;
+    let missing_from_ms = missing.map(|period| period.from_ms.unwrap_or(i64::MIN));
+
+    let before_rerun = "CASE WHEN created_at_ms > ?3 AND ifnull(not_before_ms, 0) <= created_at_ms
+                             THEN max(?3, ifnull(nullif(not_before_ms, created_at_ms), ?3)) END";
     let sql = format!(
-        "SELECT id, message_id, vendor_ref, coalesce({requested}, {DUE_MS}) AS send_at_ms FROM inbox
+        "SELECT id, message_id, vendor_ref, coalesce({requested}, {before_rerun}, {DUE_MS}) AS earliest_ms,
+                coalesce({requested}, {DUE_MS}) AS send_at_ms FROM inbox
           WHERE phone = (SELECT phone FROM inbox WHERE id = ?1) AND (+status = 'SENT' OR ?2 AND +status = 'FAILED')"
     );
     inbox
         .prepare_cached(&sql)?
         .query_map(
-            (id, with_failed),
-            |row| from_row!(row => Sent { id, message_id, vendor_ref, send_at_ms }),
+            (id, with_failed, missing_from_ms),
+            |row| from_row!(row => Sent { id, message_id, vendor_ref, earliest_ms, send_at_ms }),
         )?
         .collect()
 }
