@@ -28,12 +28,21 @@ pub fn run() {
     }
     rounds.judge("CPU of known lines", Margin::AtMost(1.1), |cpu| *cpu);
 
-    // An earlier release cannot read these.
-    if std::env::var_os("BENCH_PROGRAM").is_none() {
+    if reads_large_runs() {
         let seconds = known_lines(&crate::folder::program(), 20_000, 2_300);
         println!("a job of 20000 known lines of 2300 bytes: CPU s {seconds:.2}");
         at_the_limits();
     }
+}
+
+/// `BENCH_PROGRAM` can name a release before 0.12.0.
+fn reads_large_runs() -> bool {
+    let said = Folder::new(sink(Duration::ZERO).0, 1).command(&["--version"]);
+    let version = said.split(' ').nth(1).expect("a version");
+    let numbers = version
+        .split('.')
+        .map_while(|part| part.parse::<u32>().ok());
+    numbers.ge([0, 12])
 }
 
 /// Writes a job's output, whose Korean texts are escaped as PHP and Python do it.
