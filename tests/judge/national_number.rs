@@ -1,7 +1,7 @@
 //! A British national number at a branch in the US, through an outage, a restore and a careless
 //! operator. Without its 0, it is a stranger's.
 
-use crate::support::World;
+use crate::support::{World, wait};
 
 const TWILIO: &str = "[[destination]]\nname = 'tw'\ntype = 'twilio'\nurl = 'http://VENDOR'
     account_sid = 'AC11111111111111111111111111111111'\nauth_token = 'file:password'\nfrom = '+13125550100'";
@@ -42,12 +42,16 @@ fn it_reaches_nobody_until_the_region_is_corrected() {
         world.exits(1, command);
     }
     agent.stop();
-    assert_eq!(world.requests(&id), 0);
+    assert!(world.vendor.ledger().order().is_empty());
 
     move_to(&world, "GB");
     let _agent = world.start();
     world.exits(0, &["release", &id, "--yes"]);
-    world.ends(&id, "SENT", 1);
-    let request = world.vendor.last_request(&id).unwrap().fields();
+    wait("it is sent", || world.count("SENT") == 1);
+
+    // Without reports, a request to Twilio does not carry our id.
+    let arrived = world.vendor.ledger().order();
+    assert_eq!(arrived.len(), 1);
+    let request = world.vendor.last_request(&arrived[0]).unwrap().fields();
     assert_eq!(request["To"], "+447812555014");
 }
