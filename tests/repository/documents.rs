@@ -93,6 +93,7 @@ fn script(page: &str, root: &str) -> String {
         let program = match language {
             // These need MySQL: see tests/integrations/jobs/application.rs. JPA is not run in CI.
             "sql" if text.contains("onceward_message") => continue,
+            "sh" if text.contains("onceward_notice") => continue,
             "java" if text.contains("OncewardMessage") => continue,
             "sh" => "source /dev/stdin",
             "sql" if text.contains("FROM v_") => {
