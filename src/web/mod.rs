@@ -305,7 +305,8 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
         };
 
         let answer = guarded(&operator, || {
-            let _no_large_run = is_upload.then(|| shared.gate.enter());
+            let needs_memory = is_upload && !uploads::is_small_run(&head);
+            let _no_large_run = needs_memory.then(|| shared.gate.enter());
             answer(&operator, &head, body, &who, on_socket)
         });
 

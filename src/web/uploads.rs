@@ -2,7 +2,7 @@
 //! a time.
 //!
 //! A job's large run needs so much memory that it is served alone. It waits for the other uploads,
-//! and they wait for it.
+//! and they wait for it, except for a small run of lines.
 
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
@@ -63,6 +63,13 @@ pub(super) fn body_limit(on_socket: bool) -> usize {
 /// Whether a request on the socket has the output of a large run.
 pub(super) fn is_large_run(head: &Head) -> bool {
     head.method == "POST" && head.path() == LargeRun::PATH && head.body_bytes > 0
+}
+
+/// Whether it needs little memory. Its cancellations must then not wait for a large run. A small
+/// list does not count, because a workbook can unpack to far more.
+pub(super) fn is_small_run(head: &Head) -> bool {
+    head.body_bytes <= BODY_BYTES_MAX
+        && matches!(head.path(), "/v1/ask/enqueue_job" | "/v1/ask/preview_job")
 }
 
 /// Whether the request may take up to [`TIMEOUT`] and [`BYTES_MAX`].

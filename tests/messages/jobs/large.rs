@@ -129,6 +129,30 @@ fn large_runs_at_once_all_succeed() {
 }
 
 #[test]
+fn a_small_run_does_not_wait_for_a_large_one() {
+    let world = World::new();
+    let _agent = established(&world);
+    let later = line_with("reminder", "not_before_ms", world.now_ms() + 3_600_000);
+    run(&world, 0, &[later]);
+
+    // This is more than a socket holds, so the agent has begun to read it.
+    let half = vec![b' '; 6 << 20];
+    let mut large = std::os::unix::net::UnixStream::connect(world.path("socket")).unwrap();
+    let head = "POST /v1/ask/large_run HTTP/1.1\r\nHost: localhost";
+    write!(
+        large,
+        "{head}\r\nContent-Length: {}\r\n\r\n",
+        2 * half.len()
+    )
+    .unwrap();
+    large.write_all(&half).unwrap();
+
+    run(&world, 0, &[cancel("reminder")]);
+    assert_eq!(status_of(&world, "reminder"), "CANCELLED");
+    large.write_all(&half).expect("the agent is still reading");
+}
+
+#[test]
 fn a_list_and_the_other_routes_keep_their_limit() {
     let (world, address) = (World::new(), ports::reserve());
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
