@@ -2,7 +2,7 @@
 //! a time.
 //!
 //! A job's large run needs so much memory that it is served alone. It waits for the other uploads,
-//! and they wait for it, except for a small run of lines.
+//! and they wait for it. A small run of lines only waits for the run in progress (`jobs/run.rs`).
 
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
@@ -65,8 +65,8 @@ pub(super) fn is_large_run(head: &Head) -> bool {
     head.method == "POST" && head.path() == LargeRun::PATH && head.body_bytes > 0
 }
 
-/// Whether it needs little memory. Its cancellations must then not wait for a large run. A small
-/// list does not count, because a workbook can unpack to far more.
+/// Whether it needs little memory, so that its cancellations need not queue behind large runs. A
+/// small list does not count, because a workbook can unpack to far more.
 pub(super) fn is_small_run(head: &Head) -> bool {
     head.body_bytes <= BODY_BYTES_MAX
         && matches!(head.path(), "/v1/ask/enqueue_job" | "/v1/ask/preview_job")

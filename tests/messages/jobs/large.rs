@@ -129,7 +129,7 @@ fn large_runs_at_once_all_succeed() {
 }
 
 #[test]
-fn a_small_run_does_not_wait_for_a_large_one() {
+fn a_small_run_does_not_wait_while_a_large_one_is_read() {
     let world = World::new();
     let _agent = established(&world);
     let later = line_with("reminder", "not_before_ms", world.now_ms() + 3_600_000);
