@@ -286,15 +286,19 @@ fn enqueue_messages(
     Ok(report)
 }
 
-/// Whether retention may have deleted keys that the query still selects. A run normally sees a key
-/// in the last tenth of its retention and fails, but not if the timer was stopped meanwhile, or if
-/// retention was shortened.
 fn may_have_lost_keys(job: &Job, operator: &Operator) -> Result<bool, Refusal> {
-    let retention_ms = clock::ms(operator.settings.retention.keys);
-    let is_past_retention = job
-        .oldest_key_ms
-        .is_some_and(|since_ms| clock::wall_ms() - since_ms >= retention_ms);
-    Ok(is_past_retention && lines::may_have_forgotten_keys(&*operator.read()?)?)
+    let Some(since_ms) = job.oldest_key_ms else {
+        return Ok(false);
+    };
+
+    let inbox = operator.read()?;
+    let retention = &operator.settings.retention;
+    Ok(lines::may_have_forgotten(
+        &inbox,
+        retention,
+        since_ms,
+        clock::wall_ms(),
+    )?)
 }
 
 fn report(

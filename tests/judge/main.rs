@@ -22,6 +22,7 @@ mod one_token;
 #[path = "../support/one_token_vendor.rs"]
 mod one_token_vendor;
 mod proxy;
+mod retention;
 #[path = "../support/mod.rs"]
 mod support;
 mod templates;

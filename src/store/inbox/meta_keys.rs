@@ -107,6 +107,8 @@ keys! {
     // Retention and erasure.
     WipedUpTo = "wiped " => Backup,
     ForgottenUpTo = "forgotten " => Backup,
+    SweptUpTo = "swept " => Backup,
+    ForgottenBefore = "outbox rows kept from" => Backup,
     DeletedUntil = "deleted until" => Highest,
     ErasedEarly = "erased early " => Merged,
     EraseAtStart = "erase at start" => Backup,
@@ -177,6 +179,10 @@ pub(super) fn meta(inbox: &Connection, key: impl Into<Key>) -> Result<Option<Str
         .prepare_cached("SELECT value FROM meta WHERE key = ?1")?
         .query_row([key.into()], |row| row.get(0))
         .optional()
+}
+
+pub(super) fn meta_number(inbox: &Connection, key: impl Into<Key>) -> Result<Option<i64>> {
+    Ok(meta(inbox, key)?.and_then(|text| text.parse().ok()))
 }
 
 pub(super) fn set_meta(inbox: &Connection, key: impl Into<Key>, value: &str) -> Result<()> {

@@ -13,7 +13,7 @@ use crate::store::db;
 /// Noon in Seoul, on a day that is later than any build.
 pub(crate) const NOW_MS: i64 = 4_102_455_600_000;
 
-fn new_inbox() -> Result<Inbox> {
+pub(crate) fn new_inbox() -> Result<Inbox> {
     let connection = Connection::open_in_memory()?;
     connection.execute_batch(db::schema("inbox"))?;
 

@@ -270,3 +270,19 @@ fn only_a_dry_run_names_the_key_of_a_damaged_line() {
         "{said}"
     );
 }
+
+#[test]
+fn raising_keys_after_their_deletion_lets_no_paused_query_send_again() {
+    let world = World::with("[retention]\nbodies = '1d'\nkeys = '10d'");
+    let _agent = established(&world);
+    wait("the key is deleted", || {
+        world.skip(11 * 24 * HOUR);
+        world.exits(0, &["purge"]);
+        world.count("SENT") == 0
+    });
+
+    world.configure("[retention]\nkeys = '3650d'");
+    world.exits(0, &["reload"]);
+    run(&world, 0, &[line("a")]);
+    assert_eq!(world.count("HELD"), 1);
+}

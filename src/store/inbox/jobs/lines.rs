@@ -13,6 +13,8 @@ use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::{conflict_key, derived_id};
 use crate::store::inbox::jobs;
+use crate::store::inbox::meta_keys::meta_number;
+use crate::store::inbox::privacy::days::{Day, Days};
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, meta};
 
@@ -68,8 +70,9 @@ pub(crate) fn has_conflict(inbox: &Connection, message: &Message) -> Result<bool
 pub(crate) struct LastTenth {
     ended_before_ms: i64,
     wiped_up_to_change: Option<i64>,
-    /// The last change before each counted day, and when that day began, in their order.
-    days: Vec<(i64, i64)>,
+    /// The counted day that corresponds to `ended_before_ms`.
+    ended_before: Option<Day>,
+    days: Days,
     now_ms: i64,
 }
 
@@ -79,21 +82,14 @@ impl LastTenth {
         retention: &RetentionSettings,
         now_ms: i64,
     ) -> Result<Self> {
-        let days: Vec<(i64, i64)> = inbox
-            .prepare_cached("SELECT change, began_ms FROM day ORDER BY change, began_ms")?
-            .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
-            .collect::<Result<_>>()?;
+        let days = Days::read(inbox)?;
 
         let safe_ms = ms(retention.keys) / 10 * 9;
         let safe_days = (safe_ms - ms(retention.bodies)).max(0) / DAY_MS;
-        let wiped_up_to_change = days
-            .iter()
-            .rev()
-            .nth(safe_days as usize)
-            .map(|(change, _)| *change);
         Ok(Self {
             ended_before_ms: now_ms - safe_ms,
-            wiped_up_to_change,
+            wiped_up_to_change: days.back(safe_days).map(|day| day.change),
+            ended_before: days.back(safe_ms / DAY_MS),
             days,
             now_ms,
         })
@@ -106,15 +102,14 @@ impl LastTenth {
     pub(crate) fn retained_since_ms(&self, key: &KnownKey) -> Option<i64> {
         // The change of a wiped message is its wiping, which does not tell when it had ended.
         let is_wiped = key.fingerprint.is_none();
-        let days_before = if is_wiped {
-            0
+        let day = if is_wiped {
+            None
         } else {
-            self.days
-                .partition_point(|(change, _)| *change < key.change)
+            self.days.of_change(key.change)
         };
 
-        let day = self.days.get(days_before.saturating_sub(1));
-        let earliest_ms = day.map_or(self.now_ms, |(_, began_ms)| *began_ms);
+        let day = day.or(self.days.first());
+        let earliest_ms = day.map_or(self.now_ms, |day| day.began_ms);
         Some(key.ended_ms?.max(earliest_ms))
     }
 
@@ -128,13 +123,32 @@ impl LastTenth {
 
         let was_wiped_long_ago =
             key.fingerprint.is_none() && Some(key.change) <= self.wiped_up_to_change;
-        Ok(was_wiped_long_ago && meta(inbox, Meta::ErasedEarly.of(key.id))?.is_none())
+        let has_ended_long_ago = self
+            .ended_before
+            .is_some_and(|day| key.ended_ms < Some(day.began_ms) || key.change <= day.change);
+        Ok(was_wiped_long_ago
+            && has_ended_long_ago
+            && meta(inbox, Meta::ErasedEarly.of(key.id))?.is_none())
     }
 }
 
-/// Whether retention has ever reached the point of deleting keys that jobs share.
-pub(crate) fn may_have_forgotten_keys(inbox: &Connection) -> Result<bool> {
-    Ok(meta(inbox, Meta::ForgottenUpTo.of(OWN))?.is_some())
+/// Whether a key that was retained since `since_ms` may have been deleted. A run normally sees a key
+/// in the last tenth of its retention and fails, but not if the timer was stopped meanwhile, or if
+/// retention was shortened.
+pub(crate) fn may_have_forgotten(
+    inbox: &Connection,
+    retention: &RetentionSettings,
+    since_ms: i64,
+    now_ms: i64,
+) -> Result<bool> {
+    // `keys` may have been raised since the deletion.
+    let deleted_until_ms = meta_number(inbox, Meta::DeletedUntil)?;
+    if deleted_until_ms.is_some_and(|until_ms| (since_ms..now_ms).contains(&until_ms)) {
+        return Ok(true);
+    }
+
+    let is_past_retention = now_ms - since_ms >= ms(retention.keys);
+    Ok(is_past_retention && meta(inbox, Meta::ForgottenUpTo.of(OWN))?.is_some())
 }
 
 /// The id of a job's message. It is derived from the line, so that a lookup finds the message after

@@ -24,7 +24,7 @@ use crate::store::inbox::{Fact, Record, Turn, records};
 
 /// The number of days for which a mark is kept after its appointment, so that neither a time zone
 /// nor a wrong clock ends it early.
-const SPARE_DAYS: u32 = 3;
+pub(in crate::store::inbox) const SPARE_DAYS: u32 = 3;
 
 /// A batch's marks with their keys. Empty in a format that has no such table.
 pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<Vec<(String, Mark)>> {

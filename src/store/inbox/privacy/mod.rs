@@ -9,8 +9,12 @@
 //!   including one in ERROR. A waiting message is cancelled first, and
 //!   `src/store/inbox/doubt/objection.rs` refuses to requeue or copy a wiped one.
 
+pub(super) mod days;
 pub(crate) mod erase;
 pub(super) mod hash_key;
 pub(super) mod remnants;
 pub(super) mod retention;
 pub(crate) mod undecided;
+
+#[cfg(test)]
+mod tests;

@@ -1,20 +1,24 @@
 //! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and
 //! later *forgotten* (deleted with its key). `undecided.rs` ends those that wait for a person.
 //!
-//! The table `day` has the change number at the start of each day. Each of the two stages walks the
-//! messages in order of change number, up to the number of a cutoff day, and keeps a cursor in
-//! `meta`. It works in short steps, because it runs in the dispatcher's turns.
+//! Each stage walks the messages in order of change number, up to the number of a cutoff day
+//! (`days.rs`), and keeps a cursor in `meta`. It works in short steps, because it runs in the
+//! dispatcher's turns. Wiping gives a message a new change number, so the walk that forgets meets
+//! the messages in the order in which they were wiped.
 //!
 //! # Invariants
 //!
-//! - **A wrong clock deletes at most one day of keys per day.** Deletion counts the rows of `day`
-//!   instead of reading the clock. Only an operator can make it follow the clock.
+//! - **No key is deleted before `keys` has passed since its message ended,** whenever that message
+//!   was wiped. The table `day` therefore reaches back that far.
+//! - **A wrong clock deletes at most one day of keys per day.** Deletion counts the rows of `day`.
+//!   Only an operator can make it follow the clock alone.
 //! - **The walks skip a message that is unfinished or needs a person.**
 
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
+use super::days::{Day, Days};
 use crate::base::clock::{self, DAY_MS, ms};
 use crate::config::RetentionSettings;
 use crate::model::content::Native;
@@ -22,9 +26,11 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::mark::MarkKind;
 use crate::model::message::MessageId;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::lists::marks::SPARE_DAYS;
+use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, set_meta};
 
 /// Maximum number of rows that one query of a step reads or deletes.
 const ROWS: u32 = 50;
@@ -42,9 +48,41 @@ pub struct Aged {
     pub more: bool,
 }
 
+/// A message that a walk has reached.
+struct Reached {
+    id: i64,
+    change: i64,
+    status: Status,
+    /// Wiping leaves this as it is.
+    ended_ms: i64,
+}
+
+/// What a walk has done with a finished message.
+enum Step {
+    Changed,
+    Passed,
+    /// The message is too young, and so are those after it. The walk waits here.
+    TooYoung,
+}
+
+impl Step {
+    fn changed_if(has_changed: bool) -> Self {
+        if has_changed {
+            Self::Changed
+        } else {
+            Self::Passed
+        }
+    }
+}
+
 /// The time before which retention has deleted finished messages. It is derived from the table
 /// `day`, not from the clock.
 pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<i64> {
+    if let Some(before_ms) = meta_number(inbox, Meta::ForgottenBefore)? {
+        return Ok(before_ms);
+    }
+
+    // Releases before 0.13.0 did not store the time. Their first day is that of the oldest wipe.
     let first_day_ms: Option<i64> = inbox
         .prepare_cached("SELECT min(began_ms) FROM day")?
         .query_row([], |row| row.lossy(0))?;
@@ -66,26 +104,12 @@ impl Turn<'_> {
         )?
         .execute(params![self.day, self.now_ms, self.next.get().change])?;
 
-        let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
-        let (wiped, more_to_wipe) = self.walk(Meta::WipedUpTo, bodies, Self::wipe_on_schedule)?;
+        let days = Days::read(self)?;
+
+        let (wiped, more_to_wipe) = self.wipe_old(&days, settings.bodies)?;
         self.track_wipes(wiped, more_to_wipe)?;
 
-        // Wiping is a message's last change, so the rest of its key's retention is counted from
-        // there.
-        let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
-        let keys = if at_once {
-            self.change_before(self.now_ms - rest_ms)?
-        } else {
-            self.prepare_cached("SELECT change FROM day ORDER BY change DESC LIMIT 1 OFFSET ?1")?
-                .query_row([rest_ms / DAY_MS], |row| row.lossy(0))
-                .optional()?
-                .unwrap_or(0)
-        };
-        let (forgotten, more_to_forget) = self.walk(Meta::ForgottenUpTo, keys, Self::forget)?;
-        if !more_to_forget {
-            self.forget_days(keys)?;
-            self.forget_reported_opt_outs(ROWS)?;
-        }
+        let (forgotten, more_to_forget) = self.forget_old(&days, settings, at_once)?;
 
         let more_hashes = self.forget_recipient_hashes(ROWS)?;
         let more_rows = self.age_sheet_rows(self.now_ms - ms(settings.bodies), ROWS)?;
@@ -98,10 +122,125 @@ impl Turn<'_> {
         })
     }
 
-    /// The change number at the start of the last day that began at or before `ms`.
-    fn change_before(&self, ms: i64) -> rusqlite::Result<i64> {
-        self.prepare_cached("SELECT coalesce(max(change), 0) FROM day WHERE began_ms <= ?1")?
-            .query_row([ms], |row| row.lossy(0))
+    fn wipe_old(&self, days: &Days, bodies: Duration) -> rusqlite::Result<(usize, bool)> {
+        let wipe = |one: &Reached| self.wipe_on_schedule(one.id).map(Step::changed_if);
+        if let Some(day) = days.begun_by(self.now_ms - ms(bodies)) {
+            return self.walk(Meta::WipedUpTo, day.change, wipe);
+        }
+
+        // No day is old enough. Releases before 0.13.0 deleted days that wiping still needed, so the
+        // messages from before the first day go by their own times.
+        let (Some(first), Some(today)) = (days.first(), days.begun_by(self.now_ms)) else {
+            return Ok((0, false));
+        };
+        let has_deleted_days = !Meta::ForgottenUpTo.all(self)?.is_empty();
+        if !has_deleted_days {
+            return Ok((0, false));
+        }
+
+        // A time in the future is wrong, and must not stop the walk.
+        let young = today.began_ms - ms(bodies)..=self.now_ms;
+        self.walk(Meta::WipedUpTo, first.change, |one| {
+            if young.contains(&one.ended_ms) {
+                return Ok(Step::TooYoung);
+            }
+            wipe(one)
+        })
+    }
+
+    /// A key goes once `keys` has passed since its message ended, and `keys` minus `bodies` since
+    /// it was wiped. The second condition protects a message that an old clock has dated too early.
+    fn forget_old(
+        &self,
+        days: &Days,
+        settings: &RetentionSettings,
+        at_once: bool,
+    ) -> rusqlite::Result<(usize, bool)> {
+        let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
+        let by_clock_ms = self.now_ms - ms(settings.keys);
+        let (wiped_before, ended_before) = if at_once {
+            (
+                days.begun_by(self.now_ms - rest_ms),
+                days.begun_by(by_clock_ms),
+            )
+        } else {
+            (
+                days.back(rest_ms / DAY_MS),
+                days.older_than(settings.keys, self.now_ms),
+            )
+        };
+        self.store_forgotten_before(days, wiped_before, settings)?;
+
+        let (Some(wiped_before), Some(ended_before)) = (wiped_before, ended_before) else {
+            return Ok((0, false));
+        };
+        let ended_before_ms = if at_once {
+            by_clock_ms
+        } else {
+            ended_before.began_ms
+        };
+
+        let forget = |one: &Reached| self.forget(one.id).map(Step::changed_if);
+        let (in_order, has_advanced) =
+            self.walk(Meta::ForgottenUpTo, wiped_before.change, |one| {
+                if one.ended_ms < ended_before_ms {
+                    return forget(one);
+                }
+
+                let was_wiped_on_schedule = self.was_wiped_on_schedule(one, days)?;
+                Ok(if was_wiped_on_schedule {
+                    Step::TooYoung
+                } else {
+                    Step::Passed
+                })
+            })?;
+
+        // What that walk has passed goes once `keys` has passed since its last change.
+        let (swept, has_swept) = self.walk(Meta::SweptUpTo, ended_before.change, forget)?;
+
+        let has_more = has_advanced || has_swept;
+        if !has_more {
+            self.forget_days(days, ended_before)?;
+            self.forget_reported_opt_outs(ROWS)?;
+        }
+        Ok((in_order + swept, has_more))
+    }
+
+    /// Whether the message's last change is a wipe by retention, on a day after its end. Only such
+    /// messages are in the order of their ends. Others were erased, or settled after their wipe, or
+    /// have a time in the future.
+    fn was_wiped_on_schedule(&self, one: &Reached, days: &Days) -> rusqlite::Result<bool> {
+        let has_ended_earlier = days
+            .of_change(one.change)
+            .is_some_and(|day| one.ended_ms < day.began_ms);
+        let is_wiped = self
+            .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND fingerprint IS NOT NULL")?
+            .exists([one.id])?;
+
+        Ok(has_ended_earlier && is_wiped && !self.is_erased_early(one.id)?)
+    }
+
+    /// Stores the result of [`forgotten_before_ms`], by which the relays delete outbox rows.
+    fn store_forgotten_before(
+        &self,
+        days: &Days,
+        wiped_before: Option<Day>,
+        settings: &RetentionSettings,
+    ) -> rusqlite::Result<()> {
+        let (Some(day), Some(today)) = (wiped_before.or(days.first()), days.begun_by(self.now_ms))
+        else {
+            return Ok(());
+        };
+
+        // A `purge` may have gone further than the counted days.
+        let stored_ms = meta_number(self, Meta::ForgottenBefore)?;
+        let reached_ms = (day.began_ms - ms(settings.bodies)).max(stored_ms.unwrap_or(0));
+        let before_ms = reached_ms.min(today.began_ms - ms(settings.keys));
+
+        if stored_ms != Some(before_ms) {
+            set_meta(self, Meta::ForgottenBefore, &before_ms.to_string())?;
+        }
+        Ok(())
     }
 
     /// Applies `work` to the next finished messages, in order of change number, and keeps a cursor
@@ -111,7 +250,7 @@ impl Turn<'_> {
         &self,
         cursor: Meta,
         up_to: i64,
-        work: fn(&Self, i64) -> rusqlite::Result<bool>,
+        work: impl Fn(&Reached) -> rusqlite::Result<Step>,
     ) -> rusqlite::Result<(usize, bool)> {
         let began = clock::mono();
         let mut done = 0;
@@ -123,11 +262,9 @@ impl Turn<'_> {
             .collect::<rusqlite::Result<_>>()?;
 
         for source in sources {
-            let from = meta(self, cursor.of(&source))?
-                .and_then(|change| change.parse().ok())
-                .unwrap_or(0);
+            let from = meta_number(self, cursor.of(&source))?.unwrap_or(0);
             let mut reached = from;
-            for (id, change, status) in self.next_changed(&source, from, up_to)? {
+            for one in self.next_changed(&source, from, up_to)? {
                 // Process at least one row, even on a slow machine, because callers stop when no
                 // cursor advances.
                 if reached > from && clock::mono().saturating_duration_since(began) > STEP {
@@ -135,10 +272,14 @@ impl Turn<'_> {
                 }
                 // The cursor can pass the other messages, because each gets a new change number
                 // when it finishes or is settled.
-                if status.is_finished() && !status.needs_a_person() {
-                    done += usize::from(work(self, id)?);
+                if one.status.is_finished() && !one.status.needs_a_person() {
+                    match work(&one)? {
+                        Step::Changed => done += 1,
+                        Step::Passed => {}
+                        Step::TooYoung => break,
+                    }
                 }
-                reached = change;
+                reached = one.change;
             }
 
             if reached > from {
@@ -149,16 +290,15 @@ impl Turn<'_> {
         Ok((done, has_advanced))
     }
 
-    fn next_changed(
-        &self,
-        source: &str,
-        from: i64,
-        up_to: i64,
-    ) -> rusqlite::Result<Vec<(i64, i64, Status)>> {
+    fn next_changed(&self, source: &str, from: i64, up_to: i64) -> rusqlite::Result<Vec<Reached>> {
         self.prepare_cached(
-            "SELECT id, change, status FROM inbox WHERE source = ?1 AND change > ?2 AND change <= ?3 ORDER BY change LIMIT ?4",
+            "SELECT id, change, status, updated_at_ms AS ended_ms FROM inbox
+              WHERE source = ?1 AND change > ?2 AND change <= ?3 ORDER BY change LIMIT ?4",
         )?
-        .query_map(params![source, from, up_to, ROWS], |row| Ok((row.lossy("id")?, row.lossy("change")?, row.lossy("status")?)))?
+        .query_map(
+            params![source, from, up_to, ROWS],
+            |row| from_row!(row => Reached { id, change, status, ended_ms }),
+        )?
         .collect()
     }
 
@@ -246,10 +386,15 @@ impl Turn<'_> {
         Ok(true)
     }
 
-    /// Deletes the days before `change`, their tallies, and old rows that belong to no message.
-    fn forget_days(&self, change: i64) -> rusqlite::Result<()> {
-        self.prepare_cached("DELETE FROM day WHERE change < ?1")?
-            .execute([change])?;
+    /// Deletes the days before `cutoff`, their tallies, and old rows that belong to no message.
+    fn forget_days(&self, days: &Days, cutoff: Day) -> rusqlite::Result<()> {
+        // The marks of reminders count their days too, however short retention is.
+        if let Some(spare) = days.back(SPARE_DAYS.into()) {
+            let first = cutoff.min(spare);
+            self.prepare_cached("DELETE FROM day WHERE (change, began_ms) < (?1, ?2)")?
+                .execute([first.change, first.began_ms])?;
+        }
+
         // The page's chart needs 30 days, however short retention is.
         self.prepare_cached("DELETE FROM tally WHERE day > '' AND day < min((SELECT min(day) FROM day), date(?1, '-30 days'))")?.execute([&self.day])?;
 
@@ -262,10 +407,10 @@ impl Turn<'_> {
             self.prepare_cached(&format!(
                 "DELETE FROM {table} WHERE id IN (
                    SELECT id FROM (SELECT id, at_ms, {message} AS message FROM {table} ORDER BY id LIMIT {ROWS}) AS old
-                    WHERE at_ms < (SELECT min(began_ms) FROM day)
+                    WHERE at_ms < ?1
                       AND NOT EXISTS (SELECT 1 FROM inbox WHERE message_id = old.message))"
             ))?
-            .execute([])?;
+            .execute([cutoff.began_ms])?;
         }
         Ok(())
     }
