@@ -11,8 +11,8 @@
 //! | outcomes (`unknown.rs`) | consecutive outcomes are unknown, or a proxy's rejections | one message, of another kind if possible |
 //! | one per kind (`unknown.rs`) | only that kind has unknown outcomes | one message of that kind |
 //!
-//! Operators see the destination as CLOSED while one of the first three has tripped. Requests that
-//! send no message share the workers and the rate limit (`polls.rs`).
+//! Operators see the destination as CLOSED while one of the first three has tripped. Polls share the
+//! workers and the rate limit with messages (`polls.rs`). Probes share only the workers.
 //!
 //! # Invariants
 //!
@@ -217,9 +217,10 @@ impl Destination {
         }
     }
 
-    /// Records the start of a probe.
-    pub fn start_probe(&mut self, now: Instant) {
-        self.take_worker(now);
+    /// Records the start of a probe. It has its own backoff, and does not count towards the rate
+    /// limit: at a slow rate, a login's token would expire before the next message may start.
+    pub fn start_probe(&mut self, _now: Instant) {
+        self.free -= 1;
         self.probing = true;
     }
 
@@ -281,7 +282,9 @@ impl Destination {
                 reason,
                 ..
             }) => {
-                self.slow_down(pause.unwrap_or(SLOW_DOWN), reason, now);
+                // Nothing else paces the next probe if the vendor asks for no pause at all.
+                let shortest = self.gap.min(SLOW_DOWN);
+                self.slow_down(pause.unwrap_or(SLOW_DOWN).max(shortest), reason, now);
             }
             Err(Outcome::NotSent {
                 kind: NotSentKind::Denied,

@@ -463,3 +463,24 @@ fn agents_that_share_a_rate_have_equal_parts_of_it() {
         );
     }
 }
+
+#[test]
+fn probes_keep_their_backoff_and_leave_the_rate_to_messages() {
+    play(
+        "rate = '30/h'",
+        &[
+            (200, Send("A"), "at 322"),
+            (200, End("A", Unreachable), "at 201"),
+            (201, Probe, "wait"),
+            (201, Probed(Unreachable), "at 203"),
+            (203, Probe, "wait"),
+            (203, Probed(Well), "at 322"),
+            // A login for the next message.
+            (323, Probe, "wait"),
+            (324, Probed(Well), "1"),
+            (324, Send("A"), "at 446"),
+            (450, Probe, "wait"),
+            (450, Probed(Throttled(1)), "at 455"),
+        ],
+    );
+}

@@ -204,3 +204,27 @@ fn check_names_quotation_marks_around_a_secret() {
         assert!(!said.contains("t0ken"), "{said}");
     }
 }
+
+#[test]
+fn failed_and_successful_logins_leave_a_slow_rate_to_the_messages() {
+    let mut logins = 0;
+    let receiver = Receiver::start(move |head, _| {
+        logins += usize::from(head.path() == "/token");
+        let status = if logins <= 3 { 503 } else { 200 };
+        Answer::json(status, r#"{"access_token": "t", "expires_in": 120}"#)
+    });
+    let login = format!("auth.login.url = '{}/token'", receiver.origin());
+    let world = world_for(&receiver.url, &format!("rate = '1/h'\n{login}"));
+    world.insert("1");
+    world.insert("2");
+    let _agent = world.start();
+
+    for sent in 1..=2 {
+        world.skip(std::time::Duration::from_secs(3_700));
+        let allowed_ms = world.now_ms();
+        world.hurry("the next one is sent", || {
+            world.count("SENT") >= sent || world.now_ms() - allowed_ms > 900_000
+        });
+        assert_eq!(world.count("SENT"), sent);
+    }
+}
