@@ -157,3 +157,31 @@ fn a_lookup_resends_neither_at_another_account_nor_after_a_cancel() {
         }
     }
 }
+
+#[test]
+fn a_retry_keeps_its_pause_and_then_goes_before_the_backlog_of_its_priority() {
+    let (world, _agent, id) = in_doubt_with(
+        "threads = 1\nidempotency_header = 'Idempotency-Key'\nidempotency_window = '1h'
+         [retry]\nquick = { times = 2, every = '10m' }",
+    );
+    world.faults(&[]);
+    run(&world, &["resume"]);
+    world.ends(&world.insert("during-the-pause"), "SENT", 1);
+    assert_eq!(world.status(&id), "PENDING");
+
+    run(&world, &["pause"]);
+    world.insert("backlog");
+    world.insert_with("urgent", &[("priority", "4")]);
+    wait("all are ingested", || world.count("PENDING") == 3);
+    world.skip(10 * MINUTE);
+    run(&world, &["resume"]);
+
+    wait("all are sent", || world.count("SENT") == 4);
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT dedup_key, attempts FROM inbox ORDER BY change"
+        ),
+        "during-the-pause|1\nurgent|1\norder|2\nbacklog|1"
+    );
+}

@@ -1,7 +1,8 @@
 //! Finds due messages, in sending order.
 //!
 //! The order is by *urgency*, lowest first, and then by time. A message's urgency is twice its
-//! priority, plus 1 for advertising. Within an urgency, close deadlines go first.
+//! priority, plus 1 for advertising. Within an urgency, close deadlines go first. A retry under an
+//! idempotency key goes before all others of its priority, because its window could end behind them.
 //!
 //! These queries run in every turn, so their cost must not grow with the backlog. They seek from
 //! one urgency to the next: a list of all urgencies would make SQLite build a temporary table.
@@ -26,6 +27,8 @@ pub(crate) const CLOSE_DEADLINE_MS: i64 = 300_000;
 /// Bounds the index entries that a search for close deadlines passes over because their messages
 /// are not due.
 pub(crate) const DEADLINES_EXAMINED_MAX: i64 = 1_000;
+/// The same for the search for retries under an idempotency key.
+const RETRIES_EXAMINED_MAX: i64 = 1_000;
 
 /// A message that is due.
 #[derive(Clone, Debug)]
@@ -106,7 +109,7 @@ impl Turn<'_> {
     }
 
     /// Like [`Turn::due`], but passes over the messages that were due before `since_ms`, unless
-    /// they have priority 0 or a close deadline.
+    /// they have priority 0 or a close deadline, or are retries under an idempotency key.
     pub(crate) fn due_since(
         &self,
         destination: &DestinationName,
@@ -168,6 +171,10 @@ impl Turn<'_> {
         condition: &str,
         values: &[&dyn ToSql],
     ) -> rusqlite::Result<Vec<Waiting>> {
+        let has_retries = self
+            .prepare_cached("SELECT 1 FROM doubt WHERE until_uptime_ms IS NOT NULL")?
+            .exists([])?;
+
         let mut rows = Vec::new();
         for head in queue_heads(self, destination)? {
             if head.due_ms > self.now_ms {
@@ -182,6 +189,9 @@ impl Turn<'_> {
             let common = params![destination, head.urgency, self.now_ms, since_ms];
             let values = [common, values].concat();
 
+            if has_retries {
+                self.read_due(&select_retries(condition), &values, limit, &mut rows)?;
+            }
             if condition.is_empty() {
                 self.read_due(&BY_DEADLINE, &values, limit, &mut rows)?;
             }
@@ -237,6 +247,18 @@ impl Turn<'_> {
         }
         Ok(intact)
     }
+}
+
+/// Selects the due retries under an idempotency key that have the priority of the urgency `?2`. The
+/// one whose window ends first comes first.
+fn select_retries(condition: &str) -> String {
+    format!(
+        "SELECT {} FROM (SELECT message AS retry_id FROM doubt WHERE until_uptime_ms IS NOT NULL
+                          ORDER BY until_uptime_ms LIMIT {RETRIES_EXAMINED_MAX})
+          CROSS JOIN inbox NOT INDEXED ON id = retry_id
+          WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency / 2 = ?2 / 2 AND due_ms <= ?3 {condition}",
+        waiting_columns()
+    )
 }
 
 /// The columns that [`read_waiting`] reads.
