@@ -514,3 +514,66 @@ fn twilios_refusals_of_the_account_close_the_destination_and_cost_no_message() {
         assert!(!status.contains("`rate`"), "{status}");
     }
 }
+
+#[test]
+fn twilios_refusals_of_a_trial_or_a_sender_have_a_known_outcome() {
+    let cases = [
+        (572006, "NOT_SENT", "upgrade the account"),
+        (21609, "NOT_SENT", "callback_url"),
+        (21657, "NOT_SENT", "check from"),
+        (21704, "NOT_SENT", "no suitable sender"),
+        (572002, "REJECTED", "verified recipient"),
+        (21612, "REJECTED", "both from and the number"),
+        (572999, "UNKNOWN", ""),
+    ];
+    crate::support::side_by_side(cases, |(code, outcome, cause)| {
+        let scene = Scene::new(TWILIO, move |request| {
+            is_post(request).then(|| (400, json!({"code": code, "status": 400})))
+        });
+        let _agent = scene.world.start();
+        insert(&scene.world, TO, &text());
+
+        let attempt = || {
+            scene
+                .world
+                .rows("inbox", "SELECT outcome, reason FROM attempt LIMIT 1")
+        };
+        scene.wait_for("it is refused", || !attempt().is_empty());
+        assert!(
+            attempt().starts_with(outcome) && attempt().contains(cause),
+            "{code}: {}",
+            attempt()
+        );
+    });
+}
+
+#[test]
+fn twilios_timeout_at_a_provider_allows_no_resend_and_its_second_opt_out_code_blocks() {
+    for code in [30410, 30630] {
+        let scene = Scene::new(TWILIO, move |request| {
+            if is_post(request) {
+                return Some((201, json!({"sid": "SM1", "status": "queued"})));
+            }
+            let resource = json!({"sid": "SM1", "status": "undelivered", "error_code": code});
+            request
+                .path
+                .ends_with("SM1.json")
+                .then_some((200, resource))
+        });
+        let world = &scene.world;
+        let _agent = world.start();
+        let id = insert(world, TO, &text());
+        scene.wait_for("the report is stored", || {
+            world.rows("inbox", "SELECT code FROM report") == code.to_string()
+        });
+
+        if code == 30410 {
+            world.exits(1, &["resend", &id, "--yes"]);
+        } else {
+            scene.wait_for("the number is blocked", || {
+                world.rows("outbox", "SELECT count(*) FROM suppress") == "1"
+            });
+        }
+        assert_eq!(scene.requests("POST "), 1);
+    }
+}
