@@ -1,7 +1,9 @@
 //! JSON parsing beyond serde_json: strict for responses, lenient for payloads.
 
 use std::fmt;
+use std::sync::LazyLock;
 
+use regex_lite::{Captures, Regex};
 use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 
@@ -10,6 +12,32 @@ pub fn strict(body: &[u8]) -> Option<Value> {
     serde_json::from_slice::<Strict>(body)
         .ok()
         .map(|strict| strict.0)
+}
+
+/// Takes a parsed object or array and its source. Each integer beyond 64 bits, which parsing has
+/// rounded, becomes a string with its exact digits.
+pub(crate) fn with_exact_integers(parsed: Value, source: &[u8]) -> Value {
+    static STRING_OR_NUMBER: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r#""(?:[^"\\]|\\.)*"|[-+.\deE]+"#).expect("a valid pattern"));
+
+    let mut digits = source.split(|byte| !byte.is_ascii_digit());
+    if parsed.is_number() || digits.all(|run| run.len() < 20) {
+        return parsed;
+    }
+
+    let quote = |token: &Captures<'_>| match &token[0] {
+        long if rounded_integer(long).is_some() => format!("\"{long}\""),
+        other => other.to_owned(),
+    };
+    let source = String::from_utf8_lossy(source);
+    strict(STRING_OR_NUMBER.replace_all(&source, quote).as_bytes()).unwrap_or(parsed)
+}
+
+/// What parsing makes of these digits, if they exceed 64 bits.
+pub(crate) fn rounded_integer(digits: &str) -> Option<String> {
+    let number = digits.parse::<Number>().ok().filter(Number::is_f64)?;
+    let is_integer = digits.bytes().all(|byte| byte.is_ascii_digit());
+    is_integer.then(|| number.to_string())
 }
 
 /// A payload as it is stored and sent. Unwraps double-encoded JSON such as `"{\"left\":3}"`, which

@@ -5,6 +5,7 @@ use serde_json::Value;
 use toml::de::DeValue;
 
 use crate::adapters::short_text;
+use crate::base::json::with_exact_integers;
 use crate::net::client::Answer;
 use crate::settings::reader::wrong;
 
@@ -30,10 +31,11 @@ impl Body {
 
     /// Keeps a text that may be truncated. A match of it can raise a doubt, but proves nothing.
     pub(super) fn as_received(answer: &Answer) -> Self {
-        let text = String::from_utf8_lossy(&answer.utf8()).trim().to_owned();
+        let bytes = answer.utf8();
+        let text = String::from_utf8_lossy(&bytes).trim().to_owned();
         let is_decoded = !text.contains([char::REPLACEMENT_CHARACTER, '\0']);
         Self {
-            json: answer.json(),
+            json: answer.json().map(|json| with_exact_integers(json, &bytes)),
             text: Some(text),
             is_decoded,
         }

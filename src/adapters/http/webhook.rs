@@ -293,7 +293,7 @@ fn unlisted_state(reports: &[VendorReport]) -> Option<String> {
 fn parse(content: &[u8]) -> Option<Value> {
     let content = content.trim_ascii();
     if matches!(content.first()?, b'{' | b'[') {
-        return json::strict(content);
+        return Some(json::with_exact_integers(json::strict(content)?, content));
     }
 
     let mut fields = Map::new();

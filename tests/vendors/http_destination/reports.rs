@@ -2,9 +2,10 @@
 
 use std::os::unix::net::UnixStream;
 
+use onceward_wire::Answer;
 use serde_json::json;
 
-use super::receiver::Oracle;
+use super::receiver::{Oracle, Receiver};
 use super::{SIGNING_SECRET, column, edit_settings, write_secret};
 use crate::support::{World, wait};
 
@@ -169,4 +170,48 @@ fn a_posted_report_with_our_id_in_its_query_settles_an_unknown_outcome() {
         );
         assert_eq!(world.status(id), "SENT");
     }
+}
+
+#[test]
+fn a_long_tracking_number_is_exact_and_finds_its_message() {
+    let mut last_digit = 0;
+    let receiver = Receiver::start(move |head, _| {
+        if head.path().starts_with("/find") {
+            return Answer::json(200, r#"{"id": 9400111899223344556679}"#);
+        }
+        last_digit += 1;
+        let body = format!(
+            r#"{{"note": "\" 12345678901234567890123", "id": 940011189922334455667{last_digit}}}"#
+        );
+        Answer::json(if last_digit == 4 { 500 } else { 200 }, body)
+    });
+    let world = world_with(&format!(
+        "webhook_secret = 'file:hook'
+         [destination.lookup]\nurl = '{}/find/{{message_id}}'\naccepted = {{ status = [200] }}",
+        receiver.origin()
+    ));
+    edit_settings(
+        &world,
+        &format!("http://{}/send", world.vendor.address()),
+        &receiver.url,
+    );
+    let _agent = world.start();
+    for key in ["old", "reported", "neighbour", "looked-up"] {
+        let id = world.insert(key);
+        world.hurry("it is sent", || world.status(&id) == "SENT");
+    }
+
+    let as_in_0_12_0 =
+        "UPDATE inbox SET vendor_ref = '9.400111899223345e+21' WHERE dedup_key = 'old'";
+    world.open("inbox").execute(as_in_0_12_0, []).unwrap();
+    let reports = r#"[{"id": 9400111899223344556671, "state": "delivered"}, {"id": 9400111899223344556672, "state": "failed"}]"#;
+    assert_eq!(post(&world, URL_SECRET, reports), 200);
+
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT vendor_ref, ifnull(delivery, '-') FROM inbox ORDER BY id"
+        ),
+        "9.400111899223345e+21|DELIVERED\n9400111899223344556672|UNDELIVERED\n9400111899223344556673|-\n9400111899223344556679|-"
+    );
 }

@@ -12,6 +12,7 @@ mod awaited;
 
 use rusqlite::{OptionalExtension, params};
 
+use crate::base::json;
 use crate::model::message::{DestinationName, MessageId};
 use crate::model::reports::{Progress, VendorReport};
 use crate::policy::consent::OptOut;
@@ -208,6 +209,13 @@ impl Turn<'_> {
             ))?
             .query_map(params![destination, vendor_ref], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
+
+        // Releases before 0.13.0 stored a long number rounded.
+        if found.is_empty()
+            && let Some(rounded) = json::rounded_integer(vendor_ref)
+        {
+            return self.message_with_ref(destination, &rounded);
+        }
         Ok(if found.len() == 1 { found.pop() } else { None })
     }
 
