@@ -47,3 +47,20 @@ fn only_the_journal_itself_gets_lines_without_a_time() {
         assert!(agent.log().starts_with(start), "{}", agent.log());
     }
 }
+
+#[test]
+fn debug_names_a_requests_destination_outcome_and_time_and_no_customer() {
+    let world = World::new();
+    let id = world.insert_with("order", &[("payload", r#"'{"text": "PRIVATE"}'"#)]);
+    let mut command = world.program(&["run"]);
+    command.env("RUST_LOG", "debug");
+    let agent = world.spawn(command);
+    world.ends(&id, "SENT", 1);
+
+    let log = agent.log();
+    assert!(
+        log.contains(&format!("{id} to gateway: accepted (HTTP 200) after ")),
+        "{log}"
+    );
+    assert!(!log.contains("PRIVATE") && !log.contains("01000000001"));
+}

@@ -93,9 +93,11 @@ impl Worker {
 
         let _ = kill::point("worker-after-request");
         log::debug!(
-            "{} {:?}{}",
+            "{} to {}: {} after {} ms{}",
             message.message_id,
-            reply.http_status,
+            message.destination,
+            describe(&reply),
+            clock::wall_ms() - started_at_ms,
             message.traced()
         );
 
@@ -226,6 +228,21 @@ impl Worker {
     /// Runs a job, and returns `None` after a panic: a bug in one job must not end the worker.
     fn guard<T>(&self, job: impl FnOnce() -> T) -> Option<T> {
         self.dispatcher.health.guard(Thread::Worker, job)
+    }
+}
+
+/// An outcome for the log. It leaves out the reason, which can quote the vendor.
+fn describe(reply: &Reply) -> String {
+    let outcome = match reply.outcome {
+        Outcome::Accepted { .. } => "accepted",
+        Outcome::Rejected { .. } => "rejected",
+        Outcome::NotSent { .. } => "not sent",
+        Outcome::Unknown { .. } => "unknown",
+    };
+
+    match reply.http_status {
+        Some(status) => format!("{outcome} (HTTP {status})"),
+        None => outcome.to_owned(),
     }
 }
 
