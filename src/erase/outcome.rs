@@ -59,7 +59,7 @@ impl Remainder {
             Self::FileBytes => format!("Deleted text may remain in the database files ({detail}). Stop the program that is reading them, or fix the error, then run `erase` again."),
             Self::WaitingElsewhere => format!("The server {detail} has not confirmed the cancellation, and may still send. Run `erase` on that server, or again here once its agent is running."),
             Self::OtherAgent => format!("The server {detail} keeps its own copies. Run `erase` there too."),
-            Self::ApplicationFile => format!("The application {detail} has its own tables, and its file may keep deleted text until it runs VACUUM."),
+            Self::ApplicationFile => format!("The application {detail} has its own tables, and its file may keep deleted text until it runs VACUUM, and then PRAGMA wal_checkpoint(TRUNCATE)."),
             Self::LogRows => format!("Only the application can delete the customer's rows from its table onceward_log (source and ids: {detail})."),
             Self::Postgres => format!("PostgreSQL ({detail}) keeps old row versions until VACUUM FULL, and in its WAL archives."),
             Self::RemovedSource => format!("The source {detail} was removed, so the rows in its application's database are not erased."),

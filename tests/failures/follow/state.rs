@@ -296,3 +296,23 @@ fn retention_empties_the_mirror_and_an_unpruned_log_is_not_sent_again() {
     shop.reports("older than the retained keys");
     assert_eq!(shop.mirror("SELECT count(*) FROM outbox"), "0");
 }
+
+#[test]
+fn a_row_that_is_too_long_names_the_limit_and_its_erasure_advises_a_checkpoint() {
+    let shop = Shop::followed("WAL");
+    let _agent = shop.start();
+    shop.sql(&insert(
+        "long",
+        &[("payload", "json_quote(hex(zeroblob(40000)))")],
+    ));
+    shop.has("long=PARKED");
+    assert!(
+        shop.rows("inbox", "SELECT reason FROM inbox")
+            .contains("longer than 64 KiB")
+    );
+
+    let said = shop
+        .command(&["erase", "--to", "01000000001", "--yes"])
+        .unwrapped();
+    assert!(said.contains("PRAGMA wal_checkpoint(TRUNCATE)"), "{said}");
+}

@@ -210,7 +210,8 @@ impl LogRow {
                 return Some(format!("{name} is NULL"));
             }
             if *value == UNREADABLE {
-                return Some(format!("{name} is too long, or is not text"));
+                let kib = super::sqlite::bytes_max(name) / 1_024;
+                return Some(format!("{name} is longer than {kib} KiB, or is not text"));
             }
         }
 

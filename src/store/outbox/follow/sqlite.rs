@@ -20,6 +20,15 @@ pub(crate) const TABLE: &str = "onceward_log";
 const PAYLOAD_BYTES_MAX: u32 = 64 << 10;
 const OTHER_BYTES_MAX: u32 = 4 << 10;
 
+/// The longest value of a column that is read.
+pub(super) fn bytes_max(column: &str) -> u32 {
+    if column == "payload" {
+        PAYLOAD_BYTES_MAX
+    } else {
+        OTHER_BYTES_MAX
+    }
+}
+
 pub(crate) struct SqliteLog {
     path: PathBuf,
     /// Whether rows followed the last page.
@@ -267,11 +276,7 @@ impl<'a> Table<'a> {
     /// that is too long as an empty blob.
     pub(super) fn select(&self, condition: &str, values: impl Params) -> Result<Vec<LogRow>> {
         let columns = COLUMNS.map(|name| {
-            let bytes_max = if name == "payload" {
-                PAYLOAD_BYTES_MAX
-            } else {
-                OTHER_BYTES_MAX
-            };
+            let bytes_max = bytes_max(name);
             if self.has(name) {
                 format!("iif(octet_length([{name}]) > {bytes_max}, x'', [{name}])")
             } else {
