@@ -6,6 +6,7 @@ use super::print::{errln, outln};
 use super::reach::Context;
 use super::status::print_destinations;
 use crate::base::clock;
+use crate::base::text::format;
 use crate::config::parse_duration;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::text::words;
@@ -38,8 +39,8 @@ pub fn run(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
         let later = total.next_ms.map(|next_ms| {
             let many = words::count(total.later, "message is", "messages are");
             format!(
-                "{many} due later, the first at {}.",
-                words::time(next_ms, clock::wall_ms(), zone)
+                "{many} due later, the first {}.",
+                format::at(&words::time(next_ms, clock::wall_ms(), zone))
             )
         });
 

@@ -118,7 +118,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
-/// Once, but never lost: sends messages to customers, and never the same one twice
+/// Once, but never lost: sends each customer message at most once
 #[derive(Parser)]
 #[command(name = "onceward", version = VERSION.as_str(), max_term_width = 100)]
 struct Cli {

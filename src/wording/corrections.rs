@@ -1,5 +1,6 @@
 //! Warns that a correction does not stop the version that it corrects.
 
+use crate::base::text::format;
 use crate::base::text::language::{Language, say};
 
 /// A version that is sent unless somebody decides on its correction.
@@ -29,8 +30,14 @@ pub(crate) fn warning(
             "as soon as it can be sent",
             "보낼 수 있게 되는 즉시"
         ),
-        Some(at) if first.is_blocked => say!(language, "at {at} at the earliest", "이르면 {at}에"),
-        Some(at) => say!(language, "at {at}", "{at}에"),
+        Some(time) => {
+            let at = format::at(&time);
+            if first.is_blocked {
+                say!(language, "{at} at the earliest", "이르면 {time}에")
+            } else {
+                say!(language, "{at}", "{time}에")
+            }
+        }
     };
 
     if versions.len() > 1 {

@@ -46,6 +46,15 @@ pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
     }
 }
 
+/// A result of [`time`] for a sentence: `at 15:04`, but `tomorrow 08:00`.
+pub(crate) fn at(time: &str) -> String {
+    if time.starts_with("tomorrow") || time.starts_with("yesterday") {
+        time.to_owned()
+    } else {
+        format!("at {time}")
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -68,5 +77,10 @@ mod tests {
         ] {
             assert_eq!(time(ms(at), now, &zone), said);
         }
+
+        assert_eq!(
+            ["08:05", "tomorrow 00:10"].map(at),
+            ["at 08:05", "tomorrow 00:10"]
+        );
     }
 }

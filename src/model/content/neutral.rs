@@ -165,7 +165,7 @@ impl Neutral {
             brand: fields.object("brand")?.map(Brand::read).transpose()?,
             region: fields.text("region")?,
         };
-        fields.finish("text, subject, alimtalk, brand and variables")?;
+        fields.finish("text, subject, alimtalk, brand, region, template and variables")?;
 
         if let Some(alimtalk) = &neutral.alimtalk
             && !alimtalk.rendered

@@ -2,6 +2,7 @@
 
 use super::status::DestinationStatus;
 use crate::base::clock;
+use crate::base::text::format;
 use crate::config::DestinationSettings;
 use crate::model::condition::{DestinationCondition, Scope};
 use crate::model::problem::{Problem, ProblemKind};
@@ -191,8 +192,13 @@ impl<'a> Obstacles<'a> {
     fn when(&self, ms: i64) -> String {
         match ms - self.now_ms {
             left @ ..60_000 => format!("in {}", words::span(left)),
-            _ => format!("at {}", self.time(ms)),
+            _ => self.at(ms),
         }
+    }
+
+    /// Formats a time for a sentence: `at 15:04`, `tomorrow 08:00`.
+    pub(crate) fn at(&self, ms: i64) -> String {
+        format::at(&self.time(ms))
     }
 
     /// Formats a time in the agent's zone.

@@ -141,8 +141,8 @@ fn due_later(later: &Later, plus: &str, obstacles: &Obstacles<'_>) -> String {
         let count = later.scheduled;
         let are = if count == 1 { "is" } else { "are" };
         text += &format!(
-            " {count}{plus} {are} scheduled, the first at {}.",
-            obstacles.time(next_ms)
+            " {count}{plus} {are} scheduled, the first {}.",
+            obstacles.at(next_ms)
         );
     }
     text

@@ -292,10 +292,7 @@ impl Show {
         source: &str,
         trouble: Option<String>,
     ) -> Story {
-        let happened = format!(
-            "It was inserted at {}.",
-            obstacles.time(message.created_at_ms)
-        );
+        let happened = format!("It was inserted {}.", obstacles.at(message.created_at_ms));
         let next = if let Some(why) = trouble {
             format!(
                 "The agent cannot ingest it from {}: {why}.",
@@ -304,7 +301,7 @@ impl Show {
         } else if let Some(why) = obstacles.stopped() {
             format!("The agent has not ingested it yet. {why}")
         } else if message.not_before_ms > clock::wall_ms() {
-            format!("It is due at {}.", obstacles.time(message.not_before_ms))
+            format!("It is due {}.", obstacles.at(message.not_before_ms))
         } else {
             "The agent is about to ingest it.".into()
         };
@@ -330,8 +327,8 @@ impl Show {
         let record = telling.record;
         let happened = match record.status {
             Status::Pending => {
-                let at = telling.obstacles.time(record.taken_at_ms);
-                format!("An agent ingested it at {at}, and it has no final status yet.")
+                let at = telling.obstacles.at(record.taken_at_ms);
+                format!("An agent ingested it {at}, and it has no final status yet.")
             }
             _ => telling.sentences()?.0,
         };

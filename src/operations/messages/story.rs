@@ -44,7 +44,8 @@ impl Telling<'_> {
     /// What happened, and what happens next.
     pub fn sentences(&self) -> Result<(String, String), Refusal> {
         let record = self.record;
-        let at = self.obstacles.time(record.updated_at_ms);
+        let since = self.obstacles.time(record.updated_at_ms);
+        let at = self.obstacles.at(record.updated_at_ms);
         let holds: Vec<&str> = record
             .holds()
             .iter()
@@ -75,14 +76,14 @@ impl Telling<'_> {
                 (happened, self.waits_for()?)
             }
             Status::Held | Status::Parked if record.doubt.is_some() => {
-                let happened = format!("{doubt} It has been on hold since {at}: {why}.");
+                let happened = format!("{doubt} It has been on hold since {since}: {why}.");
                 (happened, self.waits_for_you())
             }
             status
                 if record.doubt.is_some()
                     && !matches!(status, Status::Sending | Status::Sent | Status::Error) =>
             {
-                let happened = format!("{doubt} It became {status} at {at}: {why}.");
+                let happened = format!("{doubt} It became {status} {at}: {why}.");
                 (happened, String::new())
             }
 
@@ -93,19 +94,19 @@ impl Telling<'_> {
                 (happened.into(), next.into())
             }
             Status::Sending => (
-                format!("The request started at {at}."),
+                format!("The request started {at}."),
                 "The vendor has not responded yet.".into(),
             ),
             Status::Sent if record.reason.is_some() => (
-                format!("It was marked SENT at {at}: {why}.{}", self.delivery()),
+                format!("It was marked SENT {at}: {why}.{}", self.delivery()),
                 String::new(),
             ),
             Status::Sent => (
-                format!("The vendor accepted it at {at}.{}", self.delivery()),
+                format!("The vendor accepted it {at}.{}", self.delivery()),
                 String::new(),
             ),
             Status::Failed => (
-                format!("It was rejected at {at}: {why}."),
+                format!("It was rejected {at}: {why}."),
                 "It will not be retried.".into(),
             ),
             // Another agent may have sent it before this one ingested it.
@@ -114,16 +115,16 @@ impl Telling<'_> {
                 "It will not be retried automatically.".into(),
             ),
             Status::Error => (
-                format!("The outcome of the request at {at} is unknown: {why}."),
+                format!("The outcome of the request {at} is unknown: {why}."),
                 self.who_settles_it().into(),
             ),
             Status::Held => (
-                format!("It has been on hold since {at}: {why}."),
+                format!("It has been on hold since {since}: {why}."),
                 self.waits_for_you(),
             ),
             Status::Parked => match self.can_go() {
                 Ok(()) if record.attempts == 0 => (
-                    format!("It was parked at {at}: {why}. The current settings can send it."),
+                    format!("It was parked {at}: {why}. The current settings can send it."),
                     self.waits_for_you(),
                 ),
                 Ok(()) => (format!("Not sent: {why}."), self.waits_for_you()),
@@ -134,7 +135,7 @@ impl Telling<'_> {
                 "Tell the customer another way.".into(),
             ),
             Status::Skipped | Status::Expired => (format!("Not sent: {why}."), String::new()),
-            Status::Cancelled => (format!("It was cancelled at {at}: {why}."), String::new()),
+            Status::Cancelled => (format!("It was cancelled {at}: {why}."), String::new()),
         };
         Ok(sentences)
     }
@@ -301,11 +302,11 @@ impl Telling<'_> {
     /// What has happened to a queued message so far.
     fn tried(&self) -> String {
         let record = self.record;
-        let at = |ms| self.obstacles.time(ms);
+        let at = |ms| self.obstacles.at(ms);
         match (record.attempts, record.reason.as_deref().map(words::reason)) {
             (1.., Some(why)) => {
                 format!(
-                    "It has not been sent yet. The last attempt was at {}: {why}.",
+                    "It has not been sent yet. The last attempt was {}: {why}.",
                     at(record.updated_at_ms)
                 )
             }
@@ -313,7 +314,7 @@ impl Telling<'_> {
                 format!("Not sent yet: {why}. It will be retried.")
             }
             _ => format!(
-                "It was ingested at {} and has not been sent yet.",
+                "It was ingested {} and has not been sent yet.",
                 at(record.taken_at_ms)
             ),
         }
@@ -442,12 +443,12 @@ impl Telling<'_> {
             Verdict::Go(_) if record.due_ms > now.ms => match &record.reason {
                 Some(why) if record.attempts == 0 => {
                     format!(
-                        "It is due at {}: {}.",
-                        obstacles.time(record.due_ms),
+                        "It is due {}: {}.",
+                        obstacles.at(record.due_ms),
                         words::reason(why)
                     )
                 }
-                _ => format!("It is due at {}.", obstacles.time(record.due_ms)),
+                _ => format!("It is due {}.", obstacles.at(record.due_ms)),
             },
             Verdict::Go(_) => self.waits_for_others(now.ms)?,
         })

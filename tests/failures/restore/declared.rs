@@ -1,4 +1,5 @@
-//! What decides about a message is neither the spelling of a key nor the audit log.
+//! An application's key that looks like a copy's, an emptied audit log, and the agreement of all
+//! views on which message of an event needs attention.
 
 use super::*;
 
