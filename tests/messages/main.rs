@@ -16,6 +16,7 @@ mod keep_first;
 mod keys;
 mod limits;
 mod opt_outs;
+mod overtaken;
 mod reasons;
 mod requests;
 mod same_text;

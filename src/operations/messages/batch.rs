@@ -459,6 +459,16 @@ fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite
 }
 
 impl Changed {
+    /// Warns of messages that go again after a later one with their ordering key.
+    pub(super) fn warn_of_overtaken(&mut self, count: u32) {
+        if count > 0 {
+            self.text += &format!(
+                " Warning: for {}, a later one with the same ordering_key has already gone. The older content can overwrite the newer.",
+                words::count(count, "message", "messages")
+            );
+        }
+    }
+
     /// Counts a message that stays unchanged.
     pub(super) fn refuse(&mut self, name: &str, why: String) {
         self.refuse_with(name, Refusal::new(Kind::No, why));

@@ -21,7 +21,6 @@ use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
 use crate::policy::{Policy, Verdict, lateness};
-use crate::store::inbox::actions::age;
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
@@ -29,6 +28,7 @@ use crate::store::inbox::actions::resend::{
     CopyTerms, Eligibility, Proof, eligibility, is_advisable,
 };
 use crate::store::inbox::actions::skips::{has_matched_cancellation, is_offered_in_bulk};
+use crate::store::inbox::actions::{age, overtaken};
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Did, Record};
@@ -91,6 +91,9 @@ pub(crate) struct Resent {
     /// For the page: how many messages were refused because the vendor could not be asked.
     #[serde(skip)]
     pub(crate) unasked: u32,
+    /// For the page: how many copies follow a later message with their ordering key.
+    #[serde(skip)]
+    pub(crate) overtaken: u32,
 }
 
 /// The copies that wait for the quiet hours to end.
@@ -106,7 +109,9 @@ impl Request for Resend {
     type Answer = Resent;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Resent, Refusal> {
-        self.run(operator, who).map(Run::summary)
+        let run = self.run(operator, who)?;
+        let overtaken = overtaken::count(&*operator.read()?, &run.copied)?;
+        Ok(run.summary(overtaken))
     }
 }
 
@@ -142,6 +147,7 @@ impl Resend {
             unasked: 0,
             lost_fallbacks: 0,
             lost_fallbacks_max: self.lost_fallbacks_max.unwrap_or(0),
+            copied: Vec::new(),
             corrected: Vec::new(),
             already_copied: 0,
             failed_copies: 0,
@@ -280,6 +286,8 @@ struct Run<'a> {
     unasked: u32,
     lost_fallbacks: u32,
     lost_fallbacks_max: u32,
+    /// The rows of the messages that are copied.
+    copied: Vec<i64>,
     /// Named messages that are copied although they have a correction.
     corrected: Vec<String>,
     already_copied: u32,
@@ -529,6 +537,7 @@ impl Run<'_> {
         let message = &record.message;
         let destination = rerouted_to.unwrap_or_else(|| message.destination.to_string());
         self.changed.changed += 1;
+        self.copied.push(record.id);
         *self.kinds.entry(message.kind.clone()).or_default() += 1;
         *self.destinations.entry(destination).or_default() += 1;
 
@@ -553,7 +562,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn summary(self) -> Resent {
+    fn summary(self, overtaken: u32) -> Resent {
         let Self {
             operator,
             mut changed,
@@ -590,7 +599,10 @@ impl Run<'_> {
             let copies = words::count(overnight.count, "resent copy", "resent copies");
             let zone = &operator.settings.agent.timezone;
             let end = format::time(overnight.until_ms, clock::wall_ms(), zone);
-            changed.text += &format!(" {copies} will wait until the quiet hours end, at {end}.");
+            changed.text += &format!(
+                " {copies} will wait until the quiet hours end, {}.",
+                format::at(&end)
+            );
         }
         if !corrected.is_empty() {
             changed.has_other_versions = true;
@@ -599,6 +611,7 @@ impl Run<'_> {
                 first_few(corrected)
             );
         }
+        changed.warn_of_overtaken(overtaken);
         if handled > 0 {
             let skipped = words::count(handled, "handled message was", "handled messages were");
             let advice = advise_naming(handled, inferred.handled, " To resend one, name it.");
@@ -661,6 +674,7 @@ impl Run<'_> {
             overnight,
             unasked,
             lost_fallbacks,
+            overtaken,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! `settle`: records the outcome of an ERROR message, after an operator has asked the vendor.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 use serde::{Deserialize, Serialize};
 
@@ -15,6 +15,7 @@ use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
+use crate::store::inbox::actions::overtaken;
 use crate::store::inbox::{By, Did, Move, Record};
 
 /// Settles messages whose outcome is unknown.
@@ -77,6 +78,7 @@ impl Settle {
         let policy = Policy::new(&operator.settings);
         let expiring = Cell::new(0);
         let inconclusive = Cell::new(0_u32);
+        let requeued = RefCell::new(Vec::new());
         let changes = Changes {
             operator,
             by: By::new(who, Did::Settle, self.note.clone()),
@@ -91,8 +93,10 @@ impl Settle {
                     && check_expiry(record, change.at_once, &policy).is_err()
                 {
                     expiring.set(expiring.get() + 1);
-                } else if change.to == Status::Pending && vendors.is_inconclusive(record) {
-                    inconclusive.set(inconclusive.get() + 1);
+                } else if change.to == Status::Pending {
+                    requeued.borrow_mut().push(record.id);
+                    inconclusive
+                        .set(inconclusive.get() + u32::from(vendors.is_inconclusive(record)));
                 }
                 Ok(change)
             },
@@ -108,6 +112,9 @@ impl Settle {
         }
         if self.fate == Fate::Failed && changed.changed > 0 {
             changed.text += " Nothing will be sent again, so tell each customer another way.";
+        }
+        if changed.changed > 0 {
+            changed.warn_of_overtaken(overtaken::count(&*operator.read()?, &requeued.borrow())?);
         }
         if expiring.get() > 0 {
             let expiring = words::count(expiring.get(), "message", "messages");

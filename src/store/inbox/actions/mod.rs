@@ -15,6 +15,7 @@ pub(crate) mod age;
 pub(crate) mod event_group;
 pub(crate) mod handled;
 pub(super) mod manual;
+pub(crate) mod overtaken;
 pub(crate) mod printed;
 pub(crate) mod relation;
 pub(crate) mod requests;
