@@ -2,13 +2,24 @@
 
 use std::path::Path;
 
-use jiff::tz::TimeZone;
+use jiff::tz::{TimeZone, TimeZoneDatabase};
 
 const ZONEINFO: &str = "/usr/share/zoneinfo";
 
+/// The system's zone of this name, or else the bundled one. Debian 13 lacks old names such as
+/// `US/Eastern`.
+pub(crate) fn zone_named(name: &str) -> Option<TimeZone> {
+    system_zone(name).or_else(|| bundled_zone(name))
+}
+
+pub(crate) fn bundled_zone(name: &str) -> Option<TimeZone> {
+    TimeZoneDatabase::bundled().get(name).ok()
+}
+
 /// Like [`TimeZone::get`], whose first call lists every zone of the system. That would be most of
 /// the work of a short command, so a name such as `Asia/Seoul` is read from its own file.
-pub(crate) fn zone_named(name: &str) -> Option<TimeZone> {
+/// Only a system without any zones gets the bundled ones.
+pub(crate) fn system_zone(name: &str) -> Option<TimeZone> {
     read_own_file(name).or_else(|| TimeZone::get(name).ok())
 }
 
@@ -53,7 +64,7 @@ mod tests {
         names.extend(unusual.map(String::from));
 
         for name in names {
-            assert_eq!(zone_named(&name), TimeZone::get(&name).ok(), "{name}");
+            assert_eq!(system_zone(&name), TimeZone::get(&name).ok(), "{name}");
         }
     }
 }

@@ -11,12 +11,14 @@ use jiff::tz::{Offset, TimeZone};
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::file::{DatabaseKind, JobFile};
-use crate::base::clock;
 use crate::jobs::Quoting;
 use crate::operations::{Kind, Refusal};
 use crate::spreadsheet::table::exact::Format;
 
-const YEAR_MS: i64 = 366 * 86_400_000;
+/// 1 January 2026. A zone whose offset has changed since then is given by its name, for good. The
+/// database may have other rules for that name than we do, so a switch to the offset could change
+/// a job's keys.
+const NAMED_IF_CHANGED_SINCE: Timestamp = Timestamp::constant(1_767_225_600, 0);
 
 /// The collation of a connection to MySQL or MariaDB, whose character set is always utf8mb4.
 #[derive(Clone, Copy)]
@@ -70,7 +72,8 @@ pub(super) fn zone_of(file: &JobFile) -> String {
 pub(super) fn hint(file: &JobFile) -> Option<&'static str> {
     let is_mysql = format(file.database.kind) == Format::EscapedTabs;
     (is_mysql && matches!(Zone::of(&file.time_zone), Zone::Named(_))).then_some(
-        "If the server does not know the time zone, load its tables: mysql_tzinfo_to_sql /usr/share/zoneinfo | sudo mysql mysql",
+        "If the server does not know the time zone, load its tables: mysql_tzinfo_to_sql /usr/share/zoneinfo | sudo mysql mysql\n\
+         For MariaDB: mariadb-tzinfo-to-sql /usr/share/zoneinfo | sudo mariadb mysql",
     )
 }
 
@@ -217,11 +220,9 @@ enum Zone {
 
 impl Zone {
     fn of(zone: &TimeZone) -> Self {
-        let a_year_ago =
-            Timestamp::from_millisecond(clock::wall_ms() - YEAR_MS).unwrap_or_default();
-        let offset = zone.to_offset(a_year_ago);
+        let offset = zone.to_offset(NAMED_IF_CHANGED_SINCE);
         let has_other_offset = zone
-            .following(a_year_ago)
+            .following(NAMED_IF_CHANGED_SINCE)
             .take(2)
             .any(|change| change.offset() != offset);
 

@@ -10,6 +10,7 @@ use toml::de::DeValue;
 use toml::{Table, Value};
 
 use super::program::Prints;
+use crate::base::clock;
 use crate::base::text::lines::read_file;
 use crate::base::text::pattern::captures;
 use crate::base::user;
@@ -110,6 +111,8 @@ impl JobFile {
                 return Err("remove time_zone, because reminders use the agent's timezone".into());
             }
         };
+        require_installed(&time_zone)?;
+
         let overdue = match &header.overdue {
             Some(text) => super::overdue(text).map_err(|why| format!("overdue {why}"))?,
             None => DEFAULT_OVERDUE,
@@ -213,10 +216,22 @@ fn time_zone(text: &str) -> Result<TimeZone, String> {
 
     let zone = offset
         .map(TimeZone::fixed)
-        .or_else(|| TimeZone::get(text).ok());
+        .or_else(|| clock::zone_named(text));
     zone.ok_or_else(|| {
         "time_zone must be a zone such as \"Asia/Seoul\", or an offset such as \"+09:00\"".into()
     })
+}
+
+/// Refuses a zone that is missing among the system's. sqlite3 would take it for UTC, so events that
+/// were already sent would get new keys.
+fn require_installed(zone: &TimeZone) -> Result<(), String> {
+    match zone.iana_name() {
+        Some(name) if clock::system_zone(name).is_none() => Err(format!(
+            "this system lacks the time zone {name}, so the query could get wrong times. \
+             Install the package tzdata-legacy, or update tzdata"
+        )),
+        _ => Ok(()),
+    }
 }
 
 #[derive(Parser)]

@@ -11,7 +11,7 @@ use crate::operations::text::words;
 
 pub(in crate::cli) fn print_preview(report: &ListReport, own_zone: &TimeZone) {
     // Until a reload, the agent's zone can differ from that in the settings file.
-    let zone = &TimeZone::get(&report.time_zone).unwrap_or_else(|_| own_zone.clone());
+    let zone = &clock::zone_named(&report.time_zone).unwrap_or_else(|| own_zone.clone());
 
     print_facts(report, zone);
     print_columns(report);

@@ -8,6 +8,7 @@ mod lists;
 mod output;
 mod restores;
 mod watching;
+mod zones;
 
 use std::time::Duration;
 

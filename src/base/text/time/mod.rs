@@ -14,6 +14,8 @@ mod relative;
 mod span;
 
 use jiff::civil::{Date, DateTime};
+use jiff::fmt::temporal::DateTimeParser;
+use jiff::tz::TimeZoneDatabase;
 use jiff::tz::{Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, ToSpan, ZonedDateTime};
 
@@ -47,7 +49,7 @@ pub(crate) fn parse(
     // The forms that programs write.
     if let Ok(exact) = text
         .parse()
-        .or_else(|_| text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()))
+        .or_else(|_| with_named_zone(&text).map(|zoned| zoned.timestamp()))
     {
         return Ok(exact);
     }
@@ -146,6 +148,13 @@ fn split_zone(text: &str) -> Result<(&str, Option<TimeZone>), TimeError> {
 
     let without_zone = &text[..text.len() - found[0].len()];
     Ok((without_zone, Some(TimeZone::fixed(offset))))
+}
+
+/// Parses a time such as `2027-01-05T10:00[US/Eastern]`, whose zone the system may lack.
+fn with_named_zone(text: &str) -> Result<ZonedDateTime, jiff::Error> {
+    text.parse().or_else(|_| {
+        DateTimeParser::new().parse_zoned_datetime_with(&TimeZoneDatabase::bundled(), text)
+    })
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use minijinja::value::Kwargs;
 use minijinja::{Error, State};
 
 use crate::adapters::http::template::refusal::BadInput;
+use crate::base::clock::bundled_zone;
 
 pub(super) fn filter(
     state: &State,
@@ -56,7 +57,10 @@ pub(crate) fn formatted(
     zone: Option<&str>,
 ) -> Result<String, BadInput> {
     let zone = match zone {
-        Some(name) => TimeZone::get(name).map_err(|_| BadInput::UnknownZone)?,
+        // Unlike `zone_named`, the library does not read the file again for each message.
+        Some(name) => {
+            TimeZone::get(name).or_else(|_| bundled_zone(name).ok_or(BadInput::UnknownZone))?
+        }
         None => TimeZone::UTC,
     };
 
