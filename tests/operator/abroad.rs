@@ -128,6 +128,10 @@ fn a_leading_zero_is_invalid_under_the_calling_code_1() {
         ("US", "001 781 255 5014", ""),
         ("US", "(781) 255-5014", ""),
         ("GB", "07812 555014", ""),
+        ("JP", "010-1-202-555-0123", ""),
+        ("IL", "013 1 202 555 0123", ""),
+        ("SG", "018 1 202 555 0123", ""),
+        ("PR", "0 202 555 0123", "for region PR"),
     ] {
         set_place(&world, &format!("region = '{region}'"), "");
         let message = ["--key", "a", "--kind", "K", "--text", "Hi", "--to", number];

@@ -67,7 +67,13 @@ pub(crate) fn for_sending(text: &str, region: Region) -> Option<String> {
 
     // Nobody dials a leading 0 under the calling code 1, so this is another country's national
     // number. Without its 0, it is a stranger's.
-    (!e164.starts_with("+1") || !has_trunk_zero(text)).then_some(e164)
+    let is_misread = e164.starts_with("+1") && has_trunk_zero(text) && has_calling_code_1(region);
+    (!is_misread).then_some(e164)
+}
+
+fn has_calling_code_1(region: Region) -> bool {
+    let plan = Origin::Region(region).plan();
+    plan.is_some_and(|plan| plan.calling_code() == 1)
 }
 
 /// Like [`for_sending`], but for the keys that opt-outs match, which must never become fewer.
