@@ -290,3 +290,30 @@ fn the_korean_page_names_the_common_causes_and_links_to_a_list() {
     assert_eq!(home.matches(link).count(), 2, "{home}");
     assert!(!home.contains("batch=refused"), "that list has no page");
 }
+
+#[test]
+fn a_key_that_is_refused_again_is_among_the_latest() {
+    let world = World::with(SOLAPI);
+    let _agent = world.start();
+    let refuse = |key| {
+        world.skip(Duration::from_secs(1));
+        world.exits(65, &enqueue(key, "010-12"));
+    };
+
+    refuse("again");
+    let others = (1..1_000).map(|number| message(&format!("k{number}"), "010-12"));
+    post(&world, &String::from_iter(others));
+    wait("the table is full", || {
+        world.rows("inbox", "SELECT count(*) FROM unused_input") == "1000"
+    });
+
+    refuse("again");
+    assert!(keys(&world).starts_with("again k999 "), "{}", keys(&world));
+    refuse("new");
+    assert!(keys(&world).starts_with("new again "), "{}", keys(&world));
+
+    world.set_clock_off(-3_600_000);
+    refuse("corrected");
+    let kept = "SELECT count(*), sum(dedup_key = 'corrected') FROM unused_input";
+    assert_eq!(world.rows("inbox", kept), "1000|1");
+}

@@ -36,7 +36,7 @@ pub(crate) fn open(inbox: &Connection, now_ms: i64) -> Result<Vec<UnusedInput>> 
     }
     inbox
         .prepare_cached(&format!(
-            "SELECT * FROM unused_input WHERE {IS_OPEN} ORDER BY id DESC"
+            "SELECT * FROM unused_input WHERE {IS_OPEN} ORDER BY at_ms DESC, id DESC"
         ))?
         .query_map([now_ms, SHOWN_MS], entry)?
         .collect()
@@ -127,9 +127,17 @@ impl Turn<'_> {
         }
         set_meta(self, Meta::LastNewUnused, &last_new_id.to_string())?;
 
-        self.prepare_cached("DELETE FROM unused_input WHERE id <= (SELECT id FROM unused_input ORDER BY id DESC LIMIT 1 OFFSET ?1)")?
-            .execute([KEPT_MAX as i64])
-            .map(drop)
+        // Entries from a clock that was ahead must not displace new ones.
+        let newest_ms = inputs
+            .iter()
+            .map(|input| input.at_ms)
+            .fold(self.now_ms, i64::max);
+        self.prepare_cached(
+            "DELETE FROM unused_input WHERE id IN (
+                SELECT id FROM unused_input ORDER BY abs(?2 - at_ms), id DESC LIMIT -1 OFFSET ?1)",
+        )?
+        .execute([KEPT_MAX as i64, newest_ms])
+        .map(drop)
     }
 
     /// The ids of a source's open entries, by the faults that would repeat them.
