@@ -32,12 +32,20 @@ pub fn texts(cells: &[&str]) -> String {
 
 /// `body` is the content of the `worksheet` element.
 pub fn write(path: &Path, formats: &[&str], body: &str) {
-    let codes: String = (164..)
-        .zip(formats)
+    let defined = (164..).zip(formats.iter().copied().map(Some));
+    write_with_ids(path, &Vec::from_iter(defined), body);
+}
+
+/// The same with the id of each format. One without a code is built in.
+pub fn write_with_ids(path: &Path, formats: &[(u32, Option<&str>)], body: &str) {
+    let codes: String = formats
+        .iter()
+        .filter_map(|(id, code)| Some((id, (*code)?)))
         .map(|(id, code)| format!(r#"<numFmt numFmtId="{id}" formatCode="{}"/>"#, escape(code)))
         .collect();
-    let styles: String = (164..164 + formats.len())
-        .map(|id| format!(r#"<xf numFmtId="{id}" fontId="0" applyNumberFormat="1"/>"#))
+    let styles: String = formats
+        .iter()
+        .map(|(id, _)| format!(r#"<xf numFmtId="{id}" fontId="0" applyNumberFormat="1"/>"#))
         .collect();
     let link = |id: &str, kind: &str, target: &str| {
         format!(r#"<Relationship Id="{id}" Type="{OFFICE}/{kind}" Target="{target}"/>"#)
@@ -85,7 +93,7 @@ pub fn write(path: &Path, formats: &[&str], body: &str) {
             format!(
                 r#"<styleSheet xmlns="{MAIN}"><numFmts>{codes}</numFmts><fonts><font><sz val="11"/></font><font><strike/></font></fonts>
                    <cellXfs><xf numFmtId="0" fontId="0"/><xf numFmtId="0" fontId="1" applyFont="1"/>{styles}</cellXfs>
-                   <dxfs><dxf><font><strike/></font></dxf></dxfs></styleSheet>"#
+                   <dxfs><dxf><font><strike/></font></dxf><dxf><numFmt numFmtId="5" formatCode="0"/></dxf></dxfs></styleSheet>"#
             ),
         ),
         (

@@ -219,6 +219,18 @@ fn regional(id: Option<u32>, code: &str, region: Region) -> Option<&'static str>
     })
 }
 
+/// Replaces the library's American code for a built-in currency format, which Excel shows in the
+/// reader's own currency.
+pub(super) fn without_dollars(id: u32, region: Region) -> Option<&'static str> {
+    match (id, region.as_str()) {
+        (_, "US" | "CA" | "AU" | "NZ" | "SG" | "HK" | "TW" | "MX") => None,
+        (5..=8, _) => Some("General"),
+        (42, "KR") => Some(r#"_(* #,##0_);_(* (#,##0);_(* "-"_);_(@_)"#),
+        (44, "KR") => Some(r#"_(* #,##0.00_);_(* (#,##0.00);_(* "-"??_);_(@_)"#),
+        _ => None,
+    }
+}
+
 /// Corrects the library, which takes every `m` after an hour for minutes. In Excel it means minutes
 /// only next to the hour or the seconds.
 fn with_months_after_hours(format: NumberFormat) -> NumberFormat {

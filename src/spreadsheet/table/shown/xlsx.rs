@@ -5,7 +5,7 @@ use std::io::{self, Cursor};
 
 use calamine::{Data, Reader, Xlsx};
 
-use super::format::CellFormat;
+use super::format::{CellFormat, without_dollars};
 use super::is_visible;
 use super::xlsx_marks::{Archive, BookMarks};
 use crate::model::recipient::Region;
@@ -35,9 +35,15 @@ pub(super) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
             let stored = style.and_then(|style| style.number_format.as_ref());
             let id = stored.and_then(|stored| stored.format_id).unwrap_or(0);
             let code = stored.map(|stored| stored.format_code.as_str());
-            let format = formats
-                .entry(id)
-                .or_insert_with(|| CellFormat::new(id, code, region, is_1904));
+            let format = formats.entry(id).or_insert_with(|| {
+                let is_defined = book.defined_formats.contains(&id);
+                let code = if is_defined {
+                    code
+                } else {
+                    without_dollars(id, region).or(code)
+                };
+                CellFormat::new(id, code, region, is_1904)
+            });
 
             let mut shown = format.show(&Data::from(cell.get_value().clone()));
             let (index, column) = cell.get_position();

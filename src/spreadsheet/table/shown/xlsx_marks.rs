@@ -1,5 +1,5 @@
 //! What the library does not report about an xlsx file: hidden rows and columns, formulas without
-//! results, struck parts of a text, and cells under a merged one.
+//! results, struck parts of a text, cells under a merged one, and which formats the file defines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufReader, Cursor};
@@ -25,6 +25,8 @@ pub(super) struct BookMarks {
     struck_strings: BTreeSet<u32>,
     /// Conditional styles that strike a cell, by index.
     striking_styles: BTreeSet<u32>,
+    /// The number formats whose codes are in the file, by id.
+    pub(super) defined_formats: BTreeSet<u32>,
 }
 
 #[derive(Default)]
@@ -53,6 +55,7 @@ impl BookMarks {
         let mut book = Self {
             struck_strings: struck_items(archive, "xl/sharedStrings.xml", "si")?,
             striking_styles: struck_items(archive, "xl/styles.xml", "dxf")?,
+            defined_formats: defined_formats(archive)?,
             ..Self::default()
         };
         for_each_element(archive, "xl/workbook.xml", "calcPr", |element| {
@@ -154,6 +157,24 @@ impl BookMarks {
             None
         }
     }
+}
+
+/// The ids in `numFmts`. Conditional styles have formats too, which define nothing for other cells.
+fn defined_formats(archive: &mut Archive<'_>) -> io::Result<BTreeSet<u32>> {
+    let mut ids = BTreeSet::new();
+    let mut is_in_list = false;
+    if archive.index_for_name("xl/styles.xml").is_some() {
+        for_each_event(archive, "xl/styles.xml", |event| {
+            let (Event::Start(element) | Event::Empty(element)) = event else {
+                return;
+            };
+            match element.local_name().as_ref() {
+                "numFmt" if is_in_list => ids.extend(number::<u32>(element, "numFmtId")),
+                name => is_in_list = name == "numFmts",
+            }
+        })?;
+    }
+    Ok(ids)
 }
 
 /// The indexes of the `item` elements that contain a `strike`. Empty if the archive lacks `path`.
