@@ -111,3 +111,63 @@ fn ignored_settings_placeholders_and_invisible_characters_are_named() {
         assert!(!said.contains("did you mean"), "{said}");
     }
 }
+
+/// What `check` says in a place, on one line. It must succeed.
+fn check_in(world: &World, region: &str, zone: &str, more: &str) -> String {
+    world.configure(more);
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let place = format!("[agent]\nregion = '{region}'\ntimezone = '{zone}'");
+    world.write("onceward.toml", &settings.replace("[agent]", &place));
+
+    let done = world.command(&["check"]);
+    done.exited(0);
+    done.unwrapped()
+}
+
+#[test]
+fn advertising_in_the_korean_night_is_a_warning() {
+    let world = World::new();
+    let solapi = "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'
+        api_key = 'K'\napi_secret = 'file:password'\nfrom = '0212345678'";
+
+    for (region, zone, vendor, window, in_korea) in [
+        ("KR", "UTC", solapi, "08:00 20:50", "17:00 to 05:50"),
+        ("KR", "Asia/Seoul", solapi, "21:00 08:00", "21:00 to 08:00"),
+        ("KR", "Asia/Seoul", solapi, "07:59 20:00", "07:59 to 20:00"),
+        ("KR", "Asia/Seoul", solapi, "08:00 21:30", "08:00 to 21:30"),
+        // The first only in summer, and the second only in winter.
+        ("KR", "CET", solapi, "00:00 12:00", "07:00 to 19:00"),
+        ("KR", "CET", solapi, "02:00 14:00", "10:00 to 22:00"),
+        ("KR", "Asia/Seoul", solapi, "08:00 21:00", ""),
+        ("KR", "UTC", solapi, "23:00 11:50", ""),
+        ("KR", "UTC", "", "08:00 20:50", ""),
+        ("US", "UTC", solapi, "08:00 20:50", ""),
+    ] {
+        let window = Vec::from_iter(window.split(' '));
+        let more = format!("{vendor}\n[class.ADVERTISING]\nwindow = {window:?}");
+        let said = check_in(&world, region, zone, &more);
+
+        let warns = said.contains(&format!("advertising can be sent from {in_korea}"));
+        assert_eq!(warns, !in_korea.is_empty(), "{zone} {window:?}: {said}");
+    }
+}
+
+#[test]
+fn an_abbreviation_without_summer_time_is_a_warning_and_a_place_is_not() {
+    let world = World::new();
+    for (region, zone, warns) in [
+        ("US", "EST", true),
+        ("US", "mst", true),
+        ("CA", "EST", true),
+        ("CA", "MST", true),
+        ("GB", "GMT", true),
+        ("IE", "GMT", true),
+        ("US", "America/Phoenix", false),
+        ("US", "EST5EDT", false),
+        ("PA", "EST", false),
+        ("IS", "GMT", false),
+    ] {
+        let said = check_in(&world, region, zone, "");
+        assert_eq!(said.contains("no summer time"), warns, "{zone}: {said}");
+    }
+}

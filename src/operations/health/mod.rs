@@ -20,5 +20,6 @@ mod route_warnings;
 mod settings_warnings;
 pub(crate) mod status;
 mod status_summary;
+mod time_warnings;
 mod unprotected;
 pub(crate) mod volumes;

@@ -2,6 +2,7 @@
 
 use toml::{Table, Value};
 
+use super::time_warnings;
 use super::volumes::is_loopback;
 use crate::base::text::invisible;
 use crate::base::text::pattern::is_match;
@@ -34,6 +35,8 @@ pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
     }
     warnings.extend(sample_senders(&file));
     warnings.extend(settings.region_warning());
+    warnings.extend(time_warnings::advertising_at_night(settings));
+    warnings.extend(time_warnings::no_summer_time(settings));
     warnings.extend(settings.references().iter().filter_map(pasted_secret));
 
     for text in warnings {
