@@ -29,6 +29,7 @@ mod page;
 mod private_tmp;
 mod requests;
 mod same_answers;
+mod settings_effects;
 mod settings_warnings;
 mod sources;
 mod sql_without_shell;

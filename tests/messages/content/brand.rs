@@ -310,3 +310,15 @@ fn a_character_that_only_the_fallback_lacks_is_named_with_its_remedy() {
     payload["text"].take();
     assert!(dry_run(&shop, "biz", &payload).contains("1 new"));
 }
+
+#[test]
+fn a_template_can_have_its_own_brand_text_and_buttons() {
+    let template = "[[template]]\nname = 'tea'\ntext = 'Sale'
+        brand = { text = 'New tea', buttons = [{ name = 'Open', url = 'https://shop.example/' }] }";
+    let shop = Shop::new(&format!("{SETTINGS}\n{template}"));
+    let _agent = shop.world.start();
+
+    let body = shop.sent(&shop.insert("tea", &json!({"template": "tea"}), &[]));
+    assert_eq!(body["content"]["ut"]["message"], "New tea");
+    assert_eq!(body["content"]["ut"]["button"][0]["name"], "Open");
+}

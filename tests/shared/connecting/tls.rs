@@ -204,3 +204,19 @@ fn an_agent_logs_in_with_a_client_certificate() {
     wait("all are sent", || tls.server.count("SENT") == 3);
     agent.stop();
 }
+
+#[test]
+#[ignore = "needs PostgreSQL and openssl"]
+fn an_agent_uses_the_password_and_the_ca_file_of_its_source() {
+    let tls = TlsServer::start("server");
+    let world = crate::support::World::with(&format!(
+        "[[source]]\nname = 'shop'\nurl = '{}'\npassword = 'file:password'\nca_file = '{}/ca.crt'",
+        tls.url("secure@localhost", "sslmode=verify-full"),
+        tls.folder
+    ));
+    std::fs::write(world.path("password"), "p@ss/+").expect("written");
+
+    tls.server.insert("order", 1);
+    let _agent = world.start();
+    wait("it is sent", || tls.server.count("SENT") == 1);
+}

@@ -13,6 +13,7 @@ mod init;
 mod messages;
 mod parts;
 mod sdk;
+mod settings;
 mod unknown;
 
 use std::time::Duration;

@@ -164,3 +164,24 @@ fn a_templates_parts_are_checked_with_the_settings_and_shown_as_what_they_are() 
         done.text()
     );
 }
+
+#[test]
+fn a_template_in_the_settings_gives_the_same_request_as_a_payload() {
+    let mut alimtalk = all_parts()["alimtalk"].take();
+    let variables = alimtalk.as_object_mut().unwrap().remove("variables");
+    let inline_table = alimtalk.to_string().replace("\":", "\" = ");
+    let world = NHN.world(
+        None,
+        &format!("[[template]]\nname = 't'\nalimtalk = {inline_table}"),
+    );
+    let _agent = world.start();
+
+    let sent = |key: &str, payload: &Value| {
+        let id = world.insert_with(key, &[("payload", &format!("'{payload}'"))]);
+        wait("it is sent", || world.status(&id) == "SENT");
+        let body = world.vendor.last_request(&id).unwrap().fields();
+        body.pointer("/recipientList/0").unwrap().clone()
+    };
+    let by_name = json!({"template": "t", "variables": variables});
+    assert_eq!(sent("template", &by_name), sent("payload", &all_parts()));
+}

@@ -14,6 +14,7 @@ pub(crate) mod lookups;
 mod mistakes;
 mod nginx;
 pub(crate) mod non_answers;
+mod other_values;
 mod presets;
 mod ready_settings;
 mod ready_troubles;
