@@ -46,6 +46,9 @@ pub(crate) fn explain(code: &str) -> String {
         MARKED_VOID => {
             "a cell says that its row is cancelled, but no condition leaves that row out"
         }
+        "CONSENT_COLUMN" => {
+            "some rows say no in a column about texts, but no condition leaves them out. A dry run names that column"
+        }
         "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",
         "EARLY_APPOINTMENT" => {

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
 use super::heading::{self, Heading, comparable, is_annotation};
-pub(crate) use super::heading::{Topic, is_booked, is_void};
+pub(crate) use super::heading::{Topic, is_booked, is_void, says_no};
 use super::layout::Layout;
 use super::phone_column;
 pub(crate) use super::value::{check_readable, value, without_text_mark};
@@ -150,6 +150,13 @@ impl<'a> Mailing<'a> {
     /// The columns that look like consent, and that are neither in a condition nor dismissed.
     pub(crate) fn consent_columns(&self) -> Vec<u32> {
         self.filter.unused_consent(&self.layout)
+    }
+
+    /// The columns in which a no could refuse messages, unless they are dismissed.
+    pub(crate) fn columns_about_texts(&self) -> impl Iterator<Item = u32> {
+        self.columns()
+            .filter(|column| !self.layout.ignored.contains(column))
+            .filter(|column| self.title(*column).is_some_and(heading::is_about_texts))
     }
 
     pub(crate) fn ignored_columns(&self) -> impl Iterator<Item = u32> {

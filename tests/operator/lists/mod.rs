@@ -3,6 +3,7 @@
 mod appointments;
 mod books;
 mod cells;
+mod consent;
 mod currencies;
 mod durability;
 mod erased_conditions;
