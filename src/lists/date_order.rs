@@ -17,18 +17,26 @@ use crate::model::remark_code;
 use crate::spreadsheet::list::mailing;
 use crate::spreadsheet::table::Row;
 
+/// The regions that commonly write the month before the day, with the year first or last.
+const MONTH_BEFORE_DAY: [&str; 20] = [
+    "AS", "CA", "CN", "FM", "GU", "HU", "IR", "JP", "KP", "KR", "LT", "MH", "MN", "MP", "PH", "PR",
+    "PW", "TW", "US", "VI",
+];
+
 pub(super) struct ColumnOrder {
     order: Option<DateOrder>,
     surprise: Option<Surprise>,
 }
 
-/// A reading in the region US that a list warns of.
+/// A reading that a list warns of.
 #[derive(Clone, Copy)]
 enum Surprise {
     /// Some dates are read month first because of the region alone.
     MonthAssumed,
-    /// This row is the first that has the day first.
+    /// This row is the first that has the day first, in the region US.
     DayFirst(u32),
+    /// This row is the first that has the month first, in a region that writes the day first.
+    MonthFirst(u32),
 }
 
 impl ColumnOrder {
@@ -45,19 +53,27 @@ impl ColumnOrder {
         let texts = || typed.iter().map(|(_, text)| *text);
         let order = DateOrder::of_column(texts());
 
-        let surprise = match order {
-            _ if region.as_str() != "US" => None,
-            Some(DateOrder::MonthFirst) => None,
-            Some(DateOrder::DayFirst) => typed
+        let deciding_row = || {
+            let found = typed
                 .iter()
-                .find(|(_, text)| DateOrder::of_cell(text).is_some())
-                .map(|(row, _)| Surprise::DayFirst(*row)),
-            None => {
+                .find(|(_, text)| DateOrder::of_cell(text).is_some());
+            found.map(|(row, _)| *row)
+        };
+
+        let is_us = region.as_str() == "US";
+        let writes_day_first = !MONTH_BEFORE_DAY.contains(&region.as_str());
+        let surprise = match order {
+            Some(DateOrder::MonthFirst) if writes_day_first => {
+                deciding_row().map(Surprise::MonthFirst)
+            }
+            Some(DateOrder::DayFirst) if is_us => deciding_row().map(Surprise::DayFirst),
+            None if is_us => {
                 let is_open = |text| needs_assumption(text, now);
                 let may_assume =
                     texts().any(is_open) && !texts().any(|text| has_day_first(text, now));
                 may_assume.then_some(Surprise::MonthAssumed)
             }
+            _ => None,
         };
         Self { order, surprise }
     }
@@ -84,6 +100,11 @@ impl ColumnOrder {
                 remark_code::MONTH_FIRST,
                 "dates such as 3/4/2027 are read month first, as March 4, because the region is US",
                 "국가 설정이 US이므로 3/4/2027 같은 날짜는 월을 먼저, 즉 3월 4일로 읽습니다"
+            ),
+            Surprise::MonthFirst(row) => remark!(
+                remark_code::MONTH_FIRST,
+                "dates such as 3/4/2027 are read month first, as March 4, because row {row} has the month first. If that is a typo, correct it",
+                "{row}행의 날짜는 월이 먼저이므로 3/4/2027 같은 날짜도 3월 4일로 읽습니다. 잘못 적은 것이면 그 행을 고쳐 주세요"
             ),
             Surprise::DayFirst(row) => remark!(
                 remark_code::DAY_FIRST,

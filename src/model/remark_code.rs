@@ -25,7 +25,7 @@ pub(crate) const STRUCK_ROWS: &str = "STRUCK_ROWS";
 pub(crate) const IN_OTHER_BATCH: &str = "IN_OTHER_BATCH";
 /// The text names a day relative to today, such as "tomorrow".
 pub(crate) const RELATIVE_DAY: &str = "RELATIVE_DAY";
-/// Ambiguous dates are read month first, only because the region is US.
+/// Dates are read month first, only because the region is US, or although it writes the day first.
 pub(crate) const MONTH_FIRST: &str = "MONTH_FIRST";
 /// Dates are read day first, although the region is US.
 pub(crate) const DAY_FIRST: &str = "DAY_FIRST";

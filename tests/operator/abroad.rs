@@ -222,6 +222,22 @@ fn only_an_ambiguous_american_date_is_read_month_first() {
         ("US", &["3/3/2036"], "03-03", 0, ""),
         ("CA", &["3/4/2036"], "", 1, ""),
         ("GB", &["3/4/2036", "31/1/2036"], "01-31 04-03", 0, ""),
+        (
+            "GB",
+            &["3/2/2036", "2/13/2036"],
+            "02-13 03-02",
+            0,
+            "row 3 has the month",
+        ),
+        (
+            "AU",
+            &["2/13/2036", "3/2/2036"],
+            "02-13 03-02",
+            0,
+            "row 2 has the month",
+        ),
+        ("CA", &["3/2/2036", "2/13/2036"], "02-13 03-02", 0, ""),
+        ("KR", &["3/2/2036", "2/13/2036"], "02-13 03-02", 0, ""),
     ] {
         set_place(&world, &format!("{CHICAGO}\nregion = '{region}'"), "");
         let report: Value = serde_json::from_str(&preview(&world, dates, &["--json"])).unwrap();
