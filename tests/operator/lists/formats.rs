@@ -98,6 +98,9 @@ const TIMES: &[&str] = &[
     r"[$-412]AM/PM\ h:mm;@",
     r"[$-409]h:mm\ AM/PM;@",
     r"[$-409]d\-mmm;@",
+    r"[$-C09]dddd\,\ d\ mmmm\ yyyy;@",
+    r"[$-1009]mmmm\ d\,\ yyyy;@",
+    r"[$-1809]dd\ mmmm\ yyyy;@",
 ];
 const REFUSED: &[&str] = &[
     r##"#,##0,"천원""##,
@@ -109,6 +112,7 @@ const REFUSED: &[&str] = &[
     "mm:ss",
     "mm:ss.0",
     "[$-407]mmmm",
+    "[$-C0C]mmmm",
     "ggge.mm.dd",
     "0*-",
     "[$-1080412]yyyy",
@@ -240,4 +244,20 @@ fn other_formats_are_refused_only_in_cells_that_are_used() {
         Vec::from_iter((0..REFUSED.len()).map(|at| format!("{} UNSUPPORTED_FORMAT", at + 2)))
     );
     assert_eq!(preview("hello")["new"], REFUSED.len());
+}
+
+#[test]
+fn a_date_is_read_with_every_english_tag() {
+    let world = clinic("");
+    for tag in [
+        "C09", "0c09", "1009", "1409", "1809", "en-AU", "en-CA", "en-IE",
+    ] {
+        let code = format!(r"[$-{tag}]dddd\,\ d\ mmmm\ yyyy\ h:mm\ AM/PM;@");
+        let book = write_book(&world, &[(46_392.75, &code)]);
+
+        let report =
+            json(&world.command(&["send", &book, "--batch=b", "--text=#{Value}", "--json"]));
+        let text = &report["samples"][0]["texts"][0]["text"];
+        assert_eq!(text, "Tuesday, 5 January 2027 6:00 PM", "{tag}");
+    }
 }

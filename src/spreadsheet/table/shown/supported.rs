@@ -144,8 +144,9 @@ fn is_known_tag(tag: &str, is_time: bool) -> bool {
     if is_colour {
         true
     } else if is_time {
+        // The low ten bits of a locale's number are its language, and 9 is English.
         is_match!(
-            r"(?i)^\$-(0?412|0?[48]09|ko-kr|en-us|en-gb|f800|f400|x-sysdate|x-systime)$",
+            r"(?i)^\$-(0?412|[0-9a-f]?[048c]09|ko-kr|en-[a-z]{2}|f800|f400|x-sysdate|x-systime)$",
             tag
         )
     } else {
