@@ -19,7 +19,7 @@ fn a_filter_may_name_a_module_by_its_released_path() {
         let agent = world.spawn(command);
         wait("it is sent", || world.status(&id) == "SENT");
         assert_eq!(
-            agent.log().contains(&format!("{id} Some(200)")),
+            agent.log().contains(&format!("{id} to gateway")),
             logs_requests,
             "{filter}: {}",
             agent.log()
