@@ -1,4 +1,5 @@
 // Keeps the marked regions fresh. After two misses it says that the agent does not answer.
+// Everything must work in Safari 15.4.
 "use strict";
 const EVERY = 5000;
 const find = (name) => document.querySelector(name);
@@ -32,7 +33,7 @@ function refresh(fresh) {
     const alike = (region) => [...region.querySelectorAll(`[href="${CSS.escape(focused.getAttribute("href"))}"]`)];
     const place = alike(old).indexOf(focused);
     old.replaceWith(now);
-    alike(now)[place]?.focus();
+    alike(now)[place]?.focus({ preventScroll: true });
   }
   if (document.title !== fresh.title) {
     document.title = fresh.title;
@@ -42,15 +43,16 @@ function refresh(fresh) {
 
 async function look() {
   if (document.hidden) return;
-  let answer;
-  try {
-    answer = await fetch(location.href, { signal: AbortSignal.timeout(EVERY - 500) });
-  } catch {
-    return lose();
-  }
-  if (answer.status === 401) return location.reload();
-  if (!answer.ok) return lose();
-  const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
+  const request = new AbortController();
+  setTimeout(() => request.abort(), EVERY - 500);
+
+  // Only a failed request is a miss. A function that the browser lacks throws past these handlers.
+  const answer = await fetch(location.href, { signal: request.signal }).catch(() => null);
+  if (answer?.status === 401) return location.reload();
+  const html = answer?.ok ? await answer.text().catch(() => null) : null;
+  if (html === null) return lose();
+
+  const fresh = new DOMParser().parseFromString(html, "text/html");
   const now = fresh.querySelector("[data-now]").textContent;
   if (missed > 1) {
     find("#lost").hidden = true;
@@ -65,7 +67,7 @@ async function look() {
 }
 
 // An action on many messages goes on by itself.
-find("[data-goes-on]")?.requestSubmit();
+find("[data-goes-on]")?.submit();
 
 // A list's form: a column's button writes its placeholder, and another sheet has other columns.
 find(".variables")?.removeAttribute("hidden");
