@@ -17,9 +17,11 @@ use crate::model::content::{FinalText, Number, Template, typed_break};
 use crate::model::message::Class;
 use crate::model::recipient::Region;
 use crate::operations::messages::enqueue::Put;
+use crate::operations::messages::named::Found;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
 use crate::store::inbox::{By, Did};
+use crate::store::outbox::OWN;
 
 #[derive(Serialize)]
 pub(crate) struct SingleMessage {
@@ -75,11 +77,7 @@ impl SingleMessage {
             .as_deref()
             .map(|text| schedule::parse(text, &settings.agent.timezone))
             .transpose()?;
-        let times = schedule::Common {
-            not_before_ms: at,
-            expires_at_ms: None,
-        };
-        times.require_upcoming(&settings.agent.timezone)?;
+        require_upcoming(at, operator)?;
 
         let (new, number) = self.compose(operator, at)?;
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
@@ -144,6 +142,8 @@ impl SingleMessage {
             )));
         }
 
+        require_upcoming(not_before_ms, operator)?;
+
         let form_id = self.form_id.clone();
         operator.write(move |turn| turn.mark_sent_by_hand(&form_id))?;
 
@@ -166,6 +166,30 @@ impl SingleMessage {
                 Err(Refusal::new(Kind::BadData, format!("{field} {why}")).into())
             }
         }
+    }
+
+    /// The id of the message that this form has already queued.
+    pub(crate) fn queued_id(
+        &self,
+        operator: &Operator,
+        confirmation: Option<&str>,
+    ) -> Result<Option<String>, Refusal> {
+        // The confirmation has the key even if the template has changed since.
+        let key = if let Some((_, key)) = confirmation.and_then(|code| code.split_once('.')) {
+            key.to_owned()
+        } else if let Ok((new, _)) = self.compose(operator, None) {
+            new.dedup_key
+        } else {
+            return Ok(None);
+        };
+
+        let message = match operator.find(&*operator.read()?, &key, Some(OWN)) {
+            Ok(Found::Taken(record) | Found::Elsewhere(record, _)) => record.message,
+            Ok(Found::InOutbox(message, ..)) => message,
+            Err(refusal) if refusal.kind == Kind::NotFound => return Ok(None),
+            Err(refusal) => return Err(refusal),
+        };
+        Ok(Some(message.message_id.to_string()))
     }
 
     fn compose(
@@ -242,4 +266,18 @@ impl SingleMessage {
         }
         Ok((new, number))
     }
+}
+
+fn require_upcoming(not_before_ms: Option<i64>, operator: &Operator) -> Result<(), Remark> {
+    let Some(time_ms) = not_before_ms.filter(|ms| schedule::has_passed(*ms, clock::wall_ms()))
+    else {
+        return Ok(());
+    };
+
+    let time = schedule::describe(time_ms, &operator.settings.agent.timezone);
+    Err(remark!(
+        "TIME_PASSED",
+        "the send time, {time}, has passed. Give a new date and time, or leave it out to send the message now",
+        "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
+    ))
 }

@@ -14,7 +14,7 @@ use std::sync::{MutexGuard, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use super::batch::for_each_match;
-use crate::operations::{Kind, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
 use crate::store::inbox::actions::seen::Seen;
 use crate::store::inbox::{self, Record, Turn};
 
@@ -120,7 +120,33 @@ impl Operator {
         if self.confirmation.is_none() {
             return Ok(());
         }
+
+        self.check_former_matches(selection)?;
         for_each_match(self, selection, |records| self.check_confirmation(&records))
+    }
+
+    /// Fails if a decision has taken a message out of `selection` since a strict question.
+    fn check_former_matches(&self, selection: &Selection) -> Result<(), Refusal> {
+        let Some(mut confirmation) = self.lock_confirmation() else {
+            return Ok(());
+        };
+        let reader = self.read()?;
+        let decided = confirmation.seen.decided_rows(&reader, &selection.states)?;
+        if decided.is_empty() {
+            return Ok(());
+        }
+
+        let in_any_state = selection.with(Filter {
+            states: Vec::new(),
+            as_of: None,
+            ..selection.filter.clone()
+        });
+        let former = in_any_state.among(self.settings.agent.region, &reader, &decided)?;
+        if former.is_empty() {
+            Ok(())
+        } else {
+            Err(confirmation.refuse())
+        }
     }
 
     /// [`Self::write`], unless the question is out of date for any of the messages in `rows`.

@@ -1,5 +1,6 @@
 //! A button acts on what its question showed. Each form has the field `seen`. If a key has changed
-//! since, nothing happens, and the question is asked again.
+//! since, nothing happens, and the question is asked again. A form that sends or settles is also
+//! out of date after a decision on its own message, and then leads to that message.
 
 use minijinja::{Value, context};
 use onceward_wire::Answer;
@@ -18,13 +19,21 @@ const OUTDATED: &str = "outdated";
 const OF_QUESTION: [&str; 3] = ["seen", "as_of", "after"];
 const VERSIONS_SHOWN: usize = 5;
 
+/// What a form does to messages, which decides when it is out of date.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Effect {
+    SendsOrSettles,
+    CancelsOrReschedules,
+    /// Such as a hold, which is never out of date.
+    Other,
+}
+
 impl Visit<'_> {
     /// Handles a POST with `act`. `ask` shows its question.
     pub(super) fn act_as_confirmed(self, act: Handler, ask: Handler) -> Result<Answer, Refusal> {
-        let Some(seen) = self.field("seen").filter(|_| self.sends_or_cancels()) else {
+        let Some(seen) = self.seen_by_question()? else {
             return act(&self);
         };
-        let seen = Seen::decode(seen).ok_or_else(|| self.unconfirmed())?;
 
         // A form for one message lacks this field, because it warns of any doubt.
         let unverified_max = self
@@ -51,13 +60,47 @@ impl Visit<'_> {
         }
     }
 
-    fn sends_or_cancels(&self) -> bool {
-        match self.head.path() {
-            "/release" | "/now" | "/replace" | "/resend" | "/reschedule" | "/cancel" => true,
-            "/settle" => self.field("fate") == Some("not_sent"),
-            "/batches" => self.field("do") != Some("hold"),
-            _ => false,
+    pub(super) fn effect(&self) -> Effect {
+        match (self.head.path(), self.field("do")) {
+            ("/release" | "/now" | "/replace" | "/resend" | "/settle", _)
+            | ("/batches", Some("release")) => Effect::SendsOrSettles,
+            ("/reconcile", _) if self.is_confirmed() => Effect::SendsOrSettles,
+            ("/cancel" | "/reschedule", _) | ("/batches", Some("cancel")) => {
+                Effect::CancelsOrReschedules
+            }
+            _ => Effect::Other,
         }
+    }
+
+    /// The field `seen`, if this request can be out of date.
+    fn seen_by_question(&self) -> Result<Option<Seen>, Refusal> {
+        let Some(field) = self.field("seen") else {
+            return Ok(None);
+        };
+
+        let seen = Seen::decode(field).ok_or_else(|| self.unconfirmed());
+        Ok(match self.effect() {
+            Effect::SendsOrSettles => Some(seen?.strictly()),
+            Effect::CancelsOrReschedules => Some(seen?),
+            Effect::Other => None,
+        })
+    }
+
+    /// The question of "Sent" or "Rejected", unless the page with that link is out of date.
+    pub(super) fn ask_to_settle(&self) -> Result<Answer, Refusal> {
+        if let Some(seen) = self.seen_by_question()?
+            && let Some(id) = self.field("id")
+        {
+            let named = self.named_record()?;
+            if seen.is_outdated_for(&*self.operator.read()?, named.as_slice())? {
+                return Ok(self.show_as_it_is(id, "all"));
+            }
+        }
+        self.ask()
+    }
+
+    fn show_as_it_is(&self, id: &str, undone: &str) -> Answer {
+        redirect(&format!("{}&{OUTDATED}={undone}", self.message_url(id)))
     }
 
     /// The message that the request names, if it is in this agent's inbox.
@@ -74,6 +117,12 @@ impl Visit<'_> {
     /// Asks again, or leads to the message's page if the action is no longer possible.
     fn repeat_question(mut self, ask: Handler, seen: &Seen) -> Result<Answer, Refusal> {
         let undone = if seen.has_acted() { "rest" } else { "all" };
+        if let Some(record) = self.named_record()?
+            && seen.has_missed_decision_on(&*self.operator.read()?, &record)?
+        {
+            return Ok(self.show_as_it_is(record.message.message_id.as_str(), undone));
+        }
+
         self.fields
             .retain(|(name, _)| !OF_QUESTION.contains(&name.as_str()));
         self.fields.push((OUTDATED.into(), undone.into()));
@@ -98,8 +147,7 @@ impl Visit<'_> {
                 _ => question.status == 200,
             };
             if !has_question {
-                let page = self.message_url(id);
-                return Ok(redirect(&format!("{page}&{OUTDATED}={undone}")));
+                return Ok(self.show_as_it_is(id, undone));
             }
         }
 

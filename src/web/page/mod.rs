@@ -12,7 +12,7 @@
 //!   login's right to act.
 //! - A GET from another site changes nothing and calls no vendor (`other_site.rs`). Sign-in links
 //!   and the choice of language are exempt.
-//! - A form that sends or cancels acts only on what its question showed (`confirm.rs`).
+//! - A form that sends, settles or cancels acts only on what its question showed (`confirm.rs`).
 
 mod account_failures;
 mod act;
@@ -40,6 +40,7 @@ mod refusals;
 mod reschedule;
 mod resend;
 mod search;
+mod second_tap;
 mod spreadsheets;
 mod story;
 mod templates;
@@ -137,7 +138,11 @@ const PAGES: &[(&str, Handler, Handler)] = &[
         |visit| visit.story(Privacy::Masked),
         |visit| visit.story(Privacy::Revealed),
     ),
-    ("/settle", |visit| visit.ask(), |visit| visit.settle()),
+    (
+        "/settle",
+        |visit| visit.ask_to_settle(),
+        |visit| visit.settle(),
+    ),
     ("/logins", |visit| visit.logins(), |visit| visit.nothing()),
     (
         "/revoke",

@@ -4,6 +4,7 @@
 const EVERY = 5000;
 const find = (name) => document.querySelector(name);
 let missed = 0;
+let seen;
 
 // Nothing moves under a hand: while text is selected, something is typed or a box is ticked.
 function rests() {
@@ -19,13 +20,21 @@ function lose() {
   document.body.classList.add("lost");
 }
 
+// Nobody may notice a refresh, so a form and its links keep what was seen when the form first appeared.
+function keepSeen(fresh) {
+  seen ??= find("[name=seen]")?.value;
+  if (!seen) return;
+  fresh.querySelector("[name=seen]")?.setAttribute("value", seen);
+  for (const link of fresh.querySelectorAll(".says a")) {
+    link.setAttribute("href", link.getAttribute("href").replace(/&seen=[^&]*/, `&seen=${seen}`));
+  }
+}
+
 // All regions change together: each page has the same ones in every state. One with data-follows does not make a page live.
 function refresh(fresh) {
   // A number that was shown stays, until there is something else to say.
   if (find("#shown") && document.title === fresh.title) return;
-  // Nobody may notice a refresh, so a form keeps what was seen when it appeared.
-  const seen = find("[name=seen]");
-  if (seen) fresh.querySelector("[name=seen]")?.setAttribute("value", seen.value);
+  keepSeen(fresh);
   for (const old of document.querySelectorAll("[data-live], [data-follows]")) {
     const now = fresh.getElementById(old.id);
     if (!now || now.innerHTML === old.innerHTML) continue;

@@ -107,7 +107,7 @@ impl<'a> Visit<'a> {
         }
 
         match PAGES.iter().find(|(path, ..)| *path == self.head.path()) {
-            Some((_, ask, act)) if acts => self.act_as_confirmed(*act, *ask),
+            Some((_, ask, act)) if acts => self.act_once(*act, *ask),
             Some((_, show, _)) => show(&self),
             None => self.nothing(),
         }

@@ -123,3 +123,22 @@ fn a_bulk_action_tests_also_the_matches_that_it_would_now_leave_out() {
         assert_outdated(&asked, every(Action::Release));
     });
 }
+
+#[test]
+fn a_settlement_in_the_same_turn_outdates_only_a_strict_question() {
+    at_desk("", |desk| {
+        desk.add("a", &[ERROR]);
+        let of_command = question(desk);
+        let seen = desk.ask(BeginQuestion {}).strictly();
+        let of_page = desk.operator.confirming(seen, None);
+
+        desk.meanwhile(|turn| {
+            let by = By::new("colleague", Did::Settle, None);
+            turn.audit(&by, "a", Some("ERROR"), Some("PENDING"))
+        });
+        assert_outdated(&of_page, never_received("a"));
+
+        never_received("a").answer(&of_command, "test").unwrap();
+        assert_eq!(desk.all("PENDING"), "a");
+    });
+}

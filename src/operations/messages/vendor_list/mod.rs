@@ -267,7 +267,12 @@ impl SettleFromList {
     ) -> Result<(), Refusal> {
         let planned = batch.to_vec();
         let by = By::new(who, Did::Settle, self.note.clone());
-        let statuses: Vec<_> = operator.write(move |turn| {
+        let rows = batch
+            .iter()
+            .filter(|(_, finding)| finding.status().is_some())
+            .map(|(message, _)| message.id)
+            .collect();
+        let statuses: Vec<_> = operator.write_as_confirmed(rows, move |turn| {
             let mut statuses = Vec::new();
             for (message, finding) in &planned {
                 let status = match finding.status() {

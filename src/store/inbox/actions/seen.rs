@@ -3,6 +3,9 @@
 //! Rows of `inbox` and of `audit` are numbered in order, so two numbers say what a question can
 //! have shown, however many messages it covers. A restore renumbers both, but it also ends every
 //! login to the page.
+//!
+//! A form that sends or settles also asks about the message itself ([`Seen::strictly`]), because a
+//! message can return to the status that the question showed, with a newer request or hold.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -12,13 +15,26 @@ use serde::{Deserialize, Serialize};
 
 use super::event_group::{self, Lineage};
 use super::versions;
-use crate::store::inbox::{Record, Turn, last_row, lists};
+use crate::model::lifecycle::Status;
+use crate::store::inbox::{Record, Turn, last_change, last_row, lists};
 
 /// Releases, holds and cancellations. A settlement that queues a message again is a release too.
 const SELECT_DECISIONS: &str = "
     SELECT id FROM audit WHERE target = ?1 AND id > ?2 AND before <> after AND after IN ('PENDING', 'HELD', 'CANCELLED')";
 const SELECT_ROW_UPDATES: &str =
     "SELECT id FROM audit WHERE target = ?1 AND id > ?2 AND did = 'UPDATE_ROW'";
+/// Releases, settlements and holds, also those that keep the status, and those of a lookup.
+const SELECT_OWN_DECISIONS: &str = "
+    SELECT id FROM audit WHERE target = ?1 AND id > ?2
+       AND (did IN ('RELEASE', 'SETTLE', 'HOLD') OR before <> after AND after IN ('PENDING', 'HELD'))";
+/// The hold of a limit has no entry in the audit log.
+const SELECT_NEW_HOLD: &str =
+    "SELECT 1 FROM inbox WHERE id = ?1 AND status = 'HELD' AND change > ?2";
+/// With `min`, SQLite takes `before` from each message's first entry.
+const SELECT_DECIDED_ROWS: &str = "
+    SELECT inbox.id, before, min(audit.id) FROM audit NOT INDEXED CROSS JOIN inbox ON message_id = target
+     WHERE audit.id > ?1 AND inbox.id <= ?2 AND did IN ('RELEASE', 'SETTLE', 'HOLD') AND before IN ('PENDING', 'HELD', 'PARKED', 'ERROR')
+     GROUP BY inbox.id";
 
 /// How far the inbox had come when a question was asked.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -27,6 +43,12 @@ pub(crate) struct Seen {
     last_entry: i64,
     /// What the confirmed action has written so far, if it takes several turns.
     own: Vec<Entries>,
+    /// The last status change. Commands and the forms of earlier releases do not send it.
+    #[serde(skip)]
+    last_change: Option<i64>,
+    /// See [`Self::strictly`].
+    #[serde(skip)]
+    is_strict: bool,
 }
 
 /// Consecutive entries of the audit log.
@@ -51,19 +73,37 @@ impl Seen {
             last_row: last_row(inbox)?,
             last_entry: last_entry(inbox)?,
             own: Vec::new(),
+            last_change: Some(last_change(inbox)?),
+            is_strict: false,
         })
     }
 
-    /// The value for a form's field, such as `1842-97`.
+    /// Makes a release, a settlement or a hold of the message itself count too. Actions that stop a
+    /// message do without this, because stopping has to stay easy.
+    pub(crate) fn strictly(self) -> Self {
+        Self {
+            is_strict: true,
+            ..self
+        }
+    }
+
+    /// The value for a form's field, such as `1842-97_2310`.
     pub(crate) fn encode(&self) -> String {
         let mut text = format!("{}-{}", self.last_row, self.last_entry);
         for Entries { first, last } in &self.own {
             text += &format!(".{first}-{last}");
         }
+        if let Some(change) = self.last_change {
+            text += &format!("_{change}");
+        }
         text
     }
 
     pub(crate) fn decode(text: &str) -> Option<Self> {
+        let (text, last_change) = match text.split_once('_') {
+            Some((text, change)) => (text, Some(change.parse().ok()?)),
+            None => (text, None),
+        };
         let mut pairs = text.split('.').map(|pair| {
             let (left, right) = pair.split_once('-')?;
             left.parse().ok().zip(right.parse().ok())
@@ -75,6 +115,8 @@ impl Seen {
             last_row,
             last_entry,
             own: own.collect::<Option<_>>()?,
+            last_change,
+            is_strict: false,
         })
     }
 
@@ -92,12 +134,17 @@ impl Seen {
     }
 
     /// Whether, for any of these messages, its key has gained a version or a copy, somebody has
-    /// decided on another version, or an update of its list has rewritten it.
+    /// decided on another version, or an update of its list has rewritten it. A strict question
+    /// also tests [`Self::has_missed_decision_on`].
     pub(crate) fn is_outdated_for(&self, inbox: &Connection, records: &[Record]) -> Result<bool> {
         // A job can insert thousands of versions, so each event is read once.
         let mut events = HashMap::new();
 
         for record in records {
+            if self.has_missed_decision_on(inbox, record)? {
+                return Ok(true);
+            }
+
             let is_list_row = lists::is_row(&record.source, &record.message.dedup_key);
             if is_list_row && self.has_missed(inbox, SELECT_ROW_UPDATES, record)? {
                 return Ok(true);
@@ -116,6 +163,40 @@ impl Seen {
             }
         }
         Ok(false)
+    }
+
+    /// Whether the message itself has been released, settled or held since a strict question.
+    pub(crate) fn has_missed_decision_on(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+    ) -> Result<bool> {
+        if !self.is_strict {
+            return Ok(false);
+        }
+
+        let has_new_hold = inbox
+            .prepare_cached(SELECT_NEW_HOLD)?
+            .exists((record.id, self.last_change))?;
+        Ok(has_new_hold || self.has_missed(inbox, SELECT_OWN_DECISIONS, record)?)
+    }
+
+    /// The rows that had one of `states` at a strict question, and that somebody has released,
+    /// settled or held since. A bulk action asks this before its first step.
+    pub(crate) fn decided_rows(&self, inbox: &Connection, states: &[Status]) -> Result<Vec<i64>> {
+        if !self.is_strict || self.has_acted() {
+            return Ok(Vec::new());
+        }
+
+        let mut select = inbox.prepare_cached(SELECT_DECIDED_ROWS)?;
+        let mut rows = select.query((self.last_entry, self.last_row))?;
+        let mut decided = Vec::new();
+        while let Some(row) = rows.next()? {
+            if states.contains(&row.get("before")?) {
+                decided.push(row.get("id")?);
+            }
+        }
+        Ok(decided)
     }
 
     fn news(&self, inbox: &Connection, source: &str, key: &str) -> Result<News> {

@@ -41,12 +41,20 @@ impl Visit<'_> {
             return Ok(self.message_form(&message, context! {}));
         }
 
-        let answer = match self.field("confirm") {
-            Some(code) => message
-                .send(self.operator, code, &self.login.who)
-                .map(|id| redirect(&format!("/message?id={}", url_encode(&id)))),
+        let open = |id: String| redirect(&format!("/message?id={}", url_encode(&id)));
+        let confirmation = self.field("confirm");
+        let answer = match confirmation {
+            Some(code) => message.send(self.operator, code, &self.login.who).map(open),
             None => self.preview_message(&message),
         };
+
+        // An error advises a change of the form, which would repeat the message under a new key.
+        if answer.is_err()
+            && let Some(id) = message.queued_id(self.operator, confirmation)?
+        {
+            return Ok(open(id));
+        }
+
         Ok(answer.unwrap_or_else(|error| {
             let (kind, error) = self.list_error(error);
             Answer {

@@ -12,7 +12,7 @@ use crate::operations::{Kind, Refusal};
 const ROWS_SHOWN: usize = 200;
 
 impl Visit<'_> {
-    fn is_confirmed(&self) -> bool {
+    pub(super) fn is_confirmed(&self) -> bool {
         self.field("confirm").is_some()
     }
 
