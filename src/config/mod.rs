@@ -78,6 +78,8 @@ pub struct Settings {
     pub(crate) max_ages: Vec<MaxAge>,
     /// The routes with `on_conflict = "keep_first"`.
     pub(crate) keeping_first: Vec<Route>,
+    /// The routes with `hide_text = true`.
+    pub(crate) hiding_text: Vec<Route>,
     /// `[[template]]`
     pub(crate) templates: Vec<crate::model::content::Template>,
     /// `[[source]]`
@@ -302,13 +304,19 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let mut fallbacks = Vec::new();
     let mut max_ages = Vec::new();
     let mut keeping_first = Vec::new();
+    let mut hiding_text = Vec::new();
     for section in root.tables("route") {
-        let route = Route::read(&section, &names, &routes);
+        let route = Route::read(&section, &names);
         fallbacks.extend(Fallback::read(&section, &route, &names, &destinations));
         max_ages.extend(MaxAge::read(&section, &route));
         if route::keeps_first(&section) {
             keeping_first.push(route.clone());
         }
+        let hides_text = route::hides_text(&section);
+        if hides_text {
+            hiding_text.push(route.clone());
+        }
+        route.check_order(&section, &routes, hides_text);
         routes.push(route);
     }
 
@@ -331,6 +339,7 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         fallbacks,
         max_ages,
         keeping_first,
+        hiding_text,
         templates: crate::settings::content::templates(&root),
         sources,
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),

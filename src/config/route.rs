@@ -7,7 +7,7 @@ use toml::de::DeValue;
 use super::DestinationSettings;
 use crate::settings::reader::{Section, nearest, wrong};
 use crate::settings::sections::some_text;
-use crate::settings::values::{duration, text, unless_empty};
+use crate::settings::values::{duration, text, unless_empty, yes_or_no};
 
 /// `[[route]]`: the first one that matches decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,16 +57,33 @@ pub(super) fn keeps_first(section: &Section<'_>) -> bool {
     section.get("on_conflict", "'hold'", choice)
 }
 
+/// Reads the key `hide_text` of a route.
+pub(super) fn hides_text(section: &Section<'_>) -> bool {
+    section.get("hide_text", "false", yes_or_no)
+}
+
 impl Route {
-    pub(super) fn read(section: &Section<'_>, destinations: &[String], above: &[Self]) -> Self {
+    pub(super) fn read(section: &Section<'_>, destinations: &[String]) -> Self {
         let kind = section.required("kind", "\"GRADE_*\"", some_text);
         let destination = section.required("destination", "\"bizppurio\"", |value| {
             destination_name(value, destinations)
         });
 
+        Self { kind, destination }
+    }
+
+    /// Refuses a route that an earlier one makes useless. Only `hide_text` works in any place.
+    pub(super) fn check_order(&self, section: &Section<'_>, above: &[Self], hides_text: bool) {
+        let must_be_first = ["fallback", "max_age", "on_conflict"]
+            .into_iter()
+            .any(|key| section.has(key));
+        if hides_text && !must_be_first {
+            return;
+        }
+
         let earlier = above
             .iter()
-            .find(|route| route.kind == "*" || route.kind == kind);
+            .find(|route| route.kind == "*" || route.kind == self.kind);
         if let Some(first) = earlier {
             section.problem(
                 "kind",
@@ -76,8 +93,6 @@ impl Route {
                 ),
             );
         }
-
-        Self { kind, destination }
     }
 }
 

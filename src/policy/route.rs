@@ -49,6 +49,11 @@ pub(crate) fn keeps_first(settings: &Settings, kind: &str) -> bool {
             .is_some_and(|route| settings.keeping_first.contains(route))
 }
 
+/// Whether any route with `hide_text` matches a kind, even one that is not the first.
+pub(crate) fn hides_text(settings: &Settings, kind: &str) -> bool {
+    first_match(&settings.hiding_text, kind).is_some()
+}
+
 /// The destinations whose vendors may have a message, if part of its history is missing. A
 /// destination that is no longer in the settings may have been replaced by any other.
 pub(crate) fn possible_destinations<'a>(

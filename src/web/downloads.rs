@@ -3,7 +3,7 @@
 use onceward_wire::Answer;
 
 use super::{Language, ListResults, Spreadsheet};
-use crate::operations::messages::export::Exported;
+use crate::operations::messages::export::{ExportRow, Exported};
 use crate::operations::{
     ExportMessages, ExportNumbers, Kind, Operator, Refusal, Request, Selection,
 };
@@ -19,6 +19,16 @@ pub(super) struct MessageFile {
 
 impl MessageFile {
     pub(super) fn answer(self, operator: &Operator, who: &str) -> Result<Answer, Refusal> {
+        self.answer_with(operator, who, |_| {})
+    }
+
+    /// The same, after `edit` has changed each row.
+    pub(super) fn answer_with(
+        self,
+        operator: &Operator,
+        who: &str,
+        edit: impl Fn(&mut ExportRow),
+    ) -> Result<Answer, Refusal> {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
         let mut request = ExportMessages::of(self.selection);
         let mut text = sheet.message_headings();
@@ -33,6 +43,7 @@ impl MessageFile {
             };
 
             exported.drop_repeats(&mut page);
+            page.rows.iter_mut().for_each(&edit);
             if request.is_of_batch() {
                 results.add(&sheet, &page.rows);
             } else {

@@ -37,7 +37,7 @@ impl Visit<'_> {
             source: None,
             reveal: false,
         };
-        let story = self.run(&show)?;
+        let story = self.show(&show)?;
         if let Err(denial) = self.check_action(id, &story) {
             return self.denied(denial);
         }

@@ -9,6 +9,7 @@ use similar::{Algorithm, DiffTag};
 
 use super::Visit;
 use super::conflict::is_conflict;
+use super::hidden::{Content, conceal};
 use super::story::text_in;
 use crate::ingest::render;
 use crate::model::fingerprint::canonical;
@@ -35,7 +36,7 @@ struct Version<'a> {
     record: Record,
     /// All that the customer reads, on every channel. `None` if the payload has no known text.
     text: Option<String>,
-    /// The payload as it is sent. `None` if it was deleted.
+    /// The payload as it is sent. `None` if it was deleted, or is hidden.
     payload: Option<String>,
     /// The payload without its texts, such as an amount or an image.
     rest: String,
@@ -55,6 +56,14 @@ impl Version<'_> {
     }
 }
 
+impl Content for Version<'_> {
+    fn remove(&mut self) {
+        self.text = None;
+        self.payload = None;
+        self.rest.clear();
+    }
+}
+
 impl Visit<'_> {
     /// The values of `versions.html`. It has texts only if the stories have revealed them.
     pub(super) fn compare(&self, other: &Story, correction: &Story) -> Result<Value, Refusal> {
@@ -70,7 +79,8 @@ impl Visit<'_> {
             )
         };
 
-        let text_differs = old.text_or_payload() != new.text_or_payload();
+        let is_hidden = self.is_hidden(&other.message) || self.is_hidden(&correction.message);
+        let text_differs = is_hidden || old.text_or_payload() != new.text_or_payload();
         let data = differing_data(&old, &new, &parts);
 
         let mut differs = Vec::new();
@@ -122,6 +132,7 @@ impl Visit<'_> {
             is_advertising => message.class == Class::Advertising.as_str(),
             is_correction => is_conflict(message),
             is_wiped => details.wiped,
+            is_hidden => self.is_hidden(message),
             options => Serde(version.options_unlike(other)),
             text => Serde(is_revealed.then_some(text)),
             data => Serde(is_revealed.then_some(data)),
@@ -151,14 +162,16 @@ impl Visit<'_> {
             rest = rest.replacen(&in_json, "", 1);
         }
 
-        Ok(Version {
+        let mut version = Version {
             story,
             text: (!texts.is_empty()).then(|| texts.join("\n")),
             payload: (!record.wiped).then_some(payload),
             rest,
             options: self.compared_options(&record),
             record,
-        })
+        };
+        conceal(&self.operator.settings, &story.message.kind, &mut version);
+        Ok(version)
     }
 
     fn compared_options(&self, Record { message, .. }: &Record) -> [(&'static str, String); 3] {

@@ -130,7 +130,7 @@ impl Visit<'_> {
 
         let mut question = ask(&self)?;
         if let Some(id) = self.field("id") {
-            let story = self.run(&Show {
+            let story = self.show(&Show {
                 message: id.to_owned(),
                 ..Show::default()
             })?;

@@ -104,7 +104,7 @@ impl Visit<'_> {
             source: None,
             reveal: privacy == Privacy::Revealed,
         };
-        self.run(&show).map(Some)
+        self.show(&show).map(Some)
     }
 
     /// The newest held correction that came after this one. A replacement would cancel it.
@@ -242,7 +242,7 @@ impl Visit<'_> {
             source: Some(message.source.clone()),
             reveal: privacy == Privacy::Revealed,
         };
-        match self.run(&show) {
+        match self.show(&show) {
             Err(refusal) if refusal.kind == Kind::NotFound => Ok(None),
             story => story.map(Some),
         }

@@ -2,6 +2,7 @@
 
 use onceward_wire::Answer;
 
+use super::hidden::conceal;
 use super::{Language, Privacy, Visit};
 use crate::operations::Refusal;
 use crate::web::downloads::MessageFile;
@@ -13,7 +14,9 @@ impl Visit<'_> {
             reveal: privacy == Privacy::Revealed,
             language: self.language(),
         };
-        file.answer(self.operator, &self.login.who)
+        file.answer_with(self.operator, &self.login.who, |row| {
+            conceal(&self.operator.settings, &row.message.kind.clone(), row);
+        })
     }
 
     pub(super) fn language(&self) -> Language {

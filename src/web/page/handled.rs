@@ -122,7 +122,7 @@ impl Visit<'_> {
             message: id.to_owned(),
             ..Show::default()
         };
-        let one = self.run(&show)?.message;
+        let one = self.show(&show)?.message;
 
         let mut problems = self.problems_of(&one.message_id)?;
         if let Some(listed) = self.listed_problem()

@@ -219,7 +219,7 @@ impl Visit<'_> {
         let more = if page.next.is_some() { "+" } else { "" };
 
         let mut causes: Vec<Cause> = Vec::new();
-        for message in page.messages {
+        for message in self.concealed(page).messages {
             let mut reason = full_stop(&words.reason(message.reason.as_deref()));
             let mut code = message.cause();
             let is_known = causes.iter().any(|cause| cause.reason == reason);

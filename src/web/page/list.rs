@@ -7,6 +7,7 @@ use minijinja::{Value, context};
 use onceward_wire::Answer;
 
 use super::filters::states_of;
+use super::hidden::conceal;
 use super::reasons::names_replacement;
 use super::words::{full_stop, key_of, say};
 use super::{Visit, redirect, url_encode};
@@ -65,7 +66,7 @@ impl Visit<'_> {
                 limit: PAGE_SIZE,
             })?
         };
-        let page = self.with_inferred_losses(page)?;
+        let page = self.concealed(self.with_inferred_losses(page)?);
         let is_partial = customers.as_ref().is_some_and(|found| found.is_partial);
         let is_shared = is_number && page.recipients > 1;
 
@@ -268,9 +269,12 @@ impl Visit<'_> {
         let mut happened = words.happened(one, &self.overview);
         let is_undelivered = one.is_undelivered();
         if is_undelivered {
-            let report = inbox::reports(&reader, &MessageId::new(&one.message_id))?
+            let mut report = inbox::reports(&reader, &MessageId::new(&one.message_id))?
                 .into_iter()
                 .rfind(|report| report.delivery == one.delivery);
+            if let Some(report) = &mut report {
+                conceal(&self.operator.settings, &one.kind, report);
+            }
             if let Some((code, detail)) =
                 report.and_then(|report| report.reason_code.zip(report.text))
             {

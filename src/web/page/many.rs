@@ -13,6 +13,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::lift::Lift;
 use crate::operations::{Action, Change, ChangeSelection, QueueSelection, Refusal, Selection};
+use crate::wording::reasons;
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
@@ -55,8 +56,20 @@ impl Visit<'_> {
             ("of", plan.changed.into()),
             ("unverified", plan.unverified.into()),
         ];
+
+        // The plan does not say which message a note is from.
+        let may_have_hidden = if first.next.is_some() {
+            !self.operator.settings.hiding_text.is_empty()
+        } else {
+            first.messages.iter().any(|one| self.is_hidden(one))
+        };
         let causes = plan.lifted.iter().map(|cause| {
-            context! { count => cause.count, why => self.words.explain(cause.reason()) }
+            let why = if may_have_hidden {
+                reasons::explain_code(self.words.language(), cause.code).to_owned()
+            } else {
+                self.words.explain(cause.reason())
+            };
+            context! { count => cause.count, why }
         });
         let values = context! {
             cancels, kinds, fields,

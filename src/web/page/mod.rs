@@ -13,6 +13,7 @@
 //! - A GET from another site changes nothing and calls no vendor (`other_site.rs`). Sign-in links
 //!   and the choice of language are exempt.
 //! - A form that sends, settles or cancels acts only on what its question showed (`confirm.rs`).
+//! - No login gets the content of a message whose route has `hide_text` (`hidden.rs`).
 
 mod account_failures;
 mod act;
@@ -25,6 +26,7 @@ mod download;
 mod filters;
 mod handled;
 mod headline;
+mod hidden;
 mod home;
 mod icons;
 mod list;

@@ -72,7 +72,7 @@ impl Words {
             reason.code,
             InvalidJson | InvalidPayload | MissingField | Other
         );
-        if !self.ko && needs_detail {
+        if !self.ko && needs_detail && !reason.detail.is_empty() {
             return words::sentence(reason.detail)
                 .trim_end_matches('.')
                 .to_owned();

@@ -3,6 +3,7 @@
 
 use onceward_wire::Answer;
 
+use super::hidden::conceal;
 use super::words::Words;
 use super::{Visit, came_from, notice, redirect};
 use crate::operations::messages::denial::Denial;
@@ -59,7 +60,12 @@ impl Visit<'_> {
 
     pub(super) fn denied(&self, denial: Denial) -> Result<Answer, Refusal> {
         match denial {
-            Denial::Conflict(remark) => Ok(self.refused(Kind::Conflict, &self.remark(&remark))),
+            Denial::Conflict(mut remark) => {
+                if let Some(record) = self.named_record()? {
+                    conceal(&self.operator.settings, &record.message.kind, &mut remark);
+                }
+                Ok(self.refused(Kind::Conflict, &self.remark(&remark)))
+            }
             Denial::Other(refusal) => Err(refusal),
         }
     }

@@ -14,7 +14,7 @@ const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";
 impl Visit<'_> {
     pub(super) fn reschedule_form(&self, problem: Option<&str>) -> Result<Answer, Refusal> {
         let message = self.field("id").unwrap_or_default().to_owned();
-        let story = self.run(&Show {
+        let story = self.show(&Show {
             message,
             source: None,
             reveal: false,

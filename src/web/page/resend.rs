@@ -153,7 +153,7 @@ impl Visit<'_> {
             return self.denied(denial);
         }
 
-        let story = self.run(&Show {
+        let story = self.show(&Show {
             message: id.to_owned(),
             ..Show::default()
         })?;

@@ -25,7 +25,7 @@ use crate::store::outbox::OWN;
 
 impl Visit<'_> {
     pub(super) fn story(&self, privacy: Privacy) -> Result<Answer, Refusal> {
-        let story = self.run(&Show {
+        let story = self.show(&Show {
             message: self.field("id").unwrap_or_default().to_owned(),
             source: self.field("source").map(str::to_owned),
             reveal: privacy == Privacy::Revealed,
@@ -88,6 +88,7 @@ impl Visit<'_> {
             batch => one.batch(),
             message => Serde(one),
             details => Serde(details),
+            is_hidden => self.is_hidden(one),
             why, invalid_number, still_waiting,
             rejection => words.rejection(one.reason.as_deref()).map(|why| full_stop(&why)),
             is_bare_rejection => one.reason_code == Some(ReasonCode::VendorRejected),

@@ -59,7 +59,7 @@ impl Visit<'_> {
         steps.extend(self.report_steps(story));
         for action in &story.audit {
             if !is_part_of_replacement(story, action) {
-                steps.push(self.action_step(action));
+                steps.push(self.action_step(story, action));
             } else if action.did != Did::Handled.as_str() {
                 steps.push(self.replacement_step(action));
             }
@@ -215,7 +215,9 @@ impl Visit<'_> {
         let answer = reason
             .zip(attempt.http_status)
             .map(|(reason, status)| match &attempt.code {
-                _ if !words.ko => reason::detail(reason).to_owned(),
+                _ if !words.ko && !reason::detail(reason).is_empty() => {
+                    reason::detail(reason).to_owned()
+                }
                 Some(code) if *code != status.to_string() => {
                     format!("업체 코드 {code} (HTTP {status})")
                 }
@@ -252,7 +254,7 @@ impl Visit<'_> {
         }
     }
 
-    fn action_step(&self, action: &AuditEntry) -> Step {
+    fn action_step(&self, story: &Story, action: &AuditEntry) -> Step {
         let words = self.words;
         let known = Did::parse(&action.did);
         if known == Some(Did::Failover)
@@ -351,6 +353,10 @@ impl Visit<'_> {
                     "marked it as handled ({problem})",
                     "처리 완료({problem})"
                 )
+            }
+            // The text may not have been hidden at that time.
+            Some(Did::Show) if self.is_hidden(&story.message) => {
+                say!(words, "pressed “Show”", "‘보기’ 누름")
             }
             Some(Did::Show) => say!(words, "viewed the number and text", "번호와 내용 확인"),
             _ => action.did.clone(),

@@ -124,7 +124,7 @@ impl Visit<'_> {
     /// from here.
     pub(super) fn listed_message(&self, key: &str) -> Result<Option<SingleMessage>, Refusal> {
         let message = self.field("id").unwrap_or_default().to_owned();
-        let story = self.run(&Show {
+        let story = self.show(&Show {
             message,
             source: None,
             reveal: true,

@@ -21,7 +21,7 @@ impl Visit<'_> {
         let message = &story.message;
 
         // Like "Show", this needs the right to act and is recorded in the audit log.
-        let revealed = self.run(&Show {
+        let revealed = self.show(&Show {
             message: message.message_id.clone(),
             source: Some(message.source.clone()),
             reveal: self.login.may_act,
