@@ -8,9 +8,9 @@ use super::html::{Answer, Browser};
 use crate::support::{World, wait};
 
 const NUMBER: &str = "010-1111-0001";
-const NOTHING_DONE: &str = "Your last click did nothing.";
+pub(super) const NOTHING_DONE: &str = "Your last click did nothing.";
 
-fn paused() -> Page {
+pub(super) fn paused() -> Page {
     Page::with(|world| drop(world.exits(0, &["pause"])))
 }
 
@@ -29,11 +29,11 @@ fn insert(world: &World, key: &str, number: &str, payload: &str) -> String {
     world.rows("inbox", &sql)
 }
 
-fn version(world: &World, key: &str, hour: u32) -> String {
+pub(super) fn version(world: &World, key: &str, hour: u32) -> String {
     insert(world, key, NUMBER, &format!(r#"{{"text":"At {hour}"}}"#))
 }
 
-fn ended(world: &World, key: &str, fault: &str, status: &str) -> String {
+pub(super) fn ended(world: &World, key: &str, fault: &str, status: &str) -> String {
     world.faults(&[fault]);
     let id = version(world, key, 1);
     wait(status, || world.status(&id) == status);
@@ -42,7 +42,7 @@ fn ended(world: &World, key: &str, fault: &str, status: &str) -> String {
 }
 
 /// Submits the hidden fields of `html`.
-fn confirm(browser: &Browser<'_>, path: &str, html: &str) -> Answer {
+pub(super) fn confirm(browser: &Browser<'_>, path: &str, html: &str) -> Answer {
     let hidden = Regex::new(r#"type="hidden" name="(\w+)" value="([^"]*)""#).unwrap();
     let fields = hidden
         .captures_iter(html)
@@ -50,7 +50,7 @@ fn confirm(browser: &Browser<'_>, path: &str, html: &str) -> Answer {
     browser.post(path, &Vec::from_iter(fields).join("&"))
 }
 
-fn states(world: &World) -> String {
+pub(super) fn states(world: &World) -> String {
     world.rows(
         "inbox",
         "SELECT status, not_before_ms FROM inbox ORDER BY id",
@@ -58,7 +58,7 @@ fn states(world: &World) -> String {
 }
 
 #[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
+pub(super) fn assert_has(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "{part:?} is missing from:\n{text}");
     }

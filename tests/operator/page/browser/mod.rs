@@ -1,6 +1,8 @@
 //! A real Chromium, driven as the WebDriver standard says, by the `chromedriver` on `PATH`.
+//! `webkit.rs` starts WebKit instead, which lacks the methods that use the devtools.
 
 mod under_load;
+mod webkit;
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::process::CommandExt;
@@ -12,10 +14,14 @@ use serde_json::{Value, json};
 
 use crate::support::{programs, wait, wait_limit};
 
+/// The page hides its buttons after two slow answers, which a busy machine can cause.
+pub const NO_TIMEOUTS: &str = "void (AbortController.prototype.abort = () => {})";
+
 pub struct Browser {
     driver: Child,
     http: ureq::Agent,
     session: String,
+    _display: Option<webkit::Display>,
     _profile: tempfile::TempDir,
 }
 
@@ -34,8 +40,8 @@ fn own_folder() -> tempfile::TempDir {
     folder
 }
 
-fn driver_command(home: &Path) -> Command {
-    let mut command = programs::command("chromedriver");
+fn driver_command(program: &str, home: &Path) -> Command {
+    let mut command = programs::command(program);
     if let Some(user) = other_user() {
         command.uid(user).gid(user).current_dir(home);
         for name in [
@@ -49,6 +55,15 @@ fn driver_command(home: &Path) -> Command {
         }
     }
     command
+}
+
+fn http_client() -> ureq::Agent {
+    ureq::Agent::config_builder()
+        .http_status_as_error(false)
+        .proxy(None)
+        .timeout_global(Some(wait_limit()))
+        .build()
+        .into()
 }
 
 /// Shortens the request, because one with axe-core has 600 kB and would bury the reason.
@@ -68,7 +83,7 @@ impl Browser {
         // is taken on IPv4.
         let address = crate::support::ports::reserve();
         let profile = own_folder();
-        let mut driver = driver_command(profile.path())
+        let mut driver = driver_command("chromedriver", profile.path())
             .arg(format!("--port={}", address.port()))
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
@@ -82,12 +97,6 @@ impl Browser {
                 "chromedriver exited:\n{output}"
             );
         }
-        let http = ureq::Agent::config_builder()
-            .http_status_as_error(false)
-            .proxy(None)
-            .timeout_global(Some(wait_limit()))
-            .build()
-            .into();
         let session = format!("http://{address}/session");
         let mut flags: Vec<String> = [
             "--headless",
@@ -107,37 +116,42 @@ impl Browser {
         }
         let mut browser = Self {
             driver,
-            http,
+            http: http_client(),
             session,
+            _display: None,
             _profile: profile,
         };
 
+        browser.begin_session("goog:chromeOptions", json!({ "args": flags }));
+        browser.set(
+            "setDeviceMetricsOverride",
+            json!({ "width": 320, "height": 844, "deviceScaleFactor": 1, "mobile": true }),
+        );
+        browser.run_before_each_page(NO_TIMEOUTS);
+        browser
+    }
+
+    /// Starts the browser, with one capability of its own.
+    fn begin_session(&mut self, capability: &str, value: Value) {
         // The driver has limits of its own, such as 30 s for a script. They end just before the
         // request does, so that the driver's explanation arrives.
         let limit_ms = wait_limit().as_millis() * 9 / 10;
         let options = json!({ "capabilities": { "alwaysMatch": {
             "acceptInsecureCerts": true,
             "timeouts": { "implicit": limit_ms, "script": limit_ms, "pageLoad": limit_ms },
-            "goog:chromeOptions": { "args": flags },
+            capability: value,
         } } });
-        let id = browser.command("", options)["sessionId"]
-            .as_str()
-            .expect("a session")
-            .to_owned();
-        browser.session = format!("{}/{id}", browser.session);
-        browser.set(
-            "setDeviceMetricsOverride",
-            json!({ "width": 320, "height": 844, "deviceScaleFactor": 1, "mobile": true }),
-        );
 
-        // The page hides its buttons after two slow answers, which a busy machine can cause.
-        let source =
-            format!("AbortSignal.timeout = AbortSignal.timeout.bind(AbortSignal, {limit_ms})");
-        browser.command(
-            "/goog/cdp/execute",
-            json!({ "cmd": "Page.addScriptToEvaluateOnNewDocument", "params": { "source": source } }),
+        let answer = self.command("", options);
+        let id = answer["sessionId"].as_str().expect("a session");
+        self.session = format!("{}/{id}", self.session);
+    }
+
+    pub fn run_before_each_page(&self, source: &str) {
+        self.devtools(
+            "Page.addScriptToEvaluateOnNewDocument",
+            json!({ "source": source }),
         );
-        browser
     }
 
     #[track_caller]
@@ -214,6 +228,14 @@ impl Browser {
         wait("the page is loaded", || {
             self.is("document.readyState === 'complete'")
         });
+    }
+
+    /// Waits for a loaded page with such an element. A script can fail while pages change.
+    #[track_caller]
+    pub fn wait_for(&self, selector: &str) {
+        let script = "return document.readyState === 'complete' && document.querySelector(arguments[0]) !== null";
+        let request = json!({ "script": script, "args": [selector] });
+        wait(selector, || self.post("/execute/sync", &request) == true);
     }
 
     /// Clicks on the first element that fits a CSS selector.
@@ -296,7 +318,7 @@ impl Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        let _ = self.http.delete(&self.session).call(); // ends Chromium
+        let _ = self.http.delete(&self.session).call(); // ends the browser
         let _ = self.driver.kill();
         let _ = self.driver.wait();
     }

@@ -53,9 +53,8 @@ fn the_page_waits_for_a_slow_answer() {
     let browser = Browser::start();
     browser.open(PAGE);
 
-    let is_aborted = browser.ask(
-        "new Promise(done => setTimeout(signal => done(signal.aborted), 200, AbortSignal.timeout(1)))",
-    );
+    let is_aborted = browser
+        .ask("(request => request.abort() ?? request.signal.aborted)(new AbortController())");
 
     assert_eq!(is_aborted, false);
 }
