@@ -117,6 +117,10 @@ fn in_webkit_every_control_takes_its_own_click() {
             check(&browser, screen);
         }
 
+        // Safari 15 lacks `overflow: clip`.
+        browser.ask("document.querySelector('.list').style.overflow = 'hidden'");
+        check(&browser, "on_hold");
+
         browser.ask("document.querySelector('.jobs details').open = true");
         assert_uncovered(&browser, ".jobs", "the open menu");
     }
@@ -156,12 +160,25 @@ fn in_webkit_staff_sign_in_search_settle_and_send_a_list() {
     );
     browser.write("[name=file]", &world.path("news.csv").display().to_string());
     go("main .main", "columns");
-    browser.write("[name=text]", "we open at nine");
+    browser.write("[name=text]", ", we open at nine");
     go("main .main", "preview");
     go("[name=confirm]", "sent");
     for digits in ["0011", "0012"] {
         world.ends(&id(world, digits), "SENT", 1);
     }
+}
+
+#[test]
+#[ignore = "needs WebKitWebDriver and Xvfb"]
+fn in_webkit_a_request_that_hangs_is_a_lost_server() {
+    let page = Page::with(|_| {});
+    let browser = sign_in(&page);
+
+    browser
+        .ask("void (fetch = (_, { signal }) => new Promise((_, fail) => signal.onabort = fail))");
+    browser.ask("Promise.all([look(), look()])");
+
+    browser.wait_for("body.lost");
 }
 
 #[test]
