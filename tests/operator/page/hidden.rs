@@ -270,3 +270,12 @@ fn a_route_that_is_never_first_can_only_hide() {
 
     assert_has(&world.exits(0, &["status"]), &["is unreachable"]);
 }
+
+#[test]
+fn check_does_not_say_that_a_later_hiding_route_never_applies() {
+    let world = crate::support::World::with(
+        "[[route]]\nkind = 'CODE'\ndestination = 'gateway'\nhide_text = true",
+    );
+    let _agent = world.start();
+    assert!(!world.exits(0, &["check"]).contains("route CODE"));
+}
