@@ -92,8 +92,14 @@ impl Visit<'_> {
         let has_lost_fallback = path == "/resend"
             && lost_fallback::applies_to(&*self.operator.read()?, &one.message_id)?;
 
+        let overtaken = if path == "/resend" {
+            self.warn_if_overtaken(&one.message_id)?
+        } else {
+            None
+        };
+
         let values = context! {
-            still_waiting,
+            still_waiting, overtaken,
             lost_fallbacks => u32::from(has_lost_fallback),
             may_repeat => one.in_doubt && sends,
             is_corrected => path == "/resend" && self.is_corrected(&one.message_id)?,

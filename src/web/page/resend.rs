@@ -12,6 +12,7 @@ use crate::operations::messages::named::Found;
 use crate::operations::messages::resend::{Resent, has_correction};
 use crate::operations::messages::show::Story;
 use crate::operations::{Filter, Refusal, Resend, Show};
+use crate::store::inbox::actions::overtaken;
 use crate::store::inbox::{self, AuditEntry, Did};
 
 const SKIPPED_SHOWN: usize = 10;
@@ -77,6 +78,20 @@ impl Visit<'_> {
         }
     }
 
+    /// The warning against sending a message again after a later one with its ordering key.
+    pub(super) fn warn_if_overtaken(&self, id: &str) -> Result<Option<&str>, Refusal> {
+        let reader = self.operator.read()?;
+        let rows = inbox::named(&reader, id, None)?;
+        if overtaken::count(&reader, &rows)? == 0 {
+            return Ok(None);
+        }
+
+        Ok(Some(self.words.say(
+            "A message that was meant to follow this one has already gone. Sending this one again can replace newer information with older.",
+            "이 메시지보다 나중 순서의 메시지가 이미 발송되었습니다. 다시 보내면 최신 내용이 이전 내용으로 바뀔 수 있습니다.",
+        )))
+    }
+
     fn resend_facts(&self, resent: &Resent) -> Value {
         let changed = &resent.result;
         let kinds = resent.kinds.iter();
@@ -110,6 +125,7 @@ impl Visit<'_> {
             count => changed.changed,
             lost_fallbacks => resent.lost_fallbacks,
             left => changed.left - resent.unasked,
+            overtaken => resent.overtaken,
             unasked => resent.unasked,
             overnight => resent.overnight.count,
             morning => self.words.at(resent.overnight.until_ms),

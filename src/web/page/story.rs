@@ -82,6 +82,12 @@ impl Visit<'_> {
         let is_unwanted =
             can_resend && has_matched_cancellation(&*self.operator.read()?, &one.message_id)?;
 
+        let overtaken = if one.status == Status::Error && !is_too_late {
+            self.warn_if_overtaken(&one.message_id)?
+        } else {
+            None
+        };
+
         let values = context! {
             id => one.message_id.as_str(),
             meant => self.query(&one.message_id, self.shown()),
@@ -105,7 +111,7 @@ impl Visit<'_> {
             can_cancel => can("cancel"),
             can_hold => can("hold"),
             can_reschedule => can("reschedule"),
-            can_resend, is_unwanted,
+            can_resend, is_unwanted, overtaken,
             sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
             has_lost_fallback,
             successor => story.successor.as_ref().map(|one| self.describe_successor(one)),

@@ -336,3 +336,26 @@ fn the_form_for_an_unknown_outcome_warns_of_a_duplicate() {
     let story = page.log_in(&[]).get(&format!("/message?id={id}"));
     assert_has(&story, &["can reach the customer a second time"]);
 }
+
+#[test]
+fn each_way_to_send_again_warns_once_a_later_message_has_gone() {
+    for (fault, status, paths) in [
+        ("status=500", "ERROR", &["/message?id=old"][..]),
+        (
+            "status=422",
+            "FAILED",
+            &["/resend?id=old", "/resend?show=trouble"],
+        ),
+    ] {
+        let page = Page::with(|world| world.faults(&[&format!("first=1,{fault}")]));
+        let browser = page.log_in(&[]);
+        let warns = |path: &&str| browser.get(path).contains("newer information with older");
+        let insert = |key| page.world.insert_with(key, &[("ordering_key", "'tea'")]);
+
+        page.world.ends(&insert("old"), status, 1);
+        assert!(!paths.iter().any(warns));
+
+        page.world.ends(&insert("new"), "SENT", 1);
+        assert!(paths.iter().all(warns));
+    }
+}
