@@ -10,7 +10,7 @@ use crate::model::message::Message;
 use crate::model::recipient::{self, Region};
 use crate::policy::consent::{OptOut, OptOuts, judge, keys};
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{DbError, Use, dropped_sync};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::suppress::rows;
@@ -93,6 +93,7 @@ pub fn add(
     }
 
     tx.commit()?;
+    dropped_sync::check(outbox)?;
     Ok(added)
 }
 
@@ -113,5 +114,6 @@ pub fn remove(
     }
 
     tx.commit()?;
+    dropped_sync::check(outbox)?;
     Ok(removed)
 }

@@ -6,7 +6,7 @@ use rusqlite::{Connection, Transaction, TransactionBehavior};
 use super::OwnFiles;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{DbError, Use, dropped_sync};
 use crate::store::inbox::opt_outs::reported::ReportedOptOut;
 use crate::store::outbox::sqlite::put::force_sync_on_commit;
 use crate::store::outbox::suppress::{BATCH, rows};
@@ -37,5 +37,6 @@ fn copy(outbox: &Connection, batch: &[ReportedOptOut]) -> rusqlite::Result<()> {
     }
 
     force_sync_on_commit(&tx)?;
-    tx.commit()
+    tx.commit()?;
+    dropped_sync::check(outbox)
 }

@@ -83,7 +83,7 @@ impl Survey<'_> {
             Some(Suspension::Unwritable(why)) => {
                 add(&mut found, InboxUnwritable, Critical, "", "inbox.db cannot be written")
                     .because(why)
-                    .advise("Sending is suspended until writes succeed. Outcomes that are not recorded yet become ERROR if you restart the agent");
+                    .advise("Sending is suspended until writes succeed. Outcomes that are not recorded yet become ERROR if you restart the agent. After a disk error, see \"A read-only file system\" in the runbook");
             }
             Some(Suspension::OutboxMoved(why)) => {
                 let headline = "outbox.db was moved or replaced";

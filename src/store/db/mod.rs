@@ -8,12 +8,14 @@
 //!   none while its file exists.
 //!
 //! `wal.rs` and `boot.rs` explain what happens after a failed sync, and `guard.rs` what happens
-//! after a `-wal` or `-shm` was replaced.
+//! after a `-wal` or `-shm` was replaced. `dropped_sync.rs` finds a failed sync that reported
+//! success.
 
 pub(crate) mod boot;
 mod connection;
 pub(crate) mod damage;
 pub(crate) mod descriptors;
+pub(crate) mod dropped_sync;
 mod error;
 mod file_place;
 pub(crate) mod guard;

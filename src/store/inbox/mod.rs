@@ -245,9 +245,7 @@ impl Inbox {
     /// Begins a turn. `day` is the local date under which results are tallied.
     pub fn begin(&mut self, now_ms: i64, day: &str) -> rusqlite::Result<Turn<'_>> {
         let changes_before = self.connection.total_changes();
-        let tx = self
-            .connection
-            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let tx = Transaction::new_unchecked(&self.connection, TransactionBehavior::Immediate)?;
         let next = Sequences {
             turn: self.last.turn + 1,
             ..self.last
@@ -255,6 +253,7 @@ impl Inbox {
 
         Ok(Turn {
             tx,
+            connection: &self.connection,
             now_ms,
             day: day.to_owned(),
             next: Cell::new(next),
@@ -291,6 +290,7 @@ impl Inbox {
 /// One transaction of the dispatcher. It rolls back if dropped without a commit.
 pub struct Turn<'a> {
     tx: Transaction<'a>,
+    connection: &'a Connection,
     /// The time of this turn, UTC milliseconds.
     pub now_ms: i64,
     day: String,
@@ -380,6 +380,7 @@ impl Turn<'_> {
         kill::point("turn-before-commit").map_err(|_| db::simulated_disk_full())?;
         self.tx.commit()?;
         kill::point("turn-commit-lies").map_err(|_| db::simulated_disk_full())?;
+        db::dropped_sync::check(self.connection)?;
 
         *self.last = next;
         if let Some(witness) = witness {

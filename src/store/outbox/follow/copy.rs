@@ -34,7 +34,7 @@ use crate::base::{clock, kill};
 use crate::config::Settings;
 use crate::model::fingerprint;
 use crate::model::reason::{Holds, ReasonCode};
-use crate::store::db::{DbError, Lossy};
+use crate::store::db::{DbError, Lossy, dropped_sync};
 use crate::store::inbox::{self, queries::usage::deleted_until_ms};
 use crate::store::outbox::requests;
 use crate::store::outbox::sqlite::MESSAGE;
@@ -138,6 +138,9 @@ impl Mirror {
             let _ = kill::point("mirror-before-commit");
         }
         tx.commit().map_err(failed)?;
+        if copier.has_written {
+            dropped_sync::check(self.connection()).map_err(failed)?;
+        }
         Ok(copier.copied)
     }
 }

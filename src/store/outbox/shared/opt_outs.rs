@@ -25,7 +25,7 @@ use super::{OptOutChange, SharedStore};
 use crate::config::AgentSettings;
 use crate::model::recipient::{self, Region};
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{DbError, Use, dropped_sync};
 use crate::store::inbox::opt_outs::{Identity, OptOutRow};
 use crate::store::inbox::{self, Inbox};
 use crate::store::outbox::suppress::rows;
@@ -221,7 +221,8 @@ impl OptOutReplica {
                 [&self.cursor_key, &cursor],
             )?;
         }
-        tx.commit()
+        tx.commit()?;
+        dropped_sync::check(outbox)
     }
 
     /// The row of `suppress` for an opt-out from the log, normally with a normalized recipient.

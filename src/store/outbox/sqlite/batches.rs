@@ -6,7 +6,7 @@ use rusqlite::{Connection, OptionalExtension, TransactionBehavior, params, param
 use super::{MESSAGE, read};
 use crate::model::message::Message;
 use crate::model::recipient::Region;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, dropped_sync};
 use crate::store::inbox::Selection;
 use crate::store::inbox::lists::batches::{Member, MemberQuery, row_id};
 use crate::store::outbox::batches::Definition;
@@ -80,6 +80,7 @@ pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite:
     }
 
     transaction.commit()?;
+    dropped_sync::check(outbox)?;
     Ok(inserted)
 }
 

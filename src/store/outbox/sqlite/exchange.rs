@@ -10,7 +10,7 @@ use super::write_back::write_back;
 use super::{OutboxFile, Role, SqliteOutbox, claim, look, owner, pace, requests};
 use crate::base::clock;
 use crate::model::message::LogPosition;
-use crate::store::db::DbError;
+use crate::store::db::{DbError, dropped_sync};
 use crate::store::inbox::StatusChange;
 use crate::store::outbox::{Row, Taken};
 
@@ -75,6 +75,10 @@ impl SqliteOutbox {
 
             let commit_began = clock::mono();
             tx.commit()?;
+            if claims && role.is_ours() {
+                dropped_sync::check(file.connection())?;
+            }
+
             Ok(Committed {
                 rows,
                 activity,

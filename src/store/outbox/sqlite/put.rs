@@ -7,7 +7,7 @@ use crate::model::fingerprint;
 use crate::model::first::First;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::store::db::{Lossy, from_row};
+use crate::store::db::{Lossy, dropped_sync, from_row};
 
 /// The result of inserting a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,6 +37,7 @@ pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Ve
     }
 
     tx.commit()?;
+    dropped_sync::check(outbox)?;
     Ok(results)
 }
 
@@ -52,7 +53,8 @@ pub(crate) fn put_ingested(outbox: &mut Connection, messages: &[Message]) -> rus
         }
     }
 
-    tx.commit()
+    tx.commit()?;
+    dropped_sync::check(outbox)
 }
 
 /// Like [`put`], but rolls the transaction back.

@@ -15,7 +15,7 @@ use super::put::force_sync_on_commit;
 use super::revise::revise;
 use super::{OutboxFile, SqliteOutbox, key, owner};
 use crate::base::clock::wall_ms;
-use crate::store::db::{self, DbError, Lossy};
+use crate::store::db::{self, DbError, Lossy, dropped_sync};
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, RequestedAction, Revised};
 use crate::store::outbox::requests::{RequestTable, Selection, time_of_log_row};
 
@@ -103,6 +103,9 @@ impl SqliteOutbox {
 
             let result = work(&tx)?;
             tx.commit()?;
+            if role.is_ours() {
+                dropped_sync::check(file.connection())?;
+            }
             Ok(result)
         })
     }

@@ -4,7 +4,7 @@ use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
 use super::BATCH;
 use crate::model::recipient::Region;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, dropped_sync};
 use crate::store::inbox::opt_outs as index;
 use crate::store::inbox::opt_outs::{Identity, OptOutRow};
 
@@ -113,6 +113,7 @@ pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result
 
     if let Some(tx) = tx {
         tx.commit()?;
+        dropped_sync::check(outbox)?;
     }
     Ok(added)
 }
