@@ -129,6 +129,7 @@ impl Drop for Embedded {
             .get()
             .is_stopping
             .store(true, Ordering::Relaxed);
+        self.operator.get().outbox.close();
         agent.stop();
         server.stop(); // last, so that webhooks and commands are served until the end
 

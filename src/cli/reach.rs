@@ -103,6 +103,7 @@ impl Context {
         let operator = Operator::new(self.settings.clone(), Some(agent.dispatcher().clone()));
         let answer =
             wait_for_relays(&operator).and_then(|()| request.answer(&operator, &who::this_user()));
+        operator.outbox.close();
         agent.stop();
         answer
     }

@@ -86,6 +86,8 @@ use crate::store::inbox::actions::seen::Seen;
 use crate::store::inbox::{self, SourceKind, SourceState, Turn};
 pub(crate) use crate::store::inbox::{Refinement, Selection};
 use crate::store::outbox::shared::ReportExchange;
+use crate::store::outbox::sqlite::own_path;
+use crate::store::outbox::sqlite::writer::Writer;
 
 /// A query or an action.
 pub trait Request: Serialize + DeserializeOwned + Send {
@@ -115,6 +117,8 @@ pub struct Operator {
     names_version: NamesVersion,
     /// Read-only connections to `inbox.db`.
     inbox: Arc<Pool>,
+    /// Writes messages and opt-outs to `outbox.db`.
+    pub(crate) outbox: Arc<Writer>,
     last_count: LastCount,
     last_day: LastDay,
     /// Passes reports that arrive by webhook on to the other agents of a shared outbox.
@@ -136,6 +140,12 @@ impl Operator {
         // An agent does not start if this fails, so no webhook arrives.
         let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
 
+        let outbox_path = own_path(&settings.agent.state_dir);
+        let outbox = match dispatcher {
+            Some(_) => Writer::of_agent(&outbox_path),
+            None => Writer::without_agent(&outbox_path),
+        };
+
         Self {
             settings,
             dispatcher,
@@ -143,6 +153,7 @@ impl Operator {
             reloader: None,
             names_version,
             inbox,
+            outbox: Arc::new(outbox),
             last_count: LastCount::default(),
             last_day: LastDay::default(),
             report_exchange,
@@ -171,6 +182,7 @@ impl Operator {
             reloader: self.reloader.clone(),
             names_version,
             inbox: self.inbox.clone(),
+            outbox: self.outbox.clone(),
             ..Self::new(settings, self.dispatcher.clone())
         })
     }
@@ -187,6 +199,7 @@ impl Operator {
             reloader: self.reloader.clone(),
             names_version: self.names_version,
             inbox: self.inbox.clone(),
+            outbox: self.outbox.clone(),
             ..Self::new(self.settings.clone(), self.dispatcher.clone())
         }
     }

@@ -12,6 +12,7 @@ use crate::ingest::validate::FieldError;
 use crate::service::agent::StartError;
 use crate::store::db::DbError;
 use crate::store::lock::LockError;
+use crate::store::outbox::sqlite::writer::WriteError;
 
 /// The category of an error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -119,6 +120,21 @@ impl Refusal {
     pub fn try_again(text: impl Into<String>) -> Self {
         Self::new(Kind::TryAgain, text)
     }
+
+    /// The error of a request that has waited too long for an earlier commit.
+    pub(crate) fn stalled() -> Self {
+        Self::try_again("outbox.db: the disk has not finished an earlier write. Try again")
+    }
+
+    fn of_database(error: &DbError) -> Self {
+        let kind = match error {
+            DbError::Missing(_) => Kind::NotFound,
+            DbError::NotPermitted(_) => Kind::NotPermitted,
+            DbError::Locked { .. } => Kind::TryAgain,
+            DbError::Unusable { .. } | DbError::Sqlite { .. } => Kind::Io,
+        };
+        Self::new(kind, error.to_string())
+    }
 }
 
 impl fmt::Display for Refusal {
@@ -146,13 +162,16 @@ impl From<FieldError> for Refusal {
 
 impl From<DbError> for Refusal {
     fn from(error: DbError) -> Self {
-        let kind = match &error {
-            DbError::Missing(_) => Kind::NotFound,
-            DbError::NotPermitted(_) => Kind::NotPermitted,
-            DbError::Locked { .. } => Kind::TryAgain,
-            DbError::Unusable { .. } | DbError::Sqlite { .. } => Kind::Io,
-        };
-        Self::new(kind, error.to_string())
+        Self::of_database(&error)
+    }
+}
+
+impl From<WriteError> for Refusal {
+    fn from(error: WriteError) -> Self {
+        match error {
+            WriteError::Stalled => Self::stalled(),
+            WriteError::Db(error) => Self::of_database(&error),
+        }
     }
 }
 

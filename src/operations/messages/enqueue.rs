@@ -1,9 +1,11 @@
 //! `enqueue`: inserts messages into `outbox.db`, and rejects invalid ones immediately.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::known::Stored;
 use crate::base::{clock, disk};
 use crate::config::Settings;
 use crate::ingest::new_message::Accepted;
@@ -212,25 +214,21 @@ impl Enqueue {
             .iter()
             .map(|one| one.accept(settings, now_ms))
             .collect();
-        let valid: Vec<Message> = checked
+        let valid: Arc<[Message]> = checked
             .iter()
             .flatten()
             .map(|accepted| accepted.message.clone())
             .collect();
 
-        let path = sqlite::own_path(&settings.agent.state_dir);
-        let mut outbox = OUTBOX.open(&path, Use::Own)?;
-        let insert = match mode {
-            Mode::Insert => put::put,
-            Mode::DryRun => put::preview,
+        let stored = match mode {
+            Mode::Insert => insert(operator, valid.clone())?,
+            Mode::DryRun => preview(operator, &valid)?,
         };
-        let mut inserted =
-            insert(&mut outbox, &valid).map_err(|error| DbError::new(&path, error))?;
-        let outbox_results = inserted.clone();
+        let mut inserted = stored.results.clone();
         super::known::correct_by_inbox(operator, &valid, &mut inserted);
-        super::known::keep_first(operator, &outbox, &valid, &mut inserted);
+        super::known::keep_first(operator, &stored, &valid, &mut inserted);
         if mode == Mode::Insert {
-            count_duplicates(operator, &outbox_results, &inserted);
+            count_duplicates(operator, &stored.results, &inserted);
         }
 
         let mut previews = Vec::new();
@@ -264,7 +262,7 @@ impl Enqueue {
         };
         let messages: Vec<Put> = checked.into_iter().map(result_of).collect();
 
-        let known = super::known::statuses(operator, &outbox, &self.messages, &messages);
+        let known = super::known::statuses(operator, &stored, &self.messages, &messages);
         Ok(Enqueued {
             needs_reload: mode == Mode::DryRun && settings.is_outdated(),
             previews,
@@ -272,6 +270,23 @@ impl Enqueue {
             known,
         })
     }
+}
+
+fn insert(operator: &Operator, messages: Arc<[Message]>) -> Result<Stored, Refusal> {
+    Ok(operator.outbox.write(messages.len(), move |tx| {
+        let results = put::put_within(tx, &messages)?;
+        Stored::read(tx, &messages, results)
+    })?)
+}
+
+/// A dry run has a connection of its own, because it rolls its transaction back.
+fn preview(operator: &Operator, messages: &[Message]) -> Result<Stored, DbError> {
+    let path = sqlite::own_path(&operator.settings.agent.state_dir);
+    let failed = |error| DbError::new(&path, error);
+    let mut outbox = OUTBOX.open(&path, Use::Own)?;
+
+    let results = put::preview(&mut outbox, messages).map_err(failed)?;
+    Stored::read(&outbox, messages, results).map_err(failed)
 }
 
 /// Counts the duplicates for which the outbox has stored no row. The relay counts the others when

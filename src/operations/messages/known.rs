@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use rusqlite::Connection;
+use rusqlite::{Connection, OptionalExtension};
 use serde::Serialize;
 
 use super::enqueue::{Enqueued, NewMessage, Put};
@@ -40,6 +40,31 @@ impl Enqueued {
     }
 }
 
+/// What the outbox says about a request's messages.
+pub(super) struct Stored {
+    pub(super) results: Vec<Inserted>,
+    /// The rows that already had their keys.
+    originals: BTreeMap<String, First>,
+}
+
+impl Stored {
+    pub(super) fn read(
+        outbox: &Connection,
+        messages: &[Message],
+        results: Vec<Inserted>,
+    ) -> rusqlite::Result<Self> {
+        let mut originals = BTreeMap::new();
+        for (message, result) in messages.iter().zip(&results) {
+            if matches!(result, Inserted::Same(_) | Inserted::OtherContent(_))
+                && let Some(first) = put::first(outbox, &message.dedup_key).optional()?
+            {
+                originals.insert(message.dedup_key.clone(), first);
+            }
+        }
+        Ok(Self { results, originals })
+    }
+}
+
 /// Corrects the results by the inbox, which still knows a key whose outbox row was deleted, and
 /// will not send the new row. A producer that cannot read the inbox keeps the outbox's answer.
 pub(super) fn correct_by_inbox(
@@ -66,7 +91,7 @@ pub(super) fn correct_by_inbox(
 /// Reports a recomputed message as the repeat that ingest will take it for.
 pub(super) fn keep_first(
     operator: &Operator,
-    outbox: &Connection,
+    stored: &Stored,
     messages: &[Message],
     results: &mut [Inserted],
 ) {
@@ -90,11 +115,11 @@ pub(super) fn keep_first(
                 .find(|one| one.dedup_key == *key)
                 .map(First::waiting)
         };
-        let not_ingested = || put::first(outbox, key).ok().or_else(in_request);
 
-        let is_repeat = match in_inbox {
-            Some(is_repeat) => is_repeat,
-            None => not_ingested().is_some_and(|first| first.is_repeated_by(message)),
+        let is_repeat = match (in_inbox, stored.originals.get(key)) {
+            (Some(is_repeat), _) => is_repeat,
+            (None, Some(first)) => first.is_repeated_by(message),
+            (None, None) => in_request().is_some_and(|first| first.is_repeated_by(message)),
         };
         if is_repeat {
             *result = Inserted::Same(id.clone());
@@ -106,7 +131,7 @@ pub(super) fn keep_first(
 /// that is not ingested, and for a producer that cannot read the inbox.
 pub(super) fn statuses(
     operator: &Operator,
-    outbox: &Connection,
+    stored: &Stored,
     messages: &[NewMessage],
     results: &[Put],
 ) -> BTreeMap<String, Status> {
@@ -120,8 +145,8 @@ pub(super) fn statuses(
         let Put::Same { message_id } = result else {
             return None;
         };
-        let status =
-            in_inbox(message_id).or_else(|| put::status(outbox, &message.dedup_key).ok())?;
+        let in_outbox = stored.originals.get(&message.dedup_key);
+        let status = in_inbox(message_id).or(in_outbox.map(|first| first.status))?;
         Some((message_id.clone(), status))
     };
     messages.iter().zip(results).filter_map(status).collect()

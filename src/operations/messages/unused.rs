@@ -74,6 +74,13 @@ impl Refusal {
 }
 
 impl Operator {
+    /// Like [`NoteUnused`] in an agent, but does not wait for the disk.
+    pub(crate) fn note_unused_later(&self, inputs: Vec<UnusedInput>) {
+        if let Some(dispatcher) = &self.dispatcher {
+            dispatcher.write_later(move |turn| turn.note_unused(OWN, &inputs));
+        }
+    }
+
     /// Moves the entries that were noted outside the inbox into it. Call this before ending or
     /// erasing entries.
     pub(crate) fn collect_unused(&self) -> Result<(), Refusal> {

@@ -2,17 +2,15 @@
 
 use std::collections::HashSet;
 
-use rusqlite::TransactionBehavior;
 use serde::{Deserialize, Serialize};
 
-use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, sync};
+use super::{Covers, OptOutsChanged, find, record, replicate, scope, sync};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::recipient::{self, Confidence, Phone, Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::channel;
 use crate::policy::opt_out_validity::{RecipientKind, defect};
-use crate::store::db::Use;
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::{BATCH, rows};
@@ -203,20 +201,24 @@ impl ImportOptOuts {
 
         if !self.dry_run {
             let is_replicated = !operator.settings.sources.is_empty();
-            in_outbox(operator, Use::Own, |outbox| {
-                let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-                // Known recipients too: the program that wrote another spelling may delete its row.
-                for text in &spellings {
-                    let row = OptOutRow::new(text, scope, self.note.as_deref(), at_ms);
-                    if !rows::insert(&tx, &row)? && is_replicated {
+            let note = self.note.as_deref();
+            // Known recipients too: the program that wrote another spelling may delete its row.
+            let added = Vec::from_iter(
+                spellings
+                    .iter()
+                    .map(|text| OptOutRow::new(text, scope, note, at_ms)),
+            );
+
+            operator.outbox.write(added.len(), move |tx| {
+                for row in &added {
+                    if !rows::insert(tx, row)? && is_replicated {
                         // An earlier removal on another server may not have arrived yet.
-                        rows::set_time(&tx, &row.identity, at_ms)?;
+                        rows::set_time(tx, &row.identity, at_ms)?;
                     }
                 }
 
                 // A known row may come from a producer that did not sync its commit.
-                crate::store::outbox::sqlite::put::force_sync_on_commit(&tx)?;
-                tx.commit()
+                crate::store::outbox::sqlite::put::force_sync_on_commit(tx)
             })?;
         }
 

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::{Listed, find, in_outbox};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::db::Use;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress;
 
@@ -55,7 +54,7 @@ impl Request for ListOptOuts {
                 );
                 (text, rows)
             }
-            None => in_outbox(operator, Use::Reading, |outbox| {
+            None => in_outbox(operator, |outbox| {
                 let total = words::count(suppress::count(outbox)?, "opt-out", "opt-outs");
                 let rows = suppress::list(outbox, None, before, limit)?;
                 Ok((format!("{total}."), rows))

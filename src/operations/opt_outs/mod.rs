@@ -70,7 +70,7 @@ impl OptOutsChanged {
 /// The opt-outs of these recipients, in any spelling.
 fn find(operator: &Operator, recipients: &[impl AsRef<str>]) -> Result<Matches, Refusal> {
     let inbox = operator.read().ok();
-    in_outbox(operator, Use::Reading, |outbox| {
+    in_outbox(operator, |outbox| {
         Matches::of_recipients(
             outbox,
             inbox.as_deref(),
@@ -108,13 +108,12 @@ fn record(operator: &Operator, by: By, recipients: &[String], result: &mut OptOu
     }
 }
 
-/// Runs `work` on a new connection to `outbox.db`.
+/// Runs `work` on a new, read-only connection to `outbox.db`.
 fn in_outbox<T>(
     operator: &Operator,
-    purpose: Use,
-    work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
+    work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
 ) -> Result<T, Refusal> {
     let path = sqlite::own_path(&operator.settings.agent.state_dir);
-    let mut outbox = OUTBOX.open(&path, purpose)?;
-    work(&mut outbox).map_err(|error| DbError::new(&path, error).into())
+    let outbox = OUTBOX.open(&path, Use::Reading)?;
+    work(&outbox).map_err(|error| DbError::new(&path, error).into())
 }

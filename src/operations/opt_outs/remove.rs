@@ -1,15 +1,14 @@
 //! `suppress remove`.
 
-use rusqlite::TransactionBehavior;
 use serde::{Deserialize, Serialize};
 
-use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, sync};
+use super::{Covers, OptOutsChanged, find, record, replicate, scope, sync};
 use crate::model::recipient::{Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::db::Use;
 use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::log;
+use crate::store::outbox::suppress::search::Matches;
 
 /// Removes the opt-outs that have exactly this scope.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
@@ -49,7 +48,7 @@ impl Request for RemoveOptOuts {
                 .map_err(|error| Refusal::try_again(error.to_string()))?;
         }
 
-        let mut matches = find(operator, &valid)?;
+        let matches = find(operator, &valid)?;
         let is_listed = |scope: &Covers| {
             valid
                 .iter()
@@ -71,22 +70,9 @@ impl Request for RemoveOptOuts {
             .collect();
         scopes.push(scope);
 
-        let mut spellings = valid.clone();
-        in_outbox(operator, Use::Own, |outbox| {
-            let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            for text in &valid {
-                let mut deleted = Vec::new();
-                for scope in &scopes {
-                    deleted.extend(matches.delete(&tx, text, scope, i64::MAX)?);
-                }
-                result.changed += u32::from(!deleted.is_empty());
-                for identity in &deleted {
-                    spellings.push(identity.recipient.lossy().into_owned());
-                }
-            }
-            log::mark_audited(&tx, spellings.len() - valid.len())?;
-            tx.commit()
-        })?;
+        let deleted = delete(operator, matches, valid.clone(), scopes.clone())?;
+        let spellings = [valid.clone(), deleted.spellings].concat();
+        result.changed = deleted.recipients;
         result.unchanged = valid.len() as u32 - result.changed;
 
         for scope in &scopes {
@@ -103,4 +89,37 @@ impl Request for RemoveOptOuts {
 
         Ok(result.summarize("removed", "not there"))
     }
+}
+
+#[derive(Default)]
+struct Deleted {
+    /// The number of recipients that had an opt-out.
+    recipients: u32,
+    /// The recipient of each deleted row, as it was stored.
+    spellings: Vec<String>,
+}
+
+fn delete(
+    operator: &Operator,
+    mut matches: Matches,
+    recipients: Vec<String>,
+    scopes: Vec<Covers>,
+) -> Result<Deleted, Refusal> {
+    Ok(operator.outbox.write(recipients.len(), move |tx| {
+        let mut deleted = Deleted::default();
+        for text in &recipients {
+            let mut rows = Vec::new();
+            for scope in &scopes {
+                rows.extend(matches.delete(tx, text, scope, i64::MAX)?);
+            }
+
+            deleted.recipients += u32::from(!rows.is_empty());
+            for row in &rows {
+                deleted.spellings.push(row.recipient.lossy().into_owned());
+            }
+        }
+
+        log::mark_audited(tx, deleted.spellings.len())?;
+        Ok(deleted)
+    })?)
 }

@@ -6,13 +6,10 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use rusqlite::TransactionBehavior;
-
-use super::{Covers, OptOutsChanged, in_outbox};
+use super::{Covers, OptOutsChanged};
 use crate::model::recipient;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{channel, number};
-use crate::store::db::Use;
 use crate::store::inbox::opt_outs::Identity;
 use crate::store::outbox::suppress::rows;
 
@@ -35,13 +32,13 @@ pub(super) fn additions(
     };
 
     // Removals are compared by time, so all agents use the server's clock.
-    in_outbox(operator, Use::Own, |outbox| {
-        let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        for text in recipients {
-            rows::set_time(&tx, &Identity::new(text, scope), at_ms)?;
+    let added = Vec::from_iter(recipients.iter().map(|text| Identity::new(text, scope)));
+    Ok(operator.outbox.write(added.len(), move |tx| {
+        for identity in &added {
+            rows::set_time(tx, identity, at_ms)?;
         }
-        tx.commit()
-    })
+        Ok(())
+    })?)
 }
 
 /// Publishes the removal of opt-outs.

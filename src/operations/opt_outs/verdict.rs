@@ -6,7 +6,6 @@ use crate::model::content::MessageType;
 use crate::model::message::Message;
 use crate::operations::Operator;
 use crate::policy::consent;
-use crate::store::db::Use;
 use crate::store::inbox::destinations::names::Names;
 use crate::store::outbox::suppress::search::Matches;
 
@@ -22,7 +21,7 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
     let keys = messages
         .iter()
         .flat_map(|message| consent::keys(message, region));
-    let Ok(matches) = in_outbox(operator, Use::Reading, |outbox| {
+    let Ok(matches) = in_outbox(operator, |outbox| {
         Matches::of_keys(outbox, inbox.as_deref(), region, keys)
     }) else {
         return Vec::new();

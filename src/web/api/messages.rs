@@ -99,7 +99,12 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     let done = call.ask(&Enqueue { messages }).inspect_err(|refusal| {
         let keys = keys.iter().take(BATCH_NOTED_MAX);
         let unused = keys.map(|key| refusal.as_unused(ORIGIN, key.as_deref()));
-        call.note_unused(unused.collect());
+        if *refusal == Refusal::stalled() {
+            // The inbox is usually on the same disk.
+            call.operator.note_unused_later(unused.collect());
+        } else {
+            call.note_unused(unused.collect());
+        }
     })?;
     let mut put = done.messages.iter().cloned();
     let results: Vec<Put> = results

@@ -69,6 +69,7 @@ pub(crate) mod unused;
 pub mod waiting;
 mod watch;
 mod write_back;
+pub(crate) mod writer;
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};

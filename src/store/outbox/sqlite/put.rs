@@ -26,18 +26,24 @@ pub enum Inserted {
 /// including duplicates.
 pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let results = put_all(&tx, messages)?;
+    let results = put_within(&tx, messages)?;
+
+    tx.commit()?;
+    dropped_sync::check(outbox)?;
+    Ok(results)
+}
+
+/// Like [`put`], in a transaction that the caller commits.
+pub(crate) fn put_within(tx: &Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
+    let results = put_all(tx, messages)?;
 
     // A duplicate writes nothing, but its original may not be synced yet.
     let has_known_key = results
         .iter()
         .any(|inserted| matches!(inserted, Inserted::Same(_) | Inserted::OtherContent(_)));
     if has_known_key {
-        force_sync_on_commit(&tx)?;
+        force_sync_on_commit(tx)?;
     }
-
-    tx.commit()?;
-    dropped_sync::check(outbox)?;
     Ok(results)
 }
 

@@ -1,0 +1,30 @@
+//! Checks before each group that the kept connection still reaches `outbox.db`.
+
+use super::{OutboxFile, Writer};
+use crate::store::db::{self, DbError, Use};
+
+impl Writer {
+    /// Returns the `kept` connection if it is still usable, or else a new one.
+    pub(super) fn connect(&self, kept: Option<OutboxFile>) -> Result<OutboxFile, DbError> {
+        db::check_file(&self.path)?;
+        self.check_place()?;
+
+        let is_usable =
+            |file: &OutboxFile| !file.has_lost_side_files() && db::is_writable(&self.path);
+        match kept.filter(is_usable) {
+            Some(file) => Ok(file),
+            None => OutboxFile::open(&self.path, Use::Own),
+        }
+    }
+
+    /// Fails if the agent's file, or one of its side files, was moved or replaced. Opening the new
+    /// file would apply the old WAL to it.
+    pub(super) fn check_place(&self) -> Result<(), DbError> {
+        let Some(place) = &self.place else {
+            return Ok(());
+        };
+        place
+            .check()
+            .map_err(|why| DbError::unusable(&self.path, why))
+    }
+}
