@@ -1,11 +1,14 @@
 //! F17 to F19, F31: a disk that loses power, is full or fails, and databases that somebody holds.
 
 use std::fs::File;
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
+use std::time::Duration;
 
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{FallocateFlags, fallocate, major, minor};
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::shared_commits::{close_gate, opt_out, post, start_with_gate, wait_at_gate};
 use crate::support::{Agent, World, programs, wait, wait_limit};
 
 /// An ext4 of its own under the databases of a world. Only root can mount one.
@@ -43,7 +46,7 @@ impl<'a> Disk<'a> {
     fn mount(&self) {
         let mut mount = programs::command("mount");
         mount
-            .args(["-o", "loop"])
+            .args(["-o", "loop,errors=remount-ro"])
             .arg(self.world.path("disk"))
             .arg(&self.state);
         assert!(
@@ -72,6 +75,24 @@ fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack('I', 2))"
         agent.kill();
         self.unmount();
         self.mount();
+    }
+
+    /// Makes ext4 abort its journal, as it does after a disk error.
+    fn abort_journal(&self) {
+        let number = self.state.metadata().expect("mounted").dev();
+        let device = format!("/sys/dev/block/{}:{}", major(number), minor(number));
+        let device = std::fs::canonicalize(device).expect("a block device");
+
+        // This must never reach another file system than the test's own.
+        let image =
+            std::fs::read_to_string(device.join("loop/backing_file")).expect("a loop device");
+        assert_eq!(
+            PathBuf::from(image.trim_end()),
+            self.world.path("disk").canonicalize().expect("the image")
+        );
+
+        let name = device.file_name().expect("a name").display();
+        std::fs::write(format!("/sys/fs/ext4/{name}/trigger_fs_error"), "a test").expect("aborted");
     }
 
     fn unmount(&self) {
@@ -193,6 +214,88 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
     disk.make_room();
     ids.iter().for_each(|id| world.ends(id, "SENT", 1));
     agent.stop();
+}
+
+#[test]
+#[ignore = "needs root and a loop device"]
+fn f31_nothing_is_sent_on_a_claim_if_the_journal_has_aborted() {
+    let world = World::new();
+    let disk = Disk::under(&world, 128 << 20);
+    let agent = start_with_gate(&world, "turn-commit-lies");
+    let id = claim_at_gate(&world);
+
+    disk.abort_journal();
+    world.write("go", "");
+    wait("it fails", || agent.log().contains("until writes succeed"));
+    assert_eq!(world.requests(&id), 0);
+    assert!(agent.log().contains("inbox.db: the file system has failed"));
+    let said = world.command(&["check"]).unwrapped();
+    assert!(said.contains("\"A read-only file system\""), "{said}");
+
+    agent.kill();
+    disk.unmount();
+    disk.mount();
+    let _agent = world.start();
+    world.ends(&id, "ERROR", 0);
+}
+
+/// Returns a message whose claim is committed, while its turn waits at the gate. If another turn gets
+/// there first, this tries again with a new message.
+fn claim_at_gate(world: &World) -> String {
+    for number in 0..20 {
+        close_gate(world);
+        let id = world.insert(&format!("order:{number}"));
+        for _ in 0..50 {
+            if world.status(&id) == "SENDING" {
+                return id;
+            }
+            std::thread::sleep(Duration::from_millis(50));
+        }
+
+        world.write("go", "");
+        world.ends(&id, "SENT", 1);
+    }
+    panic!("no claim has reached the gate");
+}
+
+#[test]
+#[ignore = "needs root and a loop device"]
+fn f31_nothing_is_acknowledged_if_the_journal_has_aborted() {
+    let requests: [fn(&World) -> u16; _] =
+        [|world| post(world, "order"), |world| opt_out(world, 1)];
+    for request in requests {
+        let world = World::new();
+        let disk = Disk::under(&world, 128 << 20);
+        let _agent = start_with_gate(&world, "group-after-commit");
+        close_gate(&world);
+
+        std::thread::scope(|scope| {
+            let status = scope.spawn(|| request(&world));
+            wait_at_gate(&world);
+            disk.abort_journal();
+            world.write("go", "");
+            assert_eq!(status.join().unwrap(), 500);
+        });
+        assert!(request(&world) >= 400, "a repeat counts as known");
+        assert_eq!(world.vendor.ledger().totals().arrived, 0);
+    }
+}
+
+#[test]
+#[ignore = "needs root and a loop device"]
+fn f18_requests_are_stored_again_once_there_is_room() {
+    let world = World::new();
+    let disk = Disk::under(&world, 128 << 20);
+    let _agent = world.start();
+    assert_eq!(post(&world, "before"), 201);
+
+    disk.fill();
+    assert_eq!(post(&world, "order"), 503);
+    let refused = (0..100).find(|&number| opt_out(&world, number) != 200);
+
+    disk.make_room();
+    assert_eq!(opt_out(&world, refused.expect("there was no room")), 200);
+    assert_eq!(post(&world, "order"), 201);
 }
 
 #[test]

@@ -26,6 +26,7 @@ mod readers;
 mod requests;
 mod restore;
 mod retention;
+mod shared_commits;
 mod side_files;
 mod threads;
 mod unattended;

@@ -2,6 +2,7 @@
 //! count must agree with the databases.
 //!
 //! Programs insert events into three databases, each event twice, and delete what is finished.
+//! Clients post more events at once (`clients.rs`).
 //! People hold, release and cancel. The vendor breaks in all its ways, and the agent is killed
 //! again and again. Then the faults cease, and all must end.
 //! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and
@@ -14,6 +15,7 @@
 
 mod cancelling_job;
 mod careless;
+mod clients;
 mod credit;
 mod gateway;
 mod late_clerk;
@@ -139,7 +141,10 @@ fn round(mut dice: Rng) {
                 jobs.push(scope.spawn(move || job(path, run, dice)));
             }
         }
-        kill_again_and_again(&world, &mut dice, || {
+        let (world, clients_dice) = (&world, dice.fork());
+        jobs.push(scope.spawn(move || clients::run(world, clients_dice)));
+
+        kill_again_and_again(world, &mut dice, || {
             jobs.iter().all(|job| job.is_finished())
         })
     });
@@ -220,7 +225,7 @@ fn job(path: &Path, run: u32, mut dice: Rng) {
 
 /// Its price changes between the two runs: the second message waits for a person.
 fn has_two_prices(event: u32) -> bool {
-    event % 50 == 7
+    event < events() && event % 50 == 7
 }
 
 /// The agent lives for a moment, again and again, while people want something of it. Returns how

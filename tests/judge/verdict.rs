@@ -100,7 +100,16 @@ fn each_event_has_its_message(inbox: &Connection, source: &str) {
         "SELECT CAST(dedup_key AS INTEGER), count(*) FROM inbox WHERE source = '{source}' GROUP BY 1"
     );
     let found: Vec<(u32, u32)> = pairs(inbox, &events);
-    assert_eq!(found.len(), crate::events() as usize, "events of {source}");
+    let posted = if source == "outbox" {
+        crate::clients::events()
+    } else {
+        0
+    };
+    assert_eq!(
+        found.len(),
+        (crate::events() + posted) as usize,
+        "events of {source}"
+    );
     for (event, messages) in found {
         assert_eq!(
             messages,

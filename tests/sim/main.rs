@@ -1,12 +1,12 @@
 //! The simulation: the real relay, dispatcher and worker on a disk in memory that fails, fills up,
-//! lies and loses power, one step at a time and without threads. A number decides everything that
+//! lies and loses power, one step at a time. A number decides everything that
 //! happens in a world, so a failure can be seen again:
 //! `SIM_SEED=N cargo test --test sim -- --nocapture` tells its story.
 //!
 //! Each run explores new worlds. `SIM_WORLDS` says how many.
 //!
 //! Worlds run with and without another process that keeps read transactions open, and beside a
-//! followed application that dies in its commits.
+//! followed application that dies in its commits. Others have concurrent requests.
 #![cfg(debug_assertions)] // the clocks of the simulation exist in debug builds only
 
 #[path = "../support/load.rs"]
@@ -16,8 +16,9 @@ mod world;
 
 use std::sync::{Mutex, PoisonError};
 
-use world::followed;
+use simvfs::Fault;
 use world::readers::{self, INBOX, INBOX_WAL, OUTBOX_WAL};
+use world::{followed, requests};
 
 /// There is one disk for the whole process, so one test runs at a time.
 static DISK: Mutex<()> = Mutex::new(());
@@ -35,6 +36,7 @@ fn no_world_sends_twice_or_loses_a_message() {
     if let Some(seed) = number("SIM_SEED") {
         world::run(seed, true);
         followed::run(seed, true);
+        requests::run(seed, true);
         return;
     }
     let first = load::seed("SIM_FIRST_SEED", 1);
@@ -44,9 +46,18 @@ fn no_world_sends_twice_or_loses_a_message() {
     for seed in first..first + worlds {
         figures.add(&world::run(seed, false));
         figures.add(&followed::run(seed, false));
+        figures.add(&requests::run(seed, false));
     }
     println!("{worlds} worlds from SIM_SEED={first} on: {figures:?}");
     figures.have_tried_everything();
+}
+
+#[test]
+fn a_failed_commit_acknowledges_no_request_of_its_group() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    for fault in [Fault::Torn, Fault::Lies, Fault::Full] {
+        requests::fail_each_step_of_a_commit(fault);
+    }
 }
 
 /// A request that is made before its claim is on the disk must be found by the simulation; else it

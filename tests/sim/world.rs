@@ -3,6 +3,7 @@
 
 pub mod followed;
 pub mod readers;
+pub mod requests;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -18,6 +19,7 @@ use onceward::dispatcher::{Dispatcher, Job, Rules, Workers};
 use onceward::inbox::{self, Inbox};
 use onceward::lifecycle::Status;
 use onceward::message::MessageId;
+use onceward::operator::Operator;
 use onceward::outbox::opt_outs::OptOutList;
 use onceward::outbox::sqlite::{self, SqliteOutbox};
 use onceward::outbox::waker::Wakers;
@@ -51,12 +53,14 @@ pub struct Figures {
     pub kills_with_readers: u64,
     pub power_cuts_with_readers: u64,
     pub followed_events: u64,
+    pub shared_commits: u64,
 }
 
 impl Figures {
     pub fn add(&mut self, other: &Self) {
         self.events += other.events;
         self.followed_events += other.followed_events;
+        self.shared_commits += other.shared_commits;
         self.requests += other.requests;
         self.sent += other.sent;
         self.errors += other.errors;
@@ -72,6 +76,7 @@ impl Figures {
         let all = [
             self.events,
             self.followed_events,
+            self.shared_commits,
             self.requests,
             self.sent,
             self.errors,
@@ -110,7 +115,7 @@ pub const DUPLICATE: &str = "duplicate send";
 /// The files as `init` leaves them. The simulated disk has their content; the real ones are there
 /// to be looked at.
 struct Stage {
-    settings: Settings,
+    settings: Arc<Settings>,
     outbox: PathBuf,
     inbox: PathBuf,
     /// A followed file, and its source.
@@ -140,7 +145,7 @@ fn stage() -> &'static Stage {
             folder.path()
         );
         std::fs::write(&config, text).expect("written");
-        let settings = Settings::load(&config).expect("sound");
+        let settings = Arc::new(Settings::load(&config).expect("sound"));
         let (outbox, inbox) = (sqlite::own_path(folder.path()), inbox::path(folder.path()));
         let application = folder.path().join("shop.db");
         let mirror = Source { name: "shop".into(), path: folder.path().join("mirrors/shop.mirror.db") };
@@ -205,6 +210,7 @@ fn turn() {
 }
 
 struct Agent {
+    operator: Operator,
     relay: Relay,
     worker: Worker,
     jobs: Receiver<Job>,
@@ -504,6 +510,7 @@ impl World {
             reports,
         };
         Ok(Agent {
+            operator: Operator::new(settings.clone(), Some(worker.dispatcher.clone())),
             relay,
             worker,
             jobs,

@@ -143,7 +143,7 @@ pub fn hole_in_the_outbox_wal(disabled_rewrite: Option<&'static str>) {
 
 impl World {
     /// Takes a new snapshot of each database, without closing the files in between.
-    fn begin_reading(&mut self) {
+    pub(super) fn begin_reading(&mut self) {
         self.say(|| "the readers take a snapshot".into());
         let read = |path: &PathBuf| -> Option<Connection> {
             let reader = db::open(path, Use::Reading).ok()?;
