@@ -1,6 +1,7 @@
 //! Speed and memory of the whole agent, as ratios against yardsticks of the same run. The vendor is
 //! a lean server in this process.
 
+mod api;
 mod baseline;
 mod cookbook;
 mod cpu;
@@ -228,6 +229,7 @@ fn main() -> ExitCode {
         ("priority", latency::priority),
         ("slow-sync", latency::slow_sync),
         ("producers", producers::run),
+        ("api", api::run),
         ("follow", follow::run),
         ("follow-commits", follow::commits),
         ("million", million),
