@@ -185,3 +185,25 @@ fn a_retry_keeps_its_pause_and_then_goes_before_the_backlog_of_its_priority() {
         "during-the-pause|1\nurgent|1\norder|2\nbacklog|1"
     );
 }
+
+#[test]
+fn the_retries_of_a_few_bad_messages_do_not_close_the_destination_to_the_backlog() {
+    let world = World::with(
+        "rate = '30/m'\nclose_after_unknown = 4\nidempotency_header = 'Idempotency-Key'\nidempotency_window = '7d'",
+    );
+    world.faults(&["id=bad*,status=500"]);
+    for key in ["bad-1", "bad-2", "good-1", "good-2"] {
+        world.insert_with(key, &[("message_id", &format!("'{key}'"))]);
+    }
+
+    let _agent = world.start();
+    let is_closed = || {
+        world
+            .rows("inbox", "SELECT state FROM destination")
+            .contains("CLOSED")
+    };
+    world.hurry("the good ones are sent", || {
+        world.count("SENT") == 2 || is_closed()
+    });
+    assert_eq!(world.count("SENT"), 2);
+}

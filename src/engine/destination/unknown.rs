@@ -136,6 +136,16 @@ impl Destination {
         }
     }
 
+    /// Makes room for the unknown outcome of a retry that has gone before a backlog, so that its
+    /// message counts only once. Otherwise a few bad messages would trip the breakers before any
+    /// good one is tried.
+    pub(crate) fn discount_retry(&mut self, kind: &str) {
+        self.unknown_in_a_row = self.unknown_in_a_row.saturating_sub(1);
+        if let Some(kind) = self.kind(kind) {
+            kind.unknown_in_a_row = kind.unknown_in_a_row.saturating_sub(1);
+        }
+    }
+
     /// Records a rejection that probably comes from a proxy. It says nothing about the message's kind.
     pub(super) fn learn_proxys_rejection(
         &mut self,

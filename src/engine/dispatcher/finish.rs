@@ -28,6 +28,13 @@ impl Planner<'_> {
         let replacement = own_fault.or(spared);
         let outcome = replacement.as_ref().unwrap_or(&reply.outcome);
 
+        if matches!(outcome, Outcome::Unknown { .. })
+            && self.turn.retry_doubt(done.id)?.is_some()
+            && self.turn.has_backlog(&destination.name)?
+        {
+            destination.discount_retry(&done.kind);
+        }
+
         destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
         destination.forget_look_ups(done.id);
 

@@ -59,6 +59,18 @@ static BY_DEADLINE: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
+/// The due retries under an idempotency key that have the priority of the urgency `?2`. The one
+/// whose window ends first comes first.
+static RETRIES: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT {} FROM (SELECT message AS retry_id FROM doubt WHERE until_uptime_ms IS NOT NULL
+                          ORDER BY until_uptime_ms LIMIT {RETRIES_EXAMINED_MAX})
+          CROSS JOIN inbox NOT INDEXED ON id = retry_id
+          WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency / 2 = ?2 / 2 AND due_ms <= ?3",
+        waiting_columns()
+    )
+});
+
 /// The first waiting message of one urgency.
 pub(crate) struct QueueHead {
     pub(crate) urgency: i64,
@@ -117,6 +129,14 @@ impl Turn<'_> {
         limit: u32,
     ) -> rusqlite::Result<Vec<Waiting>> {
         self.due_where(destination, limit, since_ms, "", &[])
+    }
+
+    /// Whether a message is due that is no retry under an idempotency key.
+    pub(crate) fn has_backlog(&self, destination: &DestinationName) -> rusqlite::Result<bool> {
+        let no_retry =
+            "AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = id AND cause = 'RETRY')";
+        let due = self.due_where(destination, 1, i64::MIN, no_retry, &[])?;
+        Ok(!due.is_empty())
     }
 
     /// The due messages of one urgency that have a close deadline, earliest first.
@@ -189,10 +209,10 @@ impl Turn<'_> {
             let common = params![destination, head.urgency, self.now_ms, since_ms];
             let values = [common, values].concat();
 
-            if has_retries {
-                self.read_due(&select_retries(condition), &values, limit, &mut rows)?;
-            }
             if condition.is_empty() {
+                if has_retries {
+                    self.read_due(&RETRIES, &values, limit, &mut rows)?;
+                }
                 self.read_due(&BY_DEADLINE, &values, limit, &mut rows)?;
             }
 
@@ -247,18 +267,6 @@ impl Turn<'_> {
         }
         Ok(intact)
     }
-}
-
-/// Selects the due retries under an idempotency key that have the priority of the urgency `?2`. The
-/// one whose window ends first comes first.
-fn select_retries(condition: &str) -> String {
-    format!(
-        "SELECT {} FROM (SELECT message AS retry_id FROM doubt WHERE until_uptime_ms IS NOT NULL
-                          ORDER BY until_uptime_ms LIMIT {RETRIES_EXAMINED_MAX})
-          CROSS JOIN inbox NOT INDEXED ON id = retry_id
-          WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency / 2 = ?2 / 2 AND due_ms <= ?3 {condition}",
-        waiting_columns()
-    )
 }
 
 /// The columns that [`read_waiting`] reads.
