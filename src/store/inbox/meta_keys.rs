@@ -110,6 +110,8 @@ keys! {
     SweptUpTo = "swept " => Backup,
     ForgottenBefore = "outbox rows kept from" => Backup,
     DeletedUntil = "deleted until" => Highest,
+    /// Like `DeletedUntil`, but no message with a time in the future moves it ahead of retention.
+    KeysDeletedUntil = "keys deleted until" => Backup,
     ErasedEarly = "erased early " => Merged,
     EraseAtStart = "erase at start" => Backup,
     EraseAfterWiping = "erase after wiping" => Backup,

@@ -142,8 +142,17 @@ pub(crate) fn may_have_forgotten(
     now_ms: i64,
 ) -> Result<bool> {
     // `keys` may have been raised since the deletion.
-    let deleted_until_ms = meta_number(inbox, Meta::DeletedUntil)?;
+    let deleted_until_ms = meta_number(inbox, Meta::KeysDeletedUntil)?;
     if deleted_until_ms.is_some_and(|until_ms| (since_ms..now_ms).contains(&until_ms)) {
+        return Ok(true);
+    }
+
+    // Releases before 0.13.0 dated an old key by their first counted day, which was too late. The
+    // job has missed the key's last tenth if that day has moved on by as much.
+    let has_missed_last_tenth = Days::read(inbox)?
+        .first()
+        .is_some_and(|day| day.began_ms - since_ms >= ms(retention.keys) / 10);
+    if has_missed_last_tenth && meta(inbox, Meta::DeletedUntil)?.is_some() {
         return Ok(true);
     }
 

@@ -198,6 +198,13 @@ impl Turn<'_> {
         // What that walk has passed goes once `keys` has passed since its last change.
         let (swept, has_swept) = self.walk(Meta::SweptUpTo, ended_before.change, forget)?;
 
+        if in_order + swept > 0 {
+            let newest_ms = meta_number(self, Meta::DeletedUntil)?.unwrap_or(0);
+            let known_ms = meta_number(self, Meta::KeysDeletedUntil)?.unwrap_or(0);
+            let until_ms = newest_ms.min(ended_before_ms).max(known_ms);
+            set_meta(self, Meta::KeysDeletedUntil, &until_ms.to_string())?;
+        }
+
         let has_more = has_advanced || has_swept;
         if !has_more {
             self.forget_days(days, ended_before)?;

@@ -2,16 +2,17 @@
 //! ended. `RETENTION_SEEDS=1000` tries more histories.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use fastrand::Rng;
 use rusqlite::{OptionalExtension, Result};
 
 use super::undecided::Walk;
 use crate::base::clock::{DAY_MS, ms};
-use crate::config::Settings;
+use crate::config::{RetentionSettings, Settings};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::jobs::lines::{self, LastTenth};
-use crate::store::inbox::tests::{NOW_MS, message, new_inbox, operator, queue};
+use crate::store::inbox::tests::{NOW_MS, message, new_inbox, new_turn, operator, queue};
 use crate::store::inbox::{Did, Turn, forgotten_before_ms};
 
 const DAYS: i64 = 130;
@@ -262,5 +263,54 @@ fn both_periods_hold_on_every_day_of_random_histories() -> Result<()> {
 
     assert_eq!(first_seeds, BTreeMap::new());
     assert!(deleted > 30 * seeds, "only {deleted} keys were deleted");
+    Ok(())
+}
+
+fn periods(bodies: u64, keys: u64) -> RetentionSettings {
+    RetentionSettings {
+        bodies: Duration::from_secs(bodies * 86_400),
+        keys: Duration::from_secs(keys * 86_400),
+    }
+}
+
+#[test]
+fn a_message_with_a_time_in_the_future_neither_stays_nor_holds_a_job() -> Result<()> {
+    let mut inbox = new_inbox()?;
+    for day in 0..20 {
+        let turn = inbox.begin(NOW_MS + day * DAY_MS, &day.to_string())?;
+        while turn.age(&periods(1, 6), false)?.more {}
+
+        if day == 0 {
+            let row = queue(&turn, message("ahead"))?;
+            turn.move_on(row, Status::Pending, Status::Sent, None)?;
+            turn.execute(
+                "UPDATE inbox SET updated_at_ms = ?1",
+                [NOW_MS + 14 * DAY_MS],
+            )?;
+        }
+
+        let since_ms = turn.now_ms - 3 * DAY_MS;
+        assert!(!lines::may_have_forgotten(
+            &turn,
+            &periods(1, 6),
+            since_ms,
+            turn.now_ms
+        )?);
+        assert_eq!(lines::look_up(&turn, "ahead")?.is_some(), day < 9, "{day}");
+        turn.commit()?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_job_is_held_if_an_earlier_release_has_deleted_keys_during_its_pause() -> Result<()> {
+    let turn = new_turn()?;
+    turn.execute("INSERT INTO day VALUES ('first', ?1, 0)", [35 * DAY_MS])?;
+    turn.execute("INSERT INTO meta VALUES ('deleted until', '0')", [])?;
+
+    let is_held =
+        |day: i64| lines::may_have_forgotten(&turn, &periods(30, 90), day * DAY_MS, 95 * DAY_MS);
+    assert!(is_held(18)?);
+    assert!(!is_held(34)?, "it ran yesterday");
     Ok(())
 }
