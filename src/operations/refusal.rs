@@ -121,11 +121,6 @@ impl Refusal {
         Self::new(Kind::TryAgain, text)
     }
 
-    /// The error of a request that has waited too long for an earlier commit.
-    pub(crate) fn stalled() -> Self {
-        Self::try_again("outbox.db: the disk has not finished an earlier write. Try again")
-    }
-
     fn of_database(error: &DbError) -> Self {
         let kind = match error {
             DbError::Missing(_) => Kind::NotFound,
@@ -169,7 +164,9 @@ impl From<DbError> for Refusal {
 impl From<WriteError> for Refusal {
     fn from(error: WriteError) -> Self {
         match error {
-            WriteError::Stalled => Self::stalled(),
+            WriteError::Stalled => {
+                Self::try_again("outbox.db: the disk has not finished an earlier write. Try again")
+            }
             WriteError::Db(error) => Self::of_database(&error),
         }
     }

@@ -153,6 +153,11 @@ fn requests_that_give_up_behind_a_stalled_commit_are_never_stored() {
 #[test]
 #[ignore = "needs root and strace"]
 fn a_request_is_refused_even_if_the_inbox_stalls_too() {
+    side_by_side([false, true], is_refused_behind_a_stall);
+}
+
+/// The stalled commit is the relay's, or another request's.
+fn is_refused_behind_a_stall(is_relays: bool) {
     programs::require_root();
     let world = World::new();
     let agent = world.start();
@@ -167,12 +172,17 @@ fn a_request_is_refused_even_if_the_inbox_stalls_too() {
     scope(|scope| {
         let stall = world.spawn(strace);
         wait("no sync returns", || stall.log().contains("attached"));
-        let stalled = scope.spawn(|| post(&world, "stalled"));
+        scope.spawn(|| {
+            if is_relays {
+                world.insert("stalled");
+            } else {
+                assert_eq!(post(&world, "stalled"), 201);
+            }
+        });
         wait("a commit stalls", || stall.log().contains("outbox.db-wal"));
 
         assert_eq!(post(&world, "behind"), 503);
         stall.kill();
-        assert_eq!(stalled.join().unwrap(), 201);
     });
 }
 
@@ -286,4 +296,18 @@ fn the_kept_connection_obstructs_no_command() {
     assert_eq!(post(&world, "last"), 201);
     agent.stop();
     assert_eq!(world.rows("outbox", "PRAGMA integrity_check"), "ok");
+}
+
+#[test]
+fn nothing_is_acknowledged_after_a_backup_was_copied_over_the_file() {
+    let world = World::new();
+    let _agent = world.start();
+    assert_eq!(post(&world, "first"), 201);
+    world.exits(0, &["backup", world.path("backup").to_str().unwrap()]);
+    assert_eq!(post(&world, "second"), 201);
+    wait("both are sent", || world.count("SENT") == 2);
+
+    let backup = std::fs::read(world.path("backup/outbox.db")).unwrap();
+    std::fs::write(world.database("outbox"), backup).unwrap();
+    assert_eq!(post(&world, "third"), 500);
 }

@@ -99,8 +99,8 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     let done = call.ask(&Enqueue { messages }).inspect_err(|refusal| {
         let keys = keys.iter().take(BATCH_NOTED_MAX);
         let unused = keys.map(|key| refusal.as_unused(ORIGIN, key.as_deref()));
-        if *refusal == Refusal::stalled() {
-            // The inbox is usually on the same disk.
+        if refusal.kind == Kind::TryAgain {
+            // The disk may have stalled, and the inbox is usually on it too.
             call.operator.note_unused_later(unused.collect());
         } else {
             call.note_unused(unused.collect());

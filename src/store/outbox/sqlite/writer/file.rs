@@ -1,5 +1,7 @@
 //! Checks before each group that the kept connection still reaches `outbox.db`.
 
+use std::os::unix::fs::MetadataExt;
+
 use super::{OutboxFile, Writer};
 use crate::store::db::{self, DbError, Use};
 
@@ -8,6 +10,13 @@ impl Writer {
     pub(super) fn connect(&self, kept: Option<OutboxFile>) -> Result<OutboxFile, DbError> {
         db::check_file(&self.path)?;
         self.check_place()?;
+
+        // A new connection notices a file that was overwritten in place. A checkpoint looks the
+        // same, but is rare.
+        let metadata = self.path.metadata().ok();
+        let changed_at = metadata.map(|file| (file.ctime(), file.ctime_nsec()));
+        let before = std::mem::replace(&mut self.state().file_changed_at, changed_at);
+        let kept = kept.filter(|_| before == changed_at);
 
         let is_usable =
             |file: &OutboxFile| !file.has_lost_side_files() && db::is_writable(&self.path);

@@ -68,6 +68,8 @@ struct State {
     keeps_file: bool,
     /// `None` while the file is closed, or a leader has it.
     file: Option<OutboxFile>,
+    /// When the database file itself had last changed, as of the last group.
+    file_changed_at: Option<(i64, i64)>,
     share: Share,
 }
 
