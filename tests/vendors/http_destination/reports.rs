@@ -201,10 +201,28 @@ fn a_long_tracking_number_is_exact_and_finds_its_message() {
         world.hurry("it is sent", || world.status(&id) == "SENT");
     }
 
-    let as_in_0_12_0 =
-        "UPDATE inbox SET vendor_ref = '9.400111899223345e+21' WHERE dedup_key = 'old'";
-    world.open("inbox").execute(as_in_0_12_0, []).unwrap();
-    let reports = r#"[{"id": 9400111899223344556671, "state": "delivered"}, {"id": 9400111899223344556672, "state": "failed"}]"#;
+    let store_rounded = |number: &str| {
+        let sql = "UPDATE inbox SET vendor_ref = ?1 WHERE dedup_key = 'old'";
+        world.open("inbox").execute(sql, [number]).unwrap();
+    };
+
+    // This report may be about a new message, whose number would round alike.
+    store_rounded("9.400111899223345e+21");
+    assert_eq!(
+        post(
+            &world,
+            URL_SECRET,
+            r#"{"id": 9400111899223344556675, "state": "stop"}"#
+        ),
+        200
+    );
+    assert_eq!(
+        world.rows("inbox", "SELECT count(delivery) FROM inbox"),
+        "0"
+    );
+
+    store_rounded("1e+21");
+    let reports = r#"[{"id": 1000000000000000000001, "state": "failed"}, {"id": 9400111899223344556672, "state": "failed"}]"#;
     assert_eq!(post(&world, URL_SECRET, reports), 200);
 
     assert_eq!(
@@ -212,6 +230,8 @@ fn a_long_tracking_number_is_exact_and_finds_its_message() {
             "inbox",
             "SELECT vendor_ref, ifnull(delivery, '-') FROM inbox ORDER BY id"
         ),
-        "9.400111899223345e+21|DELIVERED\n9400111899223344556672|UNDELIVERED\n9400111899223344556673|-\n9400111899223344556679|-"
+        "1e+21|UNDELIVERED\n9400111899223344556672|UNDELIVERED\n9400111899223344556673|-\n9400111899223344556679|-"
     );
+    world.exits(1, &["resend", "old", "--yes"]);
+    world.exits(0, &["resend", "reported", "--yes"]);
 }

@@ -158,6 +158,12 @@ pub(crate) fn has_provably_failed(inbox: &Connection, record: &Record) -> rusqli
     Ok(!is_doubtful && History::read(inbox, record.id)?.proves_failure(record))
 }
 
+/// SQL: whether a report's final failure is certain. Releases before 0.13.0 stored Twilio's 30410, a
+/// provider's timeout, as one. They also rounded a long `vendor_ref`, which another message's report
+/// can then match.
+const IS_PROOF: &str =
+    "code IS NOT '30410' AND ifnull(inbox.vendor_ref, '') NOT GLOB '[1-9]*e+[1-9][0-9]'";
+
 impl History {
     fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
         let has_request = has_request_sql();
@@ -166,7 +172,7 @@ impl History {
 
         formats::prepare(inbox, &format!(
                 "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
-                        EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure) AS has_final_failure,
+                        EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure AND {IS_PROOF}) AS has_final_failure,
                         (SELECT group_concat(outcome) FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT') AS outcomes,
                         {has_request} AS has_request,
                         {was_overruled} AS was_overruled,

@@ -569,6 +569,10 @@ fn twilios_timeout_at_a_provider_allows_no_resend_and_its_second_opt_out_code_bl
 
         if code == 30410 {
             world.exits(1, &["resend", &id, "--yes"]);
+
+            let as_in_0_12_0 = "UPDATE report SET delivery = 'UNDELIVERED', final_failure = 1; UPDATE inbox SET delivery = 'UNDELIVERED'";
+            world.open("inbox").execute_batch(as_in_0_12_0).unwrap();
+            world.exits(1, &["resend", &id, "--yes"]);
         } else {
             scene.wait_for("the number is blocked", || {
                 world.rows("outbox", "SELECT count(*) FROM suppress") == "1"

@@ -213,10 +213,24 @@ impl Turn<'_> {
         // Releases before 0.13.0 stored a long number rounded.
         if found.is_empty()
             && let Some(rounded) = json::rounded_integer(vendor_ref)
+            && !self.has_exact_neighbour(vendor_ref, &rounded)?
         {
             return self.message_with_ref(destination, &rounded);
         }
         Ok(if found.len() == 1 { found.pop() } else { None })
+    }
+
+    /// Whether the next lower or higher `vendor_ref` rounds to the same number. New messages then
+    /// get such numbers too, so a report may be ahead of its own message's response.
+    fn has_exact_neighbour(&self, vendor_ref: &str, rounded: &str) -> rusqlite::Result<bool> {
+        let neighbours: [Option<String>; 2] = self
+            .prepare_cached(
+                "SELECT (SELECT max(vendor_ref) FROM inbox WHERE vendor_ref < ?1), (SELECT min(vendor_ref) FROM inbox WHERE vendor_ref > ?1)",
+            )?
+            .query_row([vendor_ref], |row| Ok([row.get(0)?, row.get(1)?]))?;
+
+        let rounds_alike = |one: &String| json::rounded_integer(one).as_deref() == Some(rounded);
+        Ok(neighbours.iter().flatten().any(rounds_alike))
     }
 
     /// Stores a report. Returns false for a duplicate, unless it supplies a message id that the
