@@ -75,3 +75,21 @@ fn a_bulk_resend_counts_the_overtaken_messages() {
         );
     }
 }
+
+#[test]
+fn a_later_message_counts_if_it_is_named_first_or_is_due() {
+    let world = World::new();
+    let _agent = world.start();
+    for (key, item) in [("old", "tea"), ("new", "tea"), ("five", "rice")] {
+        level(&world, key, item, "FAILED");
+    }
+    assert!(warns(&world, &["resend", "new", "old", "--yes"]));
+
+    world.exits(0, &["pause"]);
+    level(&world, "four", "rice", "PENDING");
+    assert!(
+        world
+            .exits(0, &["resend", "five", "--yes"])
+            .contains(WARNING)
+    );
+}

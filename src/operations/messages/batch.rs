@@ -463,7 +463,7 @@ impl Changed {
     pub(super) fn warn_of_overtaken(&mut self, count: u32) {
         if count > 0 {
             self.text += &format!(
-                " Warning: for {}, a later one with the same ordering_key has already gone. The older content can overwrite the newer.",
+                " Warning: for {}, a later one with the same ordering_key has gone, or goes first. The older content can overwrite the newer.",
                 words::count(count, "message", "messages")
             );
         }

@@ -87,8 +87,8 @@ impl Visit<'_> {
         }
 
         Ok(Some(self.words.say(
-            "A message that was meant to follow this one has already gone. Sending this one again can replace newer information with older.",
-            "이 메시지보다 나중 순서의 메시지가 이미 발송되었습니다. 다시 보내면 최신 내용이 이전 내용으로 바뀔 수 있습니다.",
+            "A message that was meant to follow this one has gone, or goes first. Sending this one again can replace newer information with older.",
+            "이 메시지보다 나중 순서의 메시지가 이미 발송되었거나 먼저 발송됩니다. 다시 보내면 최신 내용이 이전 내용으로 바뀔 수 있습니다.",
         )))
     }
 

@@ -352,7 +352,8 @@ fn each_way_to_send_again_warns_once_a_later_message_has_gone() {
         let warns = |path: &&str| browser.get(path).contains("newer information with older");
         let insert = |key| page.world.insert_with(key, &[("ordering_key", "'tea'")]);
 
-        page.world.ends(&insert("old"), status, 1);
+        page.world
+            .ends(&insert("old"), status, u32::from(status == "ERROR"));
         assert!(!paths.iter().any(warns));
 
         page.world.ends(&insert("new"), "SENT", 1);

@@ -4,10 +4,11 @@
 //! No index has the ordering keys of finished messages, so this reads every row after the oldest
 //! message in question. Call it once for each command, and outside a turn.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use rusqlite::{Connection, OptionalExtension, Result};
 
+use crate::base::clock;
 use crate::store::db::Lossy;
 
 /// A message's source and ordering key. That of a resent copy has its original's first 199
@@ -15,38 +16,51 @@ use crate::store::db::Lossy;
 const LINE: &str =
     "source || ' ' || substr(ordering_key, 1, iif(role IS 'COPY', length(ordering_key) - 1, 199))";
 
-/// How many of these rows have a later message that was sent, or may have been.
+/// How many of these rows, which go again in this order, follow a later message: one that was sent,
+/// may have been, or is due.
 pub(crate) fn count(inbox: &Connection, rows: &[i64]) -> Result<u32> {
-    let mut selected: HashMap<String, BTreeSet<i64>> = HashMap::new();
+    let mut overtaken = 0;
+    let mut selected = HashSet::new();
+    // For each line, the places that are not known to be overtaken.
+    let mut ahead: HashMap<String, BTreeSet<i64>> = HashMap::new();
+
     let mut select_line = inbox.prepare(&format!(
         "SELECT {LINE} FROM inbox WHERE id = ?1 AND ordering_key IS NOT NULL"
     ))?;
     for id in rows {
-        if let Some(line) = select_line.query_row([id], |row| row.lossy(0)).optional()? {
-            selected.entry(line).or_default().insert(place(inbox, *id)?);
+        let Some(line) = select_line.query_row([id], |row| row.lossy(0)).optional()? else {
+            continue;
+        };
+
+        let own = place(inbox, *id)?;
+        selected.insert(own);
+        let places = ahead.entry(line).or_default();
+        if places.last() > Some(&own) {
+            overtaken += 1;
+        } else {
+            places.insert(own);
         }
     }
-    let Some(oldest) = selected.values().flatten().min().copied() else {
+    let Some(oldest) = selected.iter().min() else {
         return Ok(0);
     };
 
     let mut select_gone = inbox.prepare(&format!(
         "SELECT id, {LINE} AS line FROM inbox NOT INDEXED
-          WHERE id > ?1 AND ordering_key IS NOT NULL AND status IN ('SENT', 'SENDING', 'ERROR') AND delivery IS NOT 'UNDELIVERED'"
+          WHERE id > ?1 AND ordering_key IS NOT NULL AND delivery IS NOT 'UNDELIVERED'
+            AND (status IN ('SENT', 'SENDING', 'ERROR') OR status = 'PENDING' AND due_ms <= ?2)"
     ))?;
-    let mut gone = select_gone.query([oldest])?;
+    let mut gone = select_gone.query([*oldest, clock::wall_ms()])?;
 
-    let mut overtaken = 0;
-    while overtaken < rows.len()
+    while overtaken < selected.len()
         && let Some(row) = gone.next()?
     {
-        let Some(places) = selected.get_mut(&row.lossy::<String>("line")?) else {
+        let Some(places) = ahead.get_mut(&row.lossy::<String>("line")?) else {
             continue;
         };
 
-        // The selected messages keep their order among themselves.
         let later = place(inbox, row.get("id")?)?;
-        if !places.contains(&later) {
+        if !selected.contains(&later) {
             let still_ahead = places.split_off(&later);
             overtaken += places.len();
             *places = still_ahead;
