@@ -119,16 +119,25 @@ impl Plan<'_> {
 
         let mut warnings = Vec::new();
         for column in mailing.columns_about_texts().filter(is_undecided) {
-            let mut rows = Vec::from_iter(self.going_rows());
+            let mut rows = self.going_rows();
+            // A job's warning refers to a dry run, by which time its rows have gone.
+            if self.options.is_job {
+                rows.extend(
+                    self.in_file
+                        .values()
+                        .filter(|row| !row.is_opted_out)
+                        .map(|row| row.row),
+                );
+            }
             rows.retain(|row| self.row(*row).text_in(column).is_some_and(says_no));
 
             let name = mailing.describe(column);
             let remark = remark!(
                 "CONSENT_COLUMN",
-                "these rows will be sent, although they say no in column {name}. If that column records consent, select the values to send",
+                "these rows are sent, although they say no in column {name}. If that column records consent, select the values to send",
                 "{name} 열에 거부로 보이는 값이 있지만 발송합니다. 수신 동의 여부라면 보낼 값을 골라 주세요"
             );
-            warnings.extend(self.about_rows(&rows, &remark));
+            warnings.extend(self.about_rows(&Vec::from_iter(rows), &remark));
         }
         warnings
     }

@@ -96,29 +96,32 @@ pub(super) fn is_about_contact(title: &str) -> bool {
 /// headings that are too vague for [`is_consent`].
 pub(super) fn is_about_texts(title: &str) -> bool {
     let text = comparable(title);
-    let is_record = is_match!("(count|sent|횟수|건수|결과)$", &text);
-    let may_mean_the_opposite = is_consent(title) || is_match!("제외|exclude|stop|unsub", &text);
+    let is_record = is_match!("(count|sent|횟수|건수|결과|내용)$", &text);
+    let may_mean_the_opposite =
+        is_consent(title) || is_match!("제외|exclude|stop|unsub|^no(te?xt|sms)", &text);
 
     !is_record
         && !may_mean_the_opposite
         && is_match!(
-            "수신|발송|전송|연락|문자|알림|광고|마케팅|메[시세]지|카톡|카카오|[slm]ms|te?xt|msg|messag|contact|marketing|promo|notif|remind|send",
+            "수신|발송|전송|연락|문자|알림|광고|마케팅|메[시세]지|카톡|친구톡|카카오|kakao|[slm]ms|te?xt|msg|messag|contact|marketing|promo|notif|remind|send",
             &text
         )
 }
 
 /// Whether a cell is a word or a sign for no.
 pub(crate) fn says_no(text: &str) -> bool {
-    text.len() < 40
-        && (is_match!("^[×✕✗✘❌☐]", text)
-            || is_match!(
-                concat!(
-                    "^([nxf0무부]|no(thanks?|thankyou|sms|texts?|consent)?|false|off|never|stop(ped)?|dnc|blocked|denied|declined?|refused?|revoked|withdrawn)$",
-                    "|^(opt(ed)?out|unsub|donot|dont|not(ok|allowed|subscribed))",
-                    "|^아니[오요]|거부|거절|차단|철회|금지|불가|[미비부]동의|[미비]수신|[미비]허용|안함$|안받|(받지|원치|원하지|동의하지)않"
-                ),
-                &comparable(text)
-            ))
+    text.chars().count() < 60
+        && (is_match!(
+            r"(?i)^[×✕✗✘❌☐]|^no\s*[-,(]|^no (text|sms)|^replied stop|^0\.0+$|수신 ?x",
+            text
+        ) || is_match!(
+            concat!(
+                "^([nxf0무부]|no(thanks?|thankyou|sms|texts?|consent)?|false|off|never|stop(ped)?|dnc|blocked|denied|declined?|refused?|revoked|withdrawn)$",
+                "|^(opt(ed)?out|unsub|donot|dont|not(ok|allowed|consent|subscribed)|disabled)",
+                "|^아니[오요]|거부|거절|차단|철회|해지|금지|불가|[미비부]동의|[미비]수신|[미비]허용|안함$|안받|(받지|원치|원하지|동의하지)않"
+            ),
+            &comparable(text)
+        ))
 }
 
 /// Whether a column has the names of the recipients.

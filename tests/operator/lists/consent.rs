@@ -25,6 +25,14 @@ fn a_no_in_a_column_about_texts_is_named() {
             true,
         ),
         ("수신거부", ["Y", "N"], &["--where=수신거부!=Y"], false),
+        (
+            "SMS",
+            ["수신", "수신거부 (2026-03-02 본인이 전화로 요청함)"],
+            &[],
+            true,
+        ),
+        ("SMS", ["Fine", "No - call only"], &[], true),
+        ("NoTxt", ["", "No"], &[], false),
         ("Insured", ["Yes", "No"], &[], false),
         ("SMS count", ["3", "0"], &[], false),
         ("Contact", ["Nora", "Noah"], &[], false),
@@ -57,4 +65,7 @@ fn a_job_with_such_a_column_warns_and_still_sends() {
 
     assert!(said.contains("CONSENT_COLUMN"), "{said}");
     wait_until_sent(&world, 2);
+
+    let preview = world.exits(0, &[&send[..3], &["--dry-run"], &job].concat());
+    assert!(preview.contains("say no"), "{preview}");
 }
