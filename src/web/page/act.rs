@@ -22,6 +22,7 @@ use crate::operations::{
     Show,
 };
 use crate::store::inbox::Load;
+use crate::store::inbox::actions::seen::Seen;
 use crate::store::inbox::results::lost_fallback;
 
 const OTHERS_SHOWN: u32 = 10;
@@ -246,6 +247,13 @@ impl Visit<'_> {
     }
 
     pub(super) fn start(&self) -> Result<Answer, Refusal> {
+        // An old form must not undo a newer stop, whose reason the home page shows.
+        if let Some(seen) = self.field("seen").and_then(Seen::decode)
+            && seen.has_missed_pause(&*self.operator.read()?)?
+        {
+            return Ok(redirect("/"));
+        }
+
         if self.means_all_servers() {
             return self.switch_all_servers(Switch::Start);
         }

@@ -17,7 +17,11 @@ use crate::operations::messages::show::Story;
 use crate::operations::{Refusal, Show};
 use crate::policy::route;
 use crate::store::inbox::KeptReport;
+use crate::store::inbox::actions::versions::names_replacement;
 use crate::wording::reasons;
+
+/// Stands for the note of a hold or a cancellation.
+pub(super) const HIDDEN_NOTE: &str = "Its note is hidden";
 
 /// Something about one message that has its content, or can quote it.
 pub(super) trait Content {
@@ -77,7 +81,9 @@ impl Content for Story {
             report.remove();
         }
         for entry in &mut self.audit {
-            entry.note.take_if(|note| note != legacy::ASKED);
+            entry
+                .note
+                .take_if(|note| note != legacy::ASKED && !names_replacement(note));
         }
     }
 }
@@ -129,6 +135,8 @@ fn without_detail(reason: Reason<'_>) -> String {
     let code = reason.code;
     match code {
         ReasonCode::Hold if reason.operators_note().is_none() => code.with(reason.detail),
+        ReasonCode::Cancel if names_replacement(reason.detail) => code.with(reason.detail),
+        ReasonCode::Hold | ReasonCode::Cancel if reason.note().is_some() => code.with(HIDDEN_NOTE),
         ReasonCode::Hold | ReasonCode::Cancel => code.with(legacy::NO_NOTE),
         ReasonCode::Report => code.with(Reason::parse(reason.detail).code.with("")),
         _ if reason.settlement().is_some() => {

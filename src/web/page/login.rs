@@ -10,7 +10,7 @@ use onceward_wire::{Answer, Head};
 use super::words::{Words, say};
 use super::{Visit, cookie, html, is_same_origin, notice, redirect, render, upload};
 use crate::operations::access::page::{LOCAL_LINK, PUBLIC_LINK, lifetime_ms, new_nonce};
-use crate::operations::{ListLogins, Operator, Refusal, RevokeLogins};
+use crate::operations::{Kind, ListLogins, Operator, Refusal, RevokeLogins};
 use crate::store::inbox::StoredLogin;
 use crate::web::proxy;
 
@@ -275,8 +275,11 @@ impl Visit<'_> {
 
     pub(super) fn revoke(&self) -> Result<Answer, Refusal> {
         let ids = vec![self.field("login").unwrap_or_default().to_owned()];
-        self.run(&RevokeLogins { ids, all: false })?;
-        Ok(redirect("/logins"))
+        match self.run(&RevokeLogins { ids, all: false }) {
+            // A second tap finds the login gone.
+            Err(refusal) if refusal.kind != Kind::NotFound => Err(refusal),
+            _ => Ok(redirect("/logins")),
+        }
     }
 
     fn all_logins(&self) -> Result<Vec<StoredLogin>, Refusal> {

@@ -8,12 +8,12 @@ use onceward_wire::Answer;
 
 use super::Visit;
 use super::conflict::is_conflict;
+use super::hidden::HIDDEN_NOTE;
 use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::lift::Lift;
 use crate::operations::{Action, Change, ChangeSelection, QueueSelection, Refusal, Selection};
-use crate::wording::reasons;
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
@@ -63,13 +63,16 @@ impl Visit<'_> {
         } else {
             first.messages.iter().any(|one| self.is_hidden(one))
         };
+        let is_shown_anyway = |note: &str| {
+            let mut ordinary = first.messages.iter().filter(|one| !self.is_hidden(one));
+            ordinary.any(|one| one.reason.as_ref().is_some_and(|text| text.contains(note)))
+        };
         let causes = plan.lifted.iter().map(|cause| {
-            let why = if may_have_hidden {
-                reasons::explain_code(self.words.language(), cause.code).to_owned()
-            } else {
-                self.words.explain(cause.reason())
-            };
-            context! { count => cause.count, why }
+            let mut reason = cause.reason();
+            if may_have_hidden && reason.note().is_some_and(|note| !is_shown_anyway(note)) {
+                reason.detail = HIDDEN_NOTE;
+            }
+            context! { count => cause.count, why => self.words.explain(reason) }
         });
         let values = context! {
             cancels, kinds, fields,

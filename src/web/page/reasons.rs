@@ -57,6 +57,9 @@ impl Words {
         if self.ko && names_replacement(reason) {
             return "고친 메시지로 대체했습니다".to_owned();
         }
+        if self.ko && reason.detail == super::hidden::HIDDEN_NOTE {
+            return "메모는 숨겨져 있습니다".to_owned();
+        }
         if let Some(note) = reason.note() {
             return note.trim_end_matches('.').to_owned();
         }

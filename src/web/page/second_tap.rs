@@ -27,8 +27,8 @@ struct Form {
     /// The digest of its path and fields, which include the login's token and `seen`.
     digest: String,
     posted: Instant,
-    /// The response, once it has worked. A second tap waits for this lock.
-    response: Mutex<Option<Answer>>,
+    /// The response, once it has worked, and the inbox at that moment. A second tap waits for this lock.
+    response: Mutex<Option<(Answer, Seen)>>,
 }
 
 impl Form {
@@ -65,22 +65,28 @@ impl Visit<'_> {
         // Other forms run again. A second "Stop sending" must stop what somebody has started since.
         let is_bulk_cancel = path == "/cancel" && self.field("id").is_none();
         let works_once = self.effect() == Effect::SendsOrSettles || is_bulk_cancel;
-        if works_once && let Some(response) = &*first {
-            return Ok(response.clone());
+        if works_once && let Some((response, then)) = &*first {
+            // A redirect leads to the present state, but a page's counts can become untrue.
+            if response.status == 303 || !then.has_missed_any_action(&*self.operator.read()?)? {
+                return Ok(response.clone());
+            }
+            *first = None;
         }
 
         let operator = self.operator;
         let before = self.seen.clone();
         let response = match self.act_as_confirmed(act, ask) {
             Ok(response) if response.status < 400 => response,
-            refused if has_nothing_to_do(&refused) => return first.clone().map_or(refused, Ok),
+            refused if has_nothing_to_do(&refused) => {
+                return first.clone().map_or(refused, |(response, _)| Ok(response));
+            }
             failed => return failed,
         };
 
         // While the inbox is unchanged, a new question has the same fields, and is a new attempt.
-        let has_changed = Seen::now(&*operator.read()?)? != before;
-        if has_changed && (works_once || response.status == 303) {
-            *first = Some(response.clone());
+        let after = Seen::now(&*operator.read()?)?;
+        if after != before && (works_once || response.status == 303) {
+            *first = Some((response.clone(), after));
         }
         Ok(response)
     }

@@ -273,9 +273,23 @@ fn a_route_that_is_never_first_can_only_hide() {
 
 #[test]
 fn check_does_not_say_that_a_later_hiding_route_never_applies() {
-    let world = crate::support::World::with(
-        "[[route]]\nkind = 'CODE'\ndestination = 'gateway'\nhide_text = true",
-    );
+    let world = World::with("[[route]]\nkind = 'CODE'\ndestination = 'gateway'\nhide_text = true");
     let _agent = world.start();
     assert!(!world.exits(0, &["check"]).contains("route CODE"));
+}
+
+#[test]
+fn a_hidden_note_is_named_as_such_and_hides_no_other() {
+    let page = Page::with(|world| add_settings(world, ROUTE));
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    world.exits(0, &["pause"]);
+    insert(world, "code", TEXT, &[]);
+    world.insert("order");
+    world.exits(0, &["hold", "code", "--note", MARK]);
+    world.exits(0, &["hold", "order", "--note", "Wrong price"]);
+
+    let question = browser.get("/release?show=HELD");
+    assert_has(&question, &["Wrong price", "Its note is hidden"]);
+    assert!(!question.contains(MARK));
+    assert_has(&browser.get("/message?id=code"), &["Its note is hidden"]);
 }

@@ -60,7 +60,9 @@ fn logout_and_revocation_end_only_the_chosen_login() {
     assert!(page.admits(&lost) && page.admits(&reader));
 
     assert!(reader.post("/logout", "").head.contains("Max-Age=0"));
-    assert_eq!(desk.post("/revoke", &revoke_lost).status, 303);
+    for _tap in 0..2 {
+        assert_eq!(desk.post("/revoke", &revoke_lost).status, 303);
+    }
     assert_eq!(
         page.world
             .command(&["logins", "revoke", &page.login_id("former")])

@@ -258,3 +258,47 @@ fn one_message_is_refused_after_its_time_unless_it_is_already_queued() {
     }
     assert_eq!(world.rows("outbox", "SELECT count(*) FROM outbox"), "1");
 }
+
+#[test]
+fn an_old_send_now_does_not_overrule_a_newer_time() {
+    let page = Page::with(|_| ());
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let later = (world.now_ms() + 1_800_000).to_string();
+    world.insert_with("a", &[("not_before_ms", &later)]);
+    wait("it is ingested", || world.count("PENDING") == 1);
+    let question = browser.get("/now?id=a");
+
+    world.exits(0, &["reschedule", "a", "--at", "30h"]);
+    assert_shows_message(
+        &browser,
+        &confirm(&browser, "/now?id=a", &question),
+        "Will be sent at",
+    );
+}
+
+#[test]
+fn an_old_start_does_not_undo_a_newer_stop() {
+    let page = paused();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let question = browser.get("/start");
+    confirm(&browser, "/start", &question);
+    world.ends(&world.insert("a"), "SENT", 1);
+
+    world.exits(0, &["pause", "--note", "Wrong price"]);
+    confirm(&browser, "/start", &question);
+    assert_has(&browser.get("/"), &["Start sending", "Wrong price"]);
+}
+
+#[test]
+fn a_repeated_bulk_release_claims_no_success_after_a_newer_hold() {
+    let page = paused();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    world.insert("a");
+    world.exits(0, &["hold", "a"]);
+    let path = "/release?show=HELD";
+    let question = browser.get(path);
+    confirm(&browser, path, &question);
+
+    world.exits(0, &["hold", "a"]);
+    assert_has(&confirm(&browser, path, &question).body, &[NOTHING_DONE]);
+}

@@ -23,10 +23,10 @@ const SELECT_DECISIONS: &str = "
     SELECT id FROM audit WHERE target = ?1 AND id > ?2 AND before <> after AND after IN ('PENDING', 'HELD', 'CANCELLED')";
 const SELECT_ROW_UPDATES: &str =
     "SELECT id FROM audit WHERE target = ?1 AND id > ?2 AND did = 'UPDATE_ROW'";
-/// Releases, settlements and holds, also those that keep the status, and those of a lookup.
+/// Releases, settlements, holds and new times, also those that keep the status, and those of a lookup.
 const SELECT_OWN_DECISIONS: &str = "
     SELECT id FROM audit WHERE target = ?1 AND id > ?2
-       AND (did IN ('RELEASE', 'SETTLE', 'HOLD') OR before <> after AND after IN ('PENDING', 'HELD'))";
+       AND (did IN ('RELEASE', 'SETTLE', 'HOLD', 'RESCHEDULE') OR before <> after AND after IN ('PENDING', 'HELD'))";
 /// The hold of a limit has no entry in the audit log.
 const SELECT_NEW_HOLD: &str =
     "SELECT 1 FROM inbox WHERE id = ?1 AND status = 'HELD' AND change > ?2";
@@ -126,6 +126,17 @@ impl Seen {
             Some(previous) if previous.last == entries.first - 1 => previous.last = entries.last,
             _ => self.own.push(entries),
         }
+    }
+
+    /// Whether anybody has acted since, on anything.
+    pub(crate) fn has_missed_any_action(&self, inbox: &Connection) -> Result<bool> {
+        Ok(last_entry(inbox)? != self.last_entry)
+    }
+
+    pub(crate) fn has_missed_pause(&self, inbox: &Connection) -> Result<bool> {
+        inbox
+            .prepare_cached("SELECT 1 FROM audit WHERE id > ?1 AND did = 'PAUSE'")?
+            .exists([self.last_entry])
     }
 
     /// Whether the confirmed action has changed any message yet.
