@@ -13,6 +13,8 @@ const MEANINGS: &[(&str, &str, &str)] = &[
     ("the text has a forbidden word", "The text has a forbidden word", "내용에 금칙어가 들어 있습니다"),
     ("NHN refused the Alimtalk", "The Alimtalk was refused, and its fallback was tried", "알림톡이 거절되어 대체 문자로 전환되었습니다"),
     // Twilio
+    ("this sender cannot reach", "This sender cannot reach this number", "이 발신 번호나 발신자 이름으로는 해당 번호에 보낼 수 없습니다"),
+    ("a trial account needs", "An account on trial needs its own sender and a verified recipient", "체험 계정은 지정된 발신 번호로 인증된 번호에만 보낼 수 있습니다"),
     ("a trial account can text only", "An account on trial, or without an approved compliance profile, can text only verified numbers", "체험 계정이거나 컴플라이언스 프로필이 승인되지 않은 계정은 인증된 번호로만 보낼 수 있습니다"),
 ];
 
