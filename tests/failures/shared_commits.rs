@@ -299,15 +299,23 @@ fn the_kept_connection_obstructs_no_command() {
 }
 
 #[test]
-fn nothing_is_acknowledged_after_a_backup_was_copied_over_the_file() {
+fn nothing_is_acknowledged_after_the_file_was_overwritten_in_place() {
     let world = World::new();
     let _agent = world.start();
-    assert_eq!(post(&world, "first"), 201);
-    world.exits(0, &["backup", world.path("backup").to_str().unwrap()]);
-    assert_eq!(post(&world, "second"), 201);
-    wait("both are sent", || world.count("SENT") == 2);
+    assert_eq!(post(&world, "before"), 201);
+    wait("it is sent", || world.count("SENT") == 1);
 
-    let backup = std::fs::read(world.path("backup/outbox.db")).unwrap();
-    std::fs::write(world.database("outbox"), backup).unwrap();
-    assert_eq!(post(&world, "third"), 500);
+    // Only a new connection reads the schema again.
+    let mut bytes = fs::read(world.database("outbox")).expect("read");
+    for start in 0..bytes.len() {
+        if bytes[start..].starts_with(b"CREATE TRIGGER") {
+            bytes[start] = b'X';
+        }
+    }
+    let file = fs::File::options()
+        .write(true)
+        .open(world.database("outbox"));
+    std::io::Write::write_all(&mut file.expect("opened"), &bytes).expect("written");
+
+    assert_eq!(post(&world, "after"), 500);
 }
