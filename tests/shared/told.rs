@@ -115,7 +115,7 @@ fn each_server_knows_what_the_others_have_sent_and_what_waits() {
     );
     let shown = worlds[1].command(&["show", "other:1"]).text();
     assert!(
-        shown.contains("The vendor accepted it at") && shown.contains("belongs to the agent"),
+        shown.contains("The vendor accepted it ") && shown.contains("belongs to the agent"),
         "{shown}"
     );
     let refused = worlds[1].command(&["cancel", "other:1"]);

@@ -177,6 +177,11 @@ fn old_answers_are_deleted() {
     wait("the outbox forgets", || {
         shop.query("SELECT dedup_key FROM outbox_request") == "new"
     });
+
+    // The inbox deletes nothing until it is as old as its keys' period.
+    let first_day = "INSERT INTO day VALUES ('1970-01-01', 2, 0)";
+    shop.world.open("inbox").execute_batch(first_day).unwrap();
+    shop.world.exits(0, &["purge"]);
     wait("the inbox forgets", || {
         shop.world.ask("inbox", "SELECT min(id) FROM request") == Some(2)
     });

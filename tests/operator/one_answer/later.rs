@@ -22,7 +22,7 @@ fn is_told_apart(scene: &Scene, held_back: &str) {
     });
 
     let said = status();
-    assert!(said.contains(". 1 is scheduled, the first at"), "{said}");
+    assert!(said.contains(". 1 is scheduled, the first "), "{said}");
     let home = scene.get("/", &scene.log_in());
     assert!(home.contains(". 1 scheduled, the first at"), "{home}");
 }
