@@ -20,6 +20,7 @@ use crate::operations::messages::enqueue::Put;
 use crate::operations::messages::named::Found;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
+use crate::store::inbox::queries::repeats;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::OWN;
 
@@ -81,6 +82,8 @@ impl SingleMessage {
 
         let (new, number) = self.compose(operator, at)?;
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
+        let is_repeat = repeats::exists(&*operator.read()?, &input, number.e164(), now_ms)
+            .map_err(Refusal::from)?;
         let outgoing = render::predict(settings, &mut input).apply(input);
         let texts = render::final_texts(settings, &outgoing);
 
@@ -88,6 +91,13 @@ impl SingleMessage {
         let is_night =
             schedule::is_at_night(not_before_ms.unwrap_or(now_ms), &settings.agent.timezone);
         let mut warnings = Vec::new();
+        if is_repeat {
+            warnings.push(remark!(
+                "REPEATED_TEXT",
+                "the same text is already queued for this number, or may have just gone, so the customer could get it twice. To move a queued message, open it and press “Change the time”",
+                "이 번호로 같은 내용이 이미 등록되었거나 최근에 발송되어, 고객이 두 번 받을 수 있습니다. 시각만 바꾸려면 그 메시지를 열어 ‘발송 시각 변경’을 눌러 주세요"
+            ));
+        }
         if is_night && !self.at.as_deref().is_some_and(time::names_its_hour) {
             warnings.push(remark!(
                 "NIGHT",

@@ -302,3 +302,30 @@ fn a_repeated_bulk_release_claims_no_success_after_a_newer_hold() {
     world.exits(0, &["hold", "a"]);
     assert_has(&confirm(&browser, path, &question).body, &[NOTHING_DONE]);
 }
+
+#[test]
+fn going_back_to_give_one_message_another_time_warns_of_the_first() {
+    let page = clinic(&[]);
+    let (world, browser) = (&page.world, page.log_in(&["--send-lists"]));
+    let form = "form_id=1&number=010-2000-0001&text=Hello&at=today+10:30";
+    let preview = browser.post("/compose", form).body;
+    let code = captured(r#"name="confirm" value="([^"]*)""#, &preview);
+    browser.post("/compose", &format!("{form}&confirm={code}"));
+    wait("it is ingested", || world.count("PENDING") == 1);
+
+    let warns = |old, new| {
+        let preview = browser.post("/compose", &form.replace(old, new));
+        assert_eq!(preview.status, 200);
+        preview.body.contains("could get it twice")
+    };
+    assert!(warns("10:30", "15:00"));
+    assert!(!warns("10:30", "10:30"), "it has the same key");
+    assert!(!warns("Hello", "Bye") && !warns("0001", "0002"));
+
+    world.skip(HOUR);
+    wait("it is sent", || world.count("SENT") == 1);
+    assert!(warns("10:30", "15:00"));
+
+    world.skip(25 * HOUR);
+    assert!(!warns("10:30", "15:00"));
+}

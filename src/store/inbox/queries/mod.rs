@@ -9,6 +9,7 @@ pub mod ledger;
 pub(crate) mod overview;
 mod period;
 pub(crate) mod record;
+pub(crate) mod repeats;
 pub(crate) mod search;
 pub(crate) mod usage;
 pub(crate) mod views;
