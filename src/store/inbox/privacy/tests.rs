@@ -12,6 +12,7 @@ use crate::base::clock::{DAY_MS, ms};
 use crate::config::{RetentionSettings, Settings};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::jobs::lines::{self, LastTenth};
+use crate::store::inbox::lists::marks::SPARE_DAYS;
 use crate::store::inbox::tests::{NOW_MS, message, new_inbox, new_turn, operator, queue};
 use crate::store::inbox::{Did, Turn, forgotten_before_ms};
 
@@ -312,5 +313,71 @@ fn a_job_is_held_if_an_earlier_release_has_deleted_keys_during_its_pause() -> Re
         |day: i64| lines::may_have_forgotten(&turn, &periods(30, 90), day * DAY_MS, 95 * DAY_MS);
     assert!(is_held(18)?);
     assert!(!is_held(34)?, "it ran yesterday");
+    Ok(())
+}
+
+/// Sends a message on day 0, dated `ended_ms`, and runs retention daily with each day's periods.
+/// Returns the days on which its text and its key go.
+fn days_of_deletion(
+    ended_ms: i64,
+    periods_on: impl Fn(i64) -> RetentionSettings,
+) -> Result<(i64, i64)> {
+    let mut inbox = new_inbox()?;
+    let (mut wiped, mut forgotten) = (0, 0);
+    for day in 0..40 {
+        let turn = inbox.begin(NOW_MS + day * DAY_MS, &day.to_string())?;
+        if day == 0 {
+            let row = queue(&turn, message("it"))?;
+            turn.move_on(row, Status::Pending, Status::Sent, None)?;
+            turn.execute("UPDATE inbox SET updated_at_ms = ?1", [ended_ms])?;
+        }
+        while turn.age(&periods_on(day), false)?.more {}
+
+        if let Some(key) = lines::look_up(&turn, "it")? {
+            forgotten += 1;
+            wiped += i64::from(key.fingerprint.is_some());
+        }
+        turn.commit()?;
+    }
+    Ok((wiped, forgotten))
+}
+
+#[test]
+fn a_new_agent_keeps_a_message_that_an_old_clock_has_dated() -> Result<()> {
+    assert_eq!(days_of_deletion(1, |_| periods(5, 20))?, (5, 21));
+    Ok(())
+}
+
+#[test]
+fn raising_bodies_after_a_wipe_does_not_move_the_deletion_of_its_key() -> Result<()> {
+    let raised = |day| periods(if day < 10 { 5 } else { 18 }, 20);
+    assert_eq!(days_of_deletion(NOW_MS, raised)?, (5, 21));
+    Ok(())
+}
+
+#[test]
+fn the_shortest_periods_leave_the_days_that_marks_count() -> Result<()> {
+    let mut inbox = new_inbox()?;
+    for day in 0..10 {
+        let turn = inbox.begin(NOW_MS + day * DAY_MS, &day.to_string())?;
+        while turn.age(&periods(1, 1), false)?.more {}
+
+        let kept: i64 = turn.query_row("SELECT count(*) FROM day", [], |row| row.get(0))?;
+        assert_eq!(kept, day.min(SPARE_DAYS.into()) + 1);
+        turn.commit()?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_new_agent_lets_no_outbox_row_go_before_keys() -> Result<()> {
+    let turn = new_turn()?;
+    let retention = periods(30, 400);
+    turn.age(&retention, false)?;
+
+    assert_eq!(
+        forgotten_before_ms(&turn, retention.bodies)?,
+        NOW_MS - 400 * DAY_MS
+    );
     Ok(())
 }
