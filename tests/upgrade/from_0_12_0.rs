@@ -2,6 +2,7 @@
 //! body, and an agent whose retention has never run.
 
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
 use crate::fixture::{assert_requests, folder};
@@ -35,12 +36,11 @@ fn the_unused_input_that_no_alert_has_covered_is_reported() {
     });
 }
 
-/// The agent in `unwiped/`, an hour after its last day began.
-fn unwiped_world() -> World {
-    let world = World::with("[retention]\nbodies = '365d'");
+/// The agent in a folder of the fixtures, an hour after its last day began.
+pub fn old_world(stored: &Path, settings: &str) -> World {
+    let world = World::with(settings);
     fs::remove_dir_all(world.path("state")).unwrap();
 
-    let stored = folder(RELEASE).join("unwiped");
     for name in ["state/inbox/inbox.db", "state/outbox/outbox.db"] {
         fs::create_dir_all(world.path(name).parent().unwrap()).unwrap();
         fs::write(world.path(name), fs::read(stored.join(name)).unwrap()).unwrap();
@@ -60,7 +60,8 @@ fn unwiped_world() -> World {
 
 #[test]
 fn its_overdue_texts_are_wiped_and_its_query_without_a_period_repeats_nothing() {
-    let world = unwiped_world();
+    let stored = folder(RELEASE).join("unwiped");
+    let world = old_world(&stored, "[retention]\nbodies = '365d'");
     let wiped = |table: &str| -> i64 {
         let sql = format!("SELECT count(*) FROM {table} WHERE recipient = ''");
         world.ask(table, &sql).unwrap()
