@@ -32,6 +32,7 @@
 mod appointments;
 mod compose;
 mod confirmation;
+mod consent;
 mod date_order;
 mod definition;
 mod doubts;

@@ -1,6 +1,6 @@
 //! The response to an upload.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -109,6 +109,9 @@ pub(crate) struct ListReport {
     /// they are opted out.
     #[serde(default)]
     pub(crate) unreminded: Vec<RowRemark>,
+    /// For the page: the rows without consent whose numbers get a message through another row.
+    #[serde(skip)]
+    pub(crate) contradicted: BTreeSet<u32>,
     /// Counted apart, so that a sheet's past or excluded rows cannot hide one that needs attention.
     #[serde(skip)]
     pub(super) left_out_by_reason: BTreeMap<String, usize>,

@@ -178,8 +178,10 @@ impl ListOptions {
 
         // Add the forecast and the warnings.
         let excess = plan.forecast(&*operator.read()?).map_err(Refusal::from)?;
+        let contradictions = plan.find_contradictions();
+        plan.report.contradicted = contradictions.iter().map(|one| one.left_out).collect();
         let others = plan
-            .warnings(&*operator.read()?, &excess)
+            .warnings(&*operator.read()?, &excess, &contradictions)
             .map_err(Refusal::from)?;
         plan.report.warnings = [plan.status_warnings(operator)?, others].concat();
         let dropped = plan.dropped_condition(&batch.definition.written);

@@ -16,7 +16,7 @@ use crate::base::clock;
 use crate::base::text::remark::Remark;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{Operator, Refusal};
-use crate::spreadsheet::list::mailing::{Mailing, Topic, is_booked, is_void};
+use crate::spreadsheet::list::mailing::{Mailing, Topic, is_booked, is_refusal};
 use crate::spreadsheet::list::statuses;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::sheet_rows;
@@ -57,7 +57,7 @@ pub(crate) struct Column {
     #[serde(skip)]
     pub(crate) topic: Topic,
     /// The value to propose, from the upcoming rows: a word for "booked", or else the most frequent
-    /// value that is no word for "cancelled". In a tie, the first one.
+    /// value that is neither a word for "cancelled" nor a refusal. In a tie, the first one.
     pub(crate) usual_value: Option<String>,
 }
 
@@ -119,7 +119,7 @@ impl ListOptions {
                 .collect(),
             is_consent: consent.contains(index),
             topic: mailing.topic(*index),
-            usual_value: usual_value(&upcoming, *index),
+            usual_value: usual_value(&mailing, &upcoming, *index),
         };
 
         Ok(Survey {
@@ -135,7 +135,7 @@ impl ListOptions {
     }
 }
 
-fn usual_value(rows: &[Row<'_>], column: u32) -> Option<String> {
+fn usual_value(mailing: &Mailing<'_>, rows: &[Row<'_>], column: u32) -> Option<String> {
     let mut counts = BTreeMap::new();
     for row in rows {
         let value = row.text_in(column).unwrap_or_default();
@@ -145,7 +145,7 @@ fn usual_value(rows: &[Row<'_>], column: u32) -> Option<String> {
 
     counts
         .into_iter()
-        .filter(|(value, _)| !is_void(value))
+        .filter(|(value, _)| !mailing.is_void_in(column, value) && !is_refusal(value))
         .max_by_key(|(value, rank)| (is_booked(value), *rank))
         .map(|(value, _)| value.to_owned())
 }

@@ -2,6 +2,7 @@
 
 use rusqlite::Connection;
 
+use super::consent::Contradiction;
 use super::forecast::Excess;
 use super::plan::{Checked, Plan};
 use super::{members, schedule};
@@ -13,7 +14,6 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
 use crate::policy::{Policy, Stage, Verdict};
-use crate::spreadsheet::list::mailing::says_no;
 use crate::store::inbox;
 use crate::store::outbox::batches::Written;
 
@@ -25,12 +25,14 @@ impl Plan<'_> {
         &self,
         inbox: &Connection,
         excess: &Excess,
+        contradictions: &[Contradiction],
     ) -> rusqlite::Result<Vec<Remark>> {
         let mailing = &self.composer.mailing;
         let mut all = Vec::new();
 
         // About the file.
         all.extend(self.refusing_rows());
+        all.extend(self.contradicted_rows(contradictions));
         all.extend(self.hidden_rows());
         all.extend(self.earlier_year());
         if let Some(times) = &self.composer.row_times {
@@ -108,38 +110,6 @@ impl Plan<'_> {
             "the last upload had a condition on the column {name}, and this one has none. Rows that were left out will now be sent",
             "지난번에는 {name} 열에 조건이 있었지만 이번에는 없습니다. 제외했던 행에도 발송됩니다"
         ))
-    }
-
-    /// Names the rows that will go although they say no in a column about texts.
-    fn refusing_rows(&self) -> Vec<Remark> {
-        let mailing = &self.composer.mailing;
-        let is_undecided = |column: &u32| {
-            !self.composer.used.contains(column) || mailing.filter.passes_any_other(*column)
-        };
-
-        let mut warnings = Vec::new();
-        for column in mailing.columns_about_texts().filter(is_undecided) {
-            let mut rows = self.going_rows();
-            // A job's warning refers to a dry run, by which time its rows have gone.
-            if self.options.is_job {
-                rows.extend(
-                    self.in_file
-                        .values()
-                        .filter(|row| !row.is_opted_out)
-                        .map(|row| row.row),
-                );
-            }
-            rows.retain(|row| self.row(*row).text_in(column).is_some_and(says_no));
-
-            let name = mailing.describe(column);
-            let remark = remark!(
-                "CONSENT_COLUMN",
-                "these rows are sent, although they say no in column {name}. If that column records consent, select the values to send",
-                "{name} 열에 거부로 보이는 값이 있지만 발송합니다. 수신 동의 여부라면 보낼 값을 골라 주세요"
-            );
-            warnings.extend(self.about_rows(&Vec::from_iter(rows), &remark));
-        }
-        warnings
     }
 
     fn unlisted_rows(&self) -> Option<Remark> {

@@ -47,7 +47,10 @@ pub(crate) fn explain(code: &str) -> String {
             "a cell says that its row is cancelled, but no condition leaves that row out"
         }
         "CONSENT_COLUMN" => {
-            "some rows say no in a column about texts, but no condition leaves them out. A dry run names that column"
+            "some rows refuse messages, but no condition leaves them out. A dry run names the column that says so"
+        }
+        super::remark_code::CONSENT_DIFFERS => {
+            "some rows are sent, although another row with the same number has no consent. A dry run names them"
         }
         "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",

@@ -29,3 +29,5 @@ pub(crate) const RELATIVE_DAY: &str = "RELATIVE_DAY";
 pub(crate) const MONTH_FIRST: &str = "MONTH_FIRST";
 /// Dates are read day first, although the region is US.
 pub(crate) const DAY_FIRST: &str = "DAY_FIRST";
+/// A row is sent, although a consent column leaves out another row with its number.
+pub(crate) const CONSENT_DIFFERS: &str = "CONSENT_DIFFERS";

@@ -15,9 +15,9 @@
 //! | 6. Leave out duplicates of other batches | `overlaps/` | `additions`, `update`, `claims` |
 //! | 7. Count, and note what needs a warning | `summary.rs`, `doubts.rs` | `report`, `doubts` |
 //!
-//! `send.rs` then adds the warnings (`forecast.rs`, `statuses.rs`, `warnings.rs`), and applies a
-//! confirmed plan (`update/apply.rs`, `sheet_rows.rs`, `left_out.rs`). Each of these files has its
-//! own `impl Plan`.
+//! `send.rs` then adds the warnings (`forecast.rs`, `statuses.rs`, `consent.rs`, `warnings.rs`), and
+//! applies a confirmed plan (`update/apply.rs`, `sheet_rows.rs`, `left_out.rs`). Each of these files
+//! has its own `impl Plan`.
 //!
 //! # Invariants
 //!

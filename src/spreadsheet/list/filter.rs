@@ -63,6 +63,13 @@ impl RowFilter {
         self.0.keys().copied()
     }
 
+    /// Whether the column has a condition with `=`.
+    pub(crate) fn names_wanted_values(&self, column: u32) -> bool {
+        self.0
+            .get(&column)
+            .is_some_and(|values| !values.wanted.is_empty())
+    }
+
     /// Whether the column has only conditions with `!=`.
     pub(crate) fn passes_any_other(&self, column: u32) -> bool {
         self.0
@@ -72,12 +79,17 @@ impl RowFilter {
 
     /// The first column whose cell does not match.
     pub(crate) fn excludes(&self, row: &Row<'_>) -> Option<u32> {
+        self.failing(row).next()
+    }
+
+    /// All columns whose cells do not match.
+    pub(super) fn failing(&self, row: &Row<'_>) -> impl Iterator<Item = u32> {
         let fails = |(column, values): &(&u32, &Values)| {
             let value = fold(row.text_in(**column).unwrap_or_default());
             values.unwanted.contains(&value)
                 || !(values.wanted.is_empty() || values.wanted.contains(&value))
         };
-        self.0.iter().find(fails).map(|(column, _)| *column)
+        self.0.iter().filter(fails).map(|(column, _)| *column)
     }
 
     /// Warns of conditions that may select other rows than were meant: a value is mistyped, or the
@@ -175,13 +187,15 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
         .filter_map(|row| row.text_in(column).map(fold))
         .collect();
 
-    !values.is_empty()
-        && values.iter().all(|value| {
-            is_match!(
-                "^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$",
-                value
-            )
-        })
+    !values.is_empty() && values.iter().all(|value| is_flag(value))
+}
+
+/// Whether a folded value is a word or a sign for yes or no.
+pub(super) fn is_flag(value: &str) -> bool {
+    is_match!(
+        "^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$",
+        value
+    )
 }
 
 /// Normalizes a value for comparison with a condition.

@@ -1,7 +1,7 @@
 //! Recognises Korean and English column headings.
 
 use crate::base::text::normalize;
-use crate::base::text::pattern::is_match;
+use crate::base::text::pattern::{captures, is_match};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Heading {
@@ -95,7 +95,15 @@ pub(super) fn is_about_contact(title: &str) -> bool {
 /// Whether a no under this heading could refuse messages. It only causes a warning, so it takes
 /// headings that are too vague for [`is_consent`].
 pub(super) fn is_about_texts(title: &str) -> bool {
-    let text = comparable(title);
+    // A shop's "delivery message" is the buyer's note to the courier.
+    let mut text = comparable(title);
+    if let Some(note) = captures!(
+        "(배송|배달|택배)시?(요청)?메[시세]지|(delivery|shipping)(message|msg)",
+        &text
+    ) {
+        text = text.replace(&note[0], "");
+    }
+
     let is_record = is_match!("(count|sent|횟수|건수|결과|내용)$", &text);
     let may_mean_the_opposite =
         is_consent(title) || is_match!("제외|exclude|stop|unsub|^no(te?xt|sms)", &text);
@@ -124,6 +132,17 @@ pub(crate) fn says_no(text: &str) -> bool {
         ))
 }
 
+/// Whether a whole cell refuses messages, under whatever heading. Most words of [`says_no`] can
+/// answer other questions too.
+pub(crate) fn is_refusal(text: &str) -> bool {
+    text.len() < 40
+        && !text.contains(char::is_numeric)
+        && is_match!(
+            "^((sms|text)?(unsubscribed?|opt(ed)?out)|(donot|dont)(text|sms|contact)|(문자|sms|광고|마케팅)?수신거부)$",
+            &comparable(text)
+        )
+}
+
 /// Whether a column has the names of the recipients.
 pub(super) fn is_name(title: &str) -> bool {
     Heading::of(title) == Some(Heading::Name)
@@ -140,6 +159,12 @@ pub(crate) fn is_void(text: &str) -> bool {
             "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
             &comparable(text)
         )
+}
+
+/// Like [`is_void`], and also for a yes under a heading such as `Canceled`.
+pub(crate) fn is_void_under(title: &str, text: &str) -> bool {
+    let says_yes = is_match!("(?i)^([yto1○✓✔☑예네]|yes|true)$", text);
+    is_void(text) || says_yes && is_void(title)
 }
 
 /// Whether a cell is a word for "booked". It only decides what the page proposes.

@@ -10,9 +10,9 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::cell::Content;
-use super::filter::{Condition, RowFilter};
+use super::filter::{Condition, RowFilter, fold, is_flag};
 use super::heading::{self, Heading, comparable, is_annotation};
-pub(crate) use super::heading::{Topic, is_booked, is_void, says_no};
+pub(crate) use super::heading::{Topic, is_booked, is_refusal, is_void, is_void_under, says_no};
 use super::layout::Layout;
 use super::phone_column;
 pub(crate) use super::value::{check_readable, value, without_text_mark};
@@ -159,6 +159,18 @@ impl<'a> Mailing<'a> {
             .filter(|column| self.title(*column).is_some_and(heading::is_about_texts))
     }
 
+    /// The first column whose condition leaves a row out for lack of consent.
+    pub(crate) fn withheld_consent(&self, row: &Row<'_>) -> Option<u32> {
+        self.filter.failing(row).find(|column| {
+            let text = row.text_in(*column).unwrap_or_default();
+            let title = self.title(*column).unwrap_or_default();
+            is_refusal(text)
+                || heading::is_consent(title)
+                || says_no(text) && heading::is_about_texts(title)
+                || is_flag(&fold(text)) && heading::is_about_contact(title)
+        })
+    }
+
     pub(crate) fn ignored_columns(&self) -> impl Iterator<Item = u32> {
         self.layout.ignored.iter().copied()
     }
@@ -221,7 +233,12 @@ impl<'a> Mailing<'a> {
         let is_open = |column| !used.contains(column) && !self.layout.ignored.contains(column);
         row.cells
             .iter()
-            .any(|cell| is_open(&cell.column) && heading::is_void(cell.text))
+            .any(|cell| is_open(&cell.column) && self.is_void_in(cell.column, cell.text))
+    }
+
+    /// Whether this text in this column says that its row no longer applies.
+    pub(crate) fn is_void_in(&self, column: u32, text: &str) -> bool {
+        is_void_under(self.title(column).unwrap_or_default(), text)
     }
 
     /// Whether a row's first cell is like a footer's. Only a guess, because `Contact` can also be a

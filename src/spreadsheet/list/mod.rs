@@ -16,6 +16,8 @@ mod select;
 pub(crate) mod statuses;
 mod value;
 
+use std::collections::BTreeSet;
+
 use self::cell::{Content, has_words};
 use self::filter::RowFilter;
 use self::heading::{Heading, comparable, is_annotation};
@@ -148,8 +150,11 @@ impl SelectedSheet<'_> {
             layout, selection, ..
         } = self;
 
+        let mut columns = BTreeSet::from_iter(self.filter.unused_consent(layout));
+        columns.extend(self.partly_refusing_columns());
+
         let mut warnings = Vec::new();
-        for column in self.filter.unused_consent(layout) {
+        for column in columns {
             if !selection.columns.is_empty() && !selection.columns.contains(&column) {
                 let name = layout.locate(&layout.describe(column));
                 warnings.push(remark!(
@@ -162,6 +167,36 @@ impl SelectedSheet<'_> {
 
         warnings.extend(self.filter.warnings(layout, false));
         warnings
+    }
+
+    /// The columns in which some of the imported rows refuse messages, and others do not. Those
+    /// with a condition, and the dismissed ones, are left out.
+    fn partly_refusing_columns(&self) -> Vec<u32> {
+        let layout = &self.layout;
+        let has_recipient = |row: &Row<'_>| {
+            let mut read = self.selection.columns.iter();
+            read.any(|column| row.cell_in(*column).is_some())
+        };
+        let imported = || {
+            let rows = layout.sheet.rows_from(layout.heading_row + 1);
+            rows.filter(|row| has_recipient(row) && self.filter.excludes(row).is_none())
+        };
+
+        let mut columns = Vec::new();
+        for (index, column) in &layout.columns {
+            let is_decided = layout.ignored.contains(index)
+                || self.filter.columns().any(|other| other == *index);
+            let is_about_texts = column.title.is_some_and(heading::is_about_texts);
+            let refuses = |row: Row<'_>| {
+                let text = row.text_in(*index).unwrap_or_default();
+                heading::is_refusal(text) || is_about_texts && heading::says_no(text)
+            };
+
+            if !is_decided && imported().any(refuses) && !imported().all(refuses) {
+                columns.push(*index);
+            }
+        }
+        columns
     }
 
     fn has_unread_numbers(&self) -> bool {

@@ -1,6 +1,9 @@
 //! A column that only may be about consent causes a warning, and stops nothing.
 
-use super::{clinic, json, upload, wait_until_sent};
+use serde_json::Value;
+
+use super::{clinic, codes, edit_settings, json, upload, wait_until_sent};
+use crate::support::World;
 
 fn list(heading: &str, values: [&str; 2]) -> String {
     let [first, second] = values;
@@ -32,6 +35,23 @@ fn a_no_in_a_column_about_texts_is_named() {
             true,
         ),
         ("SMS", ["Fine", "No - call only"], &[], true),
+        ("Group", ["Gold", "Opted out"], &[], true),
+        ("Remark", ["", "DO NOT TEXT"], &[], true),
+        ("비고", ["", "문자 수신거부"], &[], true),
+        ("Remark", ["", "Has never opted out"], &[], false),
+        (
+            "Group",
+            ["Gold", "Opted out"],
+            &["--where=Group=Gold"],
+            false,
+        ),
+        (
+            "Group",
+            ["Gold", "Opted out"],
+            &["--ignore-column=Group"],
+            false,
+        ),
+        ("Delivery message", ["Ring twice", "No bell"], &[], false),
         ("NoTxt", ["", "No"], &[], false),
         ("Insured", ["Yes", "No"], &[], false),
         ("SMS count", ["3", "0"], &[], false),
@@ -68,4 +88,122 @@ fn a_job_with_such_a_column_warns_and_still_sends() {
 
     let preview = world.exits(0, &[&send[..3], &["--dry-run"], &job].concat());
     assert!(preview.contains("say no"), "{preview}");
+}
+
+fn sample(name: &str) -> String {
+    format!(
+        "{}/tests/operator/lists/samples/{name}.csv",
+        env!("CARGO_MANIFEST_DIR")
+    )
+}
+
+fn in_the_us() -> World {
+    let world = clinic("");
+    edit_settings(&world, "[agent]\n", "[agent]\nregion = 'US'\n");
+    world
+}
+
+fn preview(world: &World, file: &str, flags: &[&str]) -> Value {
+    let send = [
+        "send",
+        file,
+        "--batch=a",
+        "--text=Hello",
+        "--dry-run",
+        "--json",
+    ];
+    json(&world.command(&[&send, flags].concat()))
+}
+
+/// The text of the one warning with this code.
+#[track_caller]
+fn warning(report: &Value, code: &str) -> String {
+    let warnings = report["warnings"].as_array().unwrap().iter();
+    let found = Vec::from_iter(warnings.filter(|one| one["code"] == code));
+    assert_eq!(found.len(), 1, "{}", report["warnings"]);
+    found[0].to_string()
+}
+
+#[test]
+fn a_status_that_refuses_is_named_and_still_sent() {
+    for (world, name) in [
+        (in_the_us(), "status-unsubscribed"),
+        (clinic(""), "status-refused"),
+    ] {
+        let report = preview(&world, &sample(name), &[]);
+
+        assert!(warning(&report, "CONSENT_COLUMN").contains("row 3"));
+        assert_eq!(report["new"], 3);
+    }
+}
+
+#[test]
+fn a_number_that_says_yes_and_no_is_named_unless_the_column_is_a_status() {
+    let world = in_the_us();
+    let report = preview(&world, &sample("yes-then-no"), &["--where=SMS consent=Yes"]);
+    assert!(warning(&report, "CONSENT_DIFFERS").contains("row 2"));
+    assert_eq!(report["new"], 2);
+
+    let bookings = "Name,Phone,Status\nA,303-555-0161,Booked\nA,303-555-0161,Cancelled\n";
+    let done = upload(
+        &world,
+        bookings,
+        &["--where=Status=Booked", "--dry-run", "--json"],
+    );
+    assert_eq!(codes(&json(&done)["warnings"]), [""; 0]);
+}
+
+#[test]
+fn a_note_to_the_courier_is_no_refusal() {
+    let report = preview(
+        &clinic(""),
+        &sample("delivery-notes"),
+        &["--column=수취인연락처1"],
+    );
+
+    assert_eq!(
+        (&report["new"], codes(&report["warnings"])),
+        (&3.into(), vec![])
+    );
+}
+
+#[test]
+fn a_yes_under_canceled_is_a_cancelled_row() {
+    let flags = ["--at-column=Start Date & Time", "--before=1d"];
+    let world = in_the_us();
+    world.set_now_ms(1_893_459_600_000); // 1 January 2030
+    let report = preview(&world, &sample("canceled-true"), &flags);
+
+    assert!(warning(&report, "MARKED_VOID").contains("row 3"));
+    assert_eq!(report["new"], 3);
+}
+
+#[test]
+fn an_import_warns_if_only_some_rows_refuse_and_takes_them_all() {
+    for (heading, values, flags, warns) in [
+        ("Status", ["subscribed", "unsubscribed"], &[][..], true),
+        ("SMS", ["수신", "수신거부"], &[], true),
+        ("TxtMsgOk", ["Yes", "No"], &[], true),
+        ("Status", ["opted out", "unsubscribed"], &[], false),
+        ("Insured", ["Yes", "No"], &[], false),
+        (
+            "Status",
+            ["subscribed", "unsubscribed"],
+            &["--where=Status=unsubscribed"],
+            false,
+        ),
+    ] {
+        let world = clinic("");
+        world.write("list.csv", &list(heading, values));
+        let file = world.path("list.csv").display().to_string();
+
+        let said = world.exits(0, &[&["suppress", "import", &file], flags].concat());
+
+        assert_eq!(said.contains("Warning"), warns, "{heading}: {said}");
+        let count = if flags.is_empty() { 2 } else { 1 };
+        assert_eq!(
+            world.ask("outbox", "SELECT count(*) FROM suppress"),
+            Some(count)
+        );
+    }
 }

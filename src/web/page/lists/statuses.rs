@@ -5,7 +5,8 @@
 //!
 //! The proposed values are those that the list has sent before. Otherwise, a list of appointments
 //! proposes a word such as `Booked`, or else the most frequent value, and any other list proposes
-//! every value that is not void. A column of consent has no such default.
+//! every value that is not void. A column of consent has no such default, and a status such as
+//! `unsubscribed` is never proposed.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use serde::Serialize;
 
 use crate::lists::{Column, ListOptions, SeenValues, Survey};
 use crate::spreadsheet::list::filter::{Condition, fold, on_one_line};
-use crate::spreadsheet::list::mailing::{Topic, is_booked, is_void};
+use crate::spreadsheet::list::mailing::{Topic, is_booked, is_refusal, is_void_under};
 use crate::web::page::Visit;
 use crate::web::page::words::{Words, say};
 
@@ -165,12 +166,12 @@ pub(super) fn propose(
         let has_begun_to_vary = seen.is_some_and(|seen| {
             seen.count(name) == 1 && values().any(|value| !seen.has(name, value))
         });
+        let is_void = |value: &str| is_void_under(name, value);
+        let is_telling = |value: &String| is_void(value) || is_booked(value) || is_refusal(value);
         let is_status = match column.topic {
             _ if column.is_consent => !answers.is_empty(),
             Topic::Status => true,
-            Topic::Unknown => {
-                has_begun_to_vary || values().any(|value| is_void(value) || is_booked(value))
-            }
+            Topic::Unknown => has_begun_to_vary || values().any(is_telling),
             Topic::Notes | Topic::Detail => false,
         };
         if !is_status || answers.values().any(|answer| answer.is_wanted) {
@@ -178,6 +179,8 @@ pub(super) fn propose(
         }
 
         let is_sent = |value: &&String| match seen {
+            // A status without a tick is asked about. For consent, no tick would mean no.
+            _ if is_refusal(value) && !column.is_consent => false,
             Some(seen) => seen.has(name, value),
             None if column.is_consent => false,
             None if form.at_columns.is_empty() => !is_void(value),
