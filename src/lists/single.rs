@@ -20,6 +20,7 @@ use crate::operations::messages::enqueue::Put;
 use crate::operations::messages::named::Found;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
+use crate::policy::route;
 use crate::store::inbox::queries::repeats;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::OWN;
@@ -82,8 +83,10 @@ impl SingleMessage {
 
         let (new, number) = self.compose(operator, at)?;
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
-        let is_repeat = repeats::exists(&*operator.read()?, &input, number.e164(), now_ms)
-            .map_err(Refusal::from)?;
+        // The warning would confirm a guess at a hidden text.
+        let is_repeat = !route::hides_text(settings, &input.kind)
+            && repeats::exists(&*operator.read()?, &input, number.e164(), now_ms)
+                .map_err(Refusal::from)?;
         let outgoing = render::predict(settings, &mut input).apply(input);
         let texts = render::final_texts(settings, &outgoing);
 

@@ -307,6 +307,13 @@ impl Visit<'_> {
             Some("sent") => Fate::Sent,
             Some("failed") => Fate::Failed,
             Some("not_sent") if self.field("asked").is_some() => Fate::NotSent,
+            None => {
+                let text = self.words.say(
+                    "Nothing was recorded or sent. Go back, and choose the vendor’s answer: “Sent”, “Rejected” or “Never received”.",
+                    "기록하거나 발송하지 않았습니다. 돌아가서 업체 답변에 맞게 ‘발송했음’, ‘거절했음’, ‘업체에 접수되지 않음’ 중 하나를 눌러 주세요.",
+                );
+                return Err(Refusal::new(Kind::Usage, text));
+            }
             _ => {
                 let text = self.words.say(
                     "This sends the message again. Ask the vendor first, then tick the box to confirm.",

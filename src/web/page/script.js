@@ -18,6 +18,29 @@ function lose() {
   if (missed < 2) return;
   find("#lost").hidden = false;
   document.body.classList.add("lost");
+  if (missed === 2) find("#spoken").textContent = find("#lost h1").innerText;
+}
+
+function textsIn(region) {
+  const walker = document.createTreeWalker(region, NodeFilter.SHOW_TEXT);
+  const texts = [];
+  while (walker.nextNode()) texts.push(walker.currentNode);
+  return texts;
+}
+
+// A region's markup, with a dot in place of each text.
+function shapeOf(region) {
+  const copy = region.cloneNode(true);
+  for (const text of textsIn(copy)) text.data = ".";
+  return copy.outerHTML;
+}
+
+// A screen reader loses its place in an element that is replaced. So times and counts change in place.
+function copyTexts(from, to) {
+  const fresh = textsIn(from);
+  textsIn(to).forEach((text, place) => {
+    if (text.data !== fresh[place].data) text.data = fresh[place].data;
+  });
 }
 
 // Nobody may notice a refresh, so a form and its links keep what was seen when the form first appeared.
@@ -38,6 +61,11 @@ function refresh(fresh) {
   for (const old of document.querySelectorAll("[data-live], [data-follows]")) {
     const now = fresh.getElementById(old.id);
     if (!now || now.innerHTML === old.innerHTML) continue;
+    if (shapeOf(now) === shapeOf(old)) {
+      copyTexts(now, old);
+      continue;
+    }
+
     const focused = document.activeElement;
     const alike = (region) => [...region.querySelectorAll(`[href="${CSS.escape(focused.getAttribute("href"))}"]`)];
     const place = alike(old).indexOf(focused);
@@ -61,6 +89,9 @@ async function look() {
   const html = answer?.ok ? await answer.text().catch(() => null) : null;
   if (html === null) return lose();
 
+  // A button that is replaced or shown again does not wait a second time. See `early` in style.css.
+  document.body.classList.add("refreshed");
+
   const fresh = new DOMParser().parseFromString(html, "text/html");
   const now = fresh.querySelector("[data-now]").textContent;
   if (missed > 1) {
@@ -68,12 +99,18 @@ async function look() {
     document.body.classList.remove("lost");
     find("[data-back]").textContent = now;
     find("#back").hidden = false;
+    find("#spoken").textContent = find("#back").textContent;
   }
   missed = 0;
   find("[data-now]").textContent = now;
   find("#resting").hidden = !rests();
   if (!rests()) refresh(fresh);
 }
+
+// Safari 15 cannot animate pointer-events, so it needs this for the animation `early`. A key's click has no `detail`.
+addEventListener("click", (event) => {
+  if (event.detail > 0 && event.target.closest("button")?.getAnimations().length > 0) event.preventDefault();
+});
 
 // An action on many messages goes on by itself.
 find("[data-goes-on]")?.submit();

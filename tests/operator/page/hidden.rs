@@ -293,3 +293,75 @@ fn a_hidden_note_is_named_as_such_and_hides_no_other() {
     assert!(!question.contains(MARK));
     assert_has(&browser.get("/message?id=code"), &["Its note is hidden"]);
 }
+
+#[test]
+fn no_preview_confirms_a_guess_at_a_hidden_text_and_the_limit_stays() {
+    let page = Page::with(|world| {
+        let neutral = "payload = 'neutral'\nbody = '{{ text }}'\n[limits]\nsame_text = '1d'";
+        add_settings(world, &format!("{neutral}{ROUTE}"));
+        world.set_time_of_day(10);
+    });
+    let world = &page.world;
+    world.ends(
+        &insert(world, "code", r#"{"text": "Code 1234"}"#, &[]),
+        "SENT",
+        1,
+    );
+    world.ends(
+        &insert(
+            world,
+            "order",
+            r#"{"text": "Ready"}"#,
+            &[("kind", "'ORDER'")],
+        ),
+        "SENT",
+        1,
+    );
+
+    world.write("list.csv", &format!("Phone\n{NUMBER}\n"));
+    let file = world.path("list.csv").display().to_string();
+    let send = |text, flag| {
+        world.exits(
+            0,
+            &["send", &file, "--batch=b", "--json", "--text", text, flag],
+        )
+    };
+    let warnings = |text| {
+        let preview = send(text, "--dry-run");
+        let mut values =
+            serde_json::Deserializer::from_str(&preview).into_iter::<serde_json::Value>();
+        values.next().unwrap().unwrap()["warnings"].take()
+    };
+    assert_eq!(warnings("Code 1234"), warnings("Code 9999"));
+    assert_ne!(warnings("Ready"), warnings("Code 9999"));
+
+    send("Code 1234", "--yes");
+    wait("the limit holds it", || world.count("HELD") == 1);
+}
+
+#[test]
+fn the_preview_of_one_message_confirms_no_hidden_text_either() {
+    let page = super::desk::clinic(&[]);
+    let (world, browser) = (&page.world, page.log_in(&["--send-lists"]));
+    let form = |id: u8| format!("form_id={id:024}&number={NUMBER}&text=Code+1234");
+    let warns = || {
+        browser
+            .post("/compose", &form(2))
+            .body
+            .contains("lead call")
+    };
+    assert!(!warns());
+
+    let preview = browser.post("/compose", &form(1)).body;
+    let (_, rest) = preview
+        .split_once(r#"name="confirm" value=""#)
+        .expect(&preview);
+    let (confirmation, _) = rest.split_once('"').unwrap();
+    browser.post("/compose", &format!("{}&confirm={confirmation}", form(1)));
+    wait("it is sent", || world.count("SENT") == 1);
+    assert!(warns());
+
+    add_settings(world, &ROUTE.replace("LOGIN_*", "MANUAL"));
+    world.exits(0, &["reload"]);
+    assert!(!warns());
+}

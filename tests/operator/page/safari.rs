@@ -9,7 +9,8 @@ use crate::support::wait;
 
 /// The visible controls within `SCOPE` whose middle belongs to another element.
 const COVERED: &str = "[...document.querySelectorAll('SCOPE :is(a, button, input, select, textarea, summary)')].flatMap(one => {
-    if (!one.checkVisibility()) return [];
+    if (!one.checkVisibility() || one.matches('.unseen')) return [];
+    one.getAnimations().forEach(early => early.finish());
     one.scrollIntoView({ block: 'center' });
     const box = one.getClientRects()[0];
     const hit = document.elementFromPoint(box.left + box.width / 2, box.top + box.height / 2);
@@ -24,7 +25,7 @@ const ROWS_ARE_LINKS: &str = "[...document.querySelectorAll('.list td')].every(c
     return linkAt(box.left + box.width / 2) === cell.parentElement.querySelector('a') && !linkAt(5);
 })";
 
-fn front_desk() -> Page {
+pub(super) fn front_desk() -> Page {
     let page = clinic(&[REFUSES_0400, LOSES_0500]);
     let world = &page.world;
 
@@ -201,15 +202,16 @@ fn in_chromium_too_a_whole_row_is_a_link() {
 fn a_missing_function_is_no_lost_server() {
     let page = Page::with(|_| {});
     let browser = page.browser();
-    let look_twice = "Promise.allSettled([look(), look()]).then(() => document.body.className)";
+    let look_twice =
+        "Promise.allSettled([look(), look()]).then(() => document.body.matches('.lost'))";
 
     browser.ask("delete AbortSignal.timeout");
     page.world.exits(0, &["pause"]);
-    assert_eq!(browser.ask(look_twice), "");
+    assert_eq!(browser.ask(look_twice), false);
     assert!(browser.is("document.title.includes('stopped')"));
 
     browser.ask("window.fetch = undefined");
-    assert_eq!(browser.ask(look_twice), "");
+    assert_eq!(browser.ask(look_twice), false);
 }
 
 #[test]

@@ -192,6 +192,7 @@ impl Visit<'_> {
             rows => self.row_remarks(&problems),
             keys => form.key_columns.clone(),
             is_known => self.options_of(&form.batch).is_some(),
+            keeps_related => self.keeps_related(),
             ..findings
         };
         Ok(self.render("lists/send.html", values))
@@ -268,6 +269,11 @@ impl Visit<'_> {
             context! { number, cells => Vec::from_iter(cells), is_wrong => !wrong.is_empty() }
         };
         survey.rows.iter().map(row).collect()
+    }
+
+    /// Whether a person has unticked the preview's box that cancels the other lists' reminders.
+    pub(super) fn keeps_related(&self) -> bool {
+        self.field("related_was_offered").is_some() && self.field("cancel_related").is_none()
     }
 
     /// What the second screen or the preview has posted.

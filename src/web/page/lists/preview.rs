@@ -60,8 +60,10 @@ impl Visit<'_> {
             .map(|update| update.lines())
             .unwrap_or_default();
         let rows = report.left_out.iter().chain(&report.unreminded);
-        let (mut unsent, others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
+        let (mut unsent, mut others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
         let described = Vec::from_iter(lines.iter().map(|line| self.line(line, &mut unsent)));
+        others.extend(unsent.extract_if(.., |one| report.contradicted.contains(&one.row)));
+
         let warnings = report
             .warnings
             .iter()
@@ -82,6 +84,7 @@ impl Visit<'_> {
             status_warnings => Serde(status_warnings),
             form => Serde(form),
             picked => form.has_picked_values,
+            keeps_related => self.keeps_related(),
             file_name => file.name.as_str(),
             fields => Serde(file.fields()),
         };

@@ -238,10 +238,30 @@ impl Browser {
         wait(selector, || self.post("/execute/sync", &request) == true);
     }
 
-    /// Clicks on the first element that fits a CSS selector.
+    /// Clicks on the first element that fits a CSS selector, once a question's buttons take clicks.
     #[track_caller]
     pub fn click(&self, selector: &str) {
+        self.find(selector);
+        self.ask("document.getAnimations().forEach(one => one.finish())");
         self.act_on(selector, "click", json!({}));
+    }
+
+    /// Presses the mouse button at a point of the window, whatever is there.
+    pub fn click_at(&self, x: &Value, y: &Value) {
+        let actions = json!([
+            { "type": "pointerMove", "x": x, "y": y },
+            { "type": "pointerDown", "button": 0 },
+            { "type": "pointerUp", "button": 0 },
+        ]);
+        self.command(
+            "/actions",
+            json!({ "actions": [{ "type": "pointer", "id": "mouse", "actions": actions }] }),
+        );
+    }
+
+    /// Presses the browser's own Back button.
+    pub fn go_back(&self) {
+        self.command("/back", json!({}));
     }
 
     #[track_caller]

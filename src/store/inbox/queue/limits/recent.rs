@@ -1,15 +1,19 @@
 //! For a preview: tells whether the `same_text` limit would hold a message as a repeat. Records
 //! nothing against the limit.
+//!
+//! It passes over messages with `hide_text`, or a preview could test guesses at a login code.
 
 use std::time::Duration;
 
 use ring::hmac;
-use rusqlite::Connection;
+use rusqlite::{Connection, OptionalExtension};
 
 use super::{HASH_KEY, Hashes, repeats, same_text_window, wall_offset_ms};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::message::Message;
+use crate::policy::route;
+use crate::store::db::Lossy;
 use crate::store::inbox::meta;
 
 /// The admissions that `same_text` compares with.
@@ -50,7 +54,22 @@ impl<'a> RecentTexts<'a> {
         let window = same_text_window(self.window, rendered.not_before_ms > now_ms);
 
         let steady_due_ms = due_ms.saturating_add(self.offset_ms);
-        let found = repeats::find(self.inbox, content, steady_due_ms, window)?;
+        let is_readable = |message_id: Option<&str>| self.is_readable(message_id);
+        let found = repeats::find_among(self.inbox, content, steady_due_ms, window, is_readable)?;
         Ok(found.is_repeat)
+    }
+
+    /// Whether a message's text is certainly not hidden. That of a message that is gone may be.
+    fn is_readable(&self, message_id: Option<&str>) -> rusqlite::Result<bool> {
+        if self.settings.hiding_text.is_empty() {
+            return Ok(true);
+        }
+
+        let kind: Option<String> = self
+            .inbox
+            .prepare_cached("SELECT kind FROM inbox WHERE message_id = ?1")?
+            .query_row([message_id], |row| row.lossy(0))
+            .optional()?;
+        Ok(kind.is_some_and(|kind| !route::hides_text(self.settings, &kind)))
     }
 }

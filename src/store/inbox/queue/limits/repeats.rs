@@ -27,6 +27,18 @@ pub(super) fn find(
     due_ms: i64,
     window: Duration,
 ) -> Result<Found> {
+    find_among(inbox, content, due_ms, window, |_| Ok(true))
+}
+
+/// Like [`find`], for only the matches that `counts`. It gets the ID of a match's message, which an
+/// old admission lacks.
+pub(super) fn find_among(
+    inbox: &Connection,
+    content: i64,
+    due_ms: i64,
+    window: Duration,
+    counts: impl Fn(Option<&str>) -> Result<bool>,
+) -> Result<Found> {
     // `SELECT *`, because a read-only command may open an unmigrated file, whose `admission` has no
     // `message_id`.
     let mut select = inbox.prepare_cached(
@@ -38,11 +50,10 @@ pub(super) fn find(
     while !found.is_repeat
         && let Some(row) = rows.next()?
     {
-        match row.lossy::<Option<String>>("message_id") {
-            Ok(Some(message_id)) if ended_unsent(inbox, &message_id)? => {
-                found.unsent.push(row.get("seq")?)
-            }
-            _ => found.is_repeat = true,
+        let message_id = row.lossy::<Option<String>>("message_id").ok().flatten();
+        match message_id.as_deref() {
+            Some(id) if ended_unsent(inbox, id)? => found.unsent.push(row.get("seq")?),
+            id => found.is_repeat = counts(id)?,
         }
     }
     Ok(found)
