@@ -11,7 +11,7 @@ use crate::model::recipient::{self, Confidence, Phone, Recipient, RecipientError
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::channel;
 use crate::policy::opt_out_validity::{RecipientKind, defect};
-use crate::store::inbox::opt_outs::OptOutRow;
+use crate::store::inbox::opt_outs::{Identity, OptOutRow};
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::{BATCH, rows};
 
@@ -209,11 +209,20 @@ impl ImportOptOuts {
                     .map(|text| OptOutRow::new(text, scope, note, at_ms)),
             );
 
+            let indexed: HashSet<Identity> = known.rows().map(|row| row.identity.clone()).collect();
+
             operator.outbox.write(added.len(), move |tx| {
                 for row in &added {
-                    if !rows::insert(tx, row)? && is_replicated {
+                    if rows::insert(tx, row)? {
+                        continue;
+                    }
+
+                    if is_replicated {
                         // An earlier removal on another server may not have arrived yet.
                         rows::set_time(tx, &row.identity, at_ms)?;
+                    } else if !indexed.contains(&row.identity) {
+                        // Somebody has deleted its copy from the inbox.
+                        rows::log_again(tx, &row.identity)?;
                     }
                 }
 

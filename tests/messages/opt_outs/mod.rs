@@ -1,6 +1,7 @@
 //! An opt-out works, or its writer is told that it does not.
 
 mod changes;
+mod lost_copies;
 mod partial;
 mod restores;
 mod validation;

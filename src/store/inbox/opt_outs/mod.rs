@@ -113,16 +113,21 @@ impl Turn<'_> {
                 shape,
                 LAST_DELETED_ENTRY
             ]))?;
-        if inserted == 0 {
-            let mut update = self.prepare_cached(
-                "UPDATE opt_out SET id = ?5, note = ?6, at_ms = ?7 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)",
-            )?;
-            return update
-                .execute(row.identity.params(params![row.id, row.note, row.at_ms]))
-                .map(drop);
+        if inserted > 0 {
+            return self.add_opt_out_keys(self.last_insert_rowid(), keys);
         }
 
-        let entry = self.last_insert_rowid();
+        let (entry, stored_keys) = self
+            .prepare_cached(
+                "UPDATE opt_out SET id = ?5, note = ?6, at_ms = ?7 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)
+                 RETURNING entry, keys",
+            )?
+            .query_row(row.identity.params(params![row.id, row.note, row.at_ms]), entry_and_keys)?;
+        // Somebody may have deleted them.
+        self.add_opt_out_keys(entry, &stored_keys)
+    }
+
+    fn add_opt_out_keys(&self, entry: i64, keys: &[String]) -> rusqlite::Result<()> {
         let mut insert =
             self.prepare_cached("INSERT OR IGNORE INTO opt_out_key VALUES (?1, ?2)")?;
         for key in keys {
@@ -136,7 +141,7 @@ impl Turn<'_> {
             .prepare_cached(
                 "DELETE FROM opt_out WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4) RETURNING entry, keys",
             )?
-            .query_row(identity.params(&[]), |row| Ok((row.get::<_, i64>("entry")?, keys(row)?)))
+            .query_row(identity.params(&[]), entry_and_keys)
             .optional()?;
         let Some((entry, keys)) = deleted else {
             return Ok(());
@@ -239,6 +244,10 @@ pub(crate) fn page(
             OptOutRow::read(row)
         })?
         .collect()
+}
+
+fn entry_and_keys(row: &rusqlite::Row<'_>) -> rusqlite::Result<(i64, Vec<String>)> {
+    Ok((row.get("entry")?, keys(row)?))
 }
 
 fn keys(row: &rusqlite::Row<'_>) -> rusqlite::Result<Vec<String>> {

@@ -59,6 +59,15 @@ pub(crate) fn set_time(
         .map(drop)
 }
 
+/// Makes the triggers log a row again, so that the inbox's index gets it.
+pub(crate) fn log_again(outbox: &Connection, identity: &Identity) -> rusqlite::Result<()> {
+    let sql = "UPDATE suppress SET at_ms = at_ms WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";
+    outbox
+        .prepare_cached(sql)?
+        .execute(identity.params(&[]))
+        .map(drop)
+}
+
 /// All rows, page by page. No read transaction stays open between pages.
 pub(crate) fn pages(outbox: &Connection) -> impl Iterator<Item = rusqlite::Result<Vec<OptOutRow>>> {
     let read = |first: i64| -> rusqlite::Result<Vec<OptOutRow>> {
