@@ -10,7 +10,7 @@ use super::filter::{self, FilterArgs};
 use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
-use super::{ids, way_back};
+use super::{ids, names, way_back};
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::lift::OperatorHold;
 use crate::operations::{
@@ -65,7 +65,8 @@ pub struct ReleaseArgs {
     #[arg(long)]
     now: bool,
     /// Confirm a risky release: --restored, --all without a filter or with --replace, holds of
-    /// several causes, or messages that may already have been sent
+    /// several causes, or messages that may already have been sent. Also skips the other questions
+    /// on a terminal
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -80,7 +81,8 @@ pub struct CancelArgs {
     /// Apply to the messages held from this job's first run
     #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit"])]
     job: Option<String>,
-    /// Confirm that --all cancels every unsent message, or every one of a source
+    /// Confirm that --all cancels every unsent message, or every one of a source. Also skips the
+    /// questions on a terminal
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -207,6 +209,11 @@ fn replace(
         selection,
         ..
     } = select(context, action, args)?;
+    filter::warn_if_only_wildcards(&selection);
+    if confirm == Confirm::IfRisky && !request.dry_run {
+        names::confirm(context, &names, request.source.as_deref())?;
+    }
+
     let question = Question::begin(context)?;
     let ask = |change: Change| {
         question.run(Replace {
@@ -419,13 +426,16 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
     let request = &selected.request;
     let is_bulk = request.all.is_some();
     let may_ask = confirm == Confirm::IfRisky && !request.dry_run;
+    let has_only_wildcards =
+        selected.operator_hold.is_none() && filter::warn_if_only_wildcards(&selected.selection);
+    if may_ask {
+        names::confirm(context, &selected.names, request.source.as_deref())?;
+    }
+
     let question = Question::begin(context)?;
     if is_bulk && may_ask {
-        confirm_bulk(
-            &question,
-            selected,
-            selected.ask(&question, Vec::new(), true)?,
-        )?;
+        let plan = selected.ask(&question, Vec::new(), true)?;
+        confirm_bulk(&question, selected, plan, has_only_wildcards)?;
     }
 
     let is_release = matches!(request.action, Action::Release | Action::ReleaseNow);
@@ -443,9 +453,11 @@ fn confirm_bulk(
     question: &Question<'_>,
     selected: &Selected,
     plan: Changed,
+    has_only_wildcards: bool,
 ) -> Result<(), Refusal> {
     let is_narrowed = filter::narrows(&selected.selection) || selected.operator_hold.is_some();
-    let is_sweeping = !is_narrowed && plan.changed + plan.still_held > 0;
+    let has_matches = plan.changed + plan.still_held > 0;
+    let is_sweeping = !is_narrowed && has_matches;
     let source = selected.selection.source.as_deref();
 
     if plan.may_repeat > 0 || (is_sweeping && source.is_none()) {
@@ -466,6 +478,10 @@ fn confirm_bulk(
             plan.text
         );
         return question.confirm(&warning, false);
+    }
+
+    if has_only_wildcards && has_matches && std::io::stdin().is_terminal() {
+        return question.confirm(&plan.text, false);
     }
     confirm_release(question, || Ok(plan))
 }

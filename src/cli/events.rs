@@ -47,6 +47,8 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
             }
         }
 
+        print::end_if_failed()?;
+
         request.after = Some(page.cursor);
         next = if args.follow {
             let long_poll = ReadEvents {

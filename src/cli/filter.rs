@@ -2,6 +2,7 @@
 
 use jiff::tz::TimeZone;
 
+use super::print::errln;
 use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
 use crate::operations::text::days;
@@ -43,7 +44,8 @@ struct Filters {
     /// Filter by destination
     #[arg(long, value_name = "NAME")]
     dest: Option<String>,
-    /// Only messages queued since this time: 2h (ago), 08:00, yesterday or '2026-12-01 08:00'
+    /// Only messages queued since this time: 2h (ago), 08:00, yesterday or '2026-12-01 08:00'. It
+    /// counts from when the agent ingested them
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
     /// Only messages that were due before this time: 2d (ago), 08:00 or yesterday. A scheduled
@@ -122,6 +124,24 @@ pub fn narrows(selection: &Selection) -> bool {
     everything.refinement.no_lists = selection.refinement.no_lists;
 
     *selection != everything
+}
+
+/// Warns if only patterns of nothing but `*` narrow the selection, as when the variable in
+/// `--key "$PREFIX*"` is empty. Returns whether it has warned.
+pub(super) fn warn_if_only_wildcards(selection: &Selection) -> bool {
+    let is_wildcard =
+        |pattern: &mut String| !pattern.is_empty() && pattern.chars().all(|sign| sign == '*');
+    let mut others = selection.clone();
+    others.filter.key.take_if(is_wildcard);
+    others.filter.kind.take_if(is_wildcard);
+
+    let has_only_wildcards = narrows(selection) && !narrows(&others);
+    if has_only_wildcards {
+        errln!(
+            "Warning: a pattern of only * matches every message. If it comes from a variable, check that the variable is not empty."
+        );
+    }
+    has_only_wildcards
 }
 
 fn state(text: &str) -> Result<Status, String> {

@@ -25,8 +25,8 @@ The encoding, separator, heading row and phone column are detected. Rejected row
 rows are still imported. Importing a file again is safe.
 
 Examples:
-  onceward suppress import opt-outs.xlsx --dry-run
-  onceward suppress import customers.csv --column Mobile --column D")]
+  onceward suppress import opt-outs.xlsx
+  onceward suppress import customers.csv --column Mobile --column D --dry-run")]
 pub struct Args {
     /// A CSV, TSV, text, xlsx or xls file; - reads standard input
     file: PathBuf,

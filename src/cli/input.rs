@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
-use super::print::errln;
+use super::print::{self, errln};
 use crate::operations::{Kind, Refusal};
 
 pub(super) struct Input {
@@ -49,6 +49,8 @@ pub(super) fn unreadable(name: &Path, error: &io::Error) -> Refusal {
 
 /// Reads the answer to a `[y/N]` prompt.
 pub(super) fn reads_yes() -> Result<bool, Refusal> {
+    print::end_if_failed()?;
+
     let mut line = String::new();
     std::io::stdin().read_line(&mut line)?;
     Ok(matches!(line.trim().to_lowercase().as_str(), "y" | "yes"))

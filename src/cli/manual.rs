@@ -48,7 +48,10 @@ pub fn man(command: Option<&str>) -> Result<(), Refusal> {
             .ok_or_else(|| Refusal::not_found(format!("unknown command {:?}", name)))?,
     };
 
-    Ok(write(page, &mut std::io::stdout())?)
+    let mut text = Vec::new();
+    write(page, &mut text)?;
+    super::print::verbatim(&text);
+    Ok(())
 }
 
 /// Writes the manual pages of the program and all commands, for packaging.
@@ -92,5 +95,8 @@ fn write(command: &clap::Command, out: &mut impl Write) -> std::io::Result<()> {
 }
 
 pub fn completions(shell: clap_complete::Shell) {
-    clap_complete::generate(shell, &mut table(), "onceward", &mut std::io::stdout());
+    // The generator panics if a write fails.
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut table(), "onceward", &mut script);
+    super::print::verbatim(&script);
 }

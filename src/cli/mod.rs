@@ -30,7 +30,9 @@ mod lists;
 mod lockout;
 mod logging;
 mod logins;
+mod long_dash;
 mod manual;
+mod names;
 mod offsite;
 mod opt_outs;
 mod other_sources;
@@ -224,10 +226,26 @@ enum Command {
 
 /// Parses the arguments, runs the command, and prints any error.
 pub fn main() -> ExitCode {
-    let parsed = table()
-        .try_get_matches()
-        .and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches));
-    let cli = match parsed {
+    let code = parse_and_run();
+
+    match print::check() {
+        Ok(()) => code,
+        Err(refusal) => {
+            errln!("onceward: {refusal}");
+            ExitCode::from(refusal.kind.codes().0)
+        }
+    }
+}
+
+fn parse() -> Result<Cli, clap::Error> {
+    let mut table = table();
+    let mut matches = table.try_get_matches_from_mut(std::env::args_os())?;
+    long_dash::check(&table, &matches, std::env::args_os())?;
+    Cli::from_arg_matches_mut(&mut matches)
+}
+
+fn parse_and_run() -> ExitCode {
+    let cli = match parse() {
         Ok(cli) => cli,
         Err(mut error) => {
             suggest(&mut error);

@@ -1,12 +1,11 @@
 //! Output of commands: tables, JSON and times. Colours and truncation apply only on a terminal.
-#![allow(
-    clippy::print_stdout,
-    clippy::print_stderr,
-    reason = "all other output goes through this module"
-)]
+//!
+//! A failed write, as to a full disk, does not interrupt an action. It is remembered, and
+//! [`check`] reports it.
 
 use std::ffi::OsString;
-use std::io::Write;
+use std::io::{self, ErrorKind, Write};
+use std::sync::OnceLock;
 
 use jiff::tz::TimeZone;
 use serde::Serialize;
@@ -29,12 +28,47 @@ macro_rules! errln {
 pub(super) use errln;
 pub(super) use outln;
 
+/// The error of the first write that has failed.
+static FAILURE: OnceLock<String> = OnceLock::new();
+
+/// Writes a line that is already escaped to standard output.
+macro_rules! put {
+    ($($format:tt)+) => { remember(writeln!(io::stdout(), $($format)+)) };
+}
+
+/// A closed pipe is no failure, because its reader has seen enough.
+fn remember(written: io::Result<()>) {
+    if let Err(error) = written
+        && error.kind() != ErrorKind::BrokenPipe
+    {
+        FAILURE.get_or_init(|| error.to_string());
+    }
+}
+
+/// Fails if some output was lost.
+pub(super) fn check() -> Result<(), Refusal> {
+    remember(io::stdout().flush());
+
+    match FAILURE.get() {
+        Some(error) => Err(Refusal::new(
+            Kind::Io,
+            format!("cannot write the output: {error}. The command may still have taken effect"),
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Ends a command that has no use without its output. The program reports why at its exit.
+pub(super) fn end_if_failed() -> Result<(), Refusal> {
+    check().map_err(|refusal| Refusal::new(refusal.kind, ""))
+}
+
 pub fn line(text: &str) {
-    println!("{}", plain(text));
+    put!("{}", plain(text));
 }
 
 pub fn error_line(text: &str) {
-    eprintln!("{}", plain(text));
+    remember(writeln!(io::stderr(), "{}", plain(text)));
 }
 
 /// Prints to standard error in colours that do not depend on the terminal's theme.
@@ -43,39 +77,44 @@ pub fn white_on_black(text: &str) {
         .for_stderr()
         .color256(231)
         .on_color256(16);
-    eprintln!("{}", styled);
+    remember(writeln!(io::stderr(), "{styled}"));
 }
 
 /// Prints text that already ends with a line break.
 pub fn document(text: &str) {
-    print!("{}", plain(text));
+    verbatim(plain(text).as_bytes());
 }
 
 /// Prints foreign text with an indent, so that none of its lines passes for one of ours.
 pub fn quoted(text: &str) {
     for line in text.lines() {
-        println!("{}", plain(&format!("    {line}")).trim_end());
+        put!("{}", plain(&format!("    {line}")).trim_end());
     }
 }
 
-/// Prints CSV with CRLF line endings. The output is usually a file, so a full disk is an error
-/// rather than a panic.
+/// Prints the program's own text, such as a manual page, without escaping.
+pub(super) fn verbatim(text: &[u8]) {
+    remember(io::stdout().write_all(text));
+}
+
+/// Prints CSV with CRLF line endings. An export ends at its first failed write.
 pub fn csv(text: &str) -> Result<(), Refusal> {
     let text: String = text.lines().map(|line| plain(line) + "\r\n").collect();
-    Ok(std::io::stdout().write_all(text.as_bytes())?)
+    verbatim(text.as_bytes());
+    end_if_failed()
 }
 
 pub fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
-    println!("{label}  {}", plain(text));
+    put!("{label}  {}", plain(text));
 }
 
 /// Prints a line whose second part is bold.
 pub fn emphasised(start: &str, text: &str) {
-    println!("{}{}", plain(start), console::style(plain(text)).bold());
+    put!("{}{}", plain(start), console::style(plain(text)).bold());
 }
 
 pub fn command(purpose: &str, command: &str) {
-    println!(
+    put!(
         "  {} {}",
         plain(purpose),
         console::style(plain(command)).bold()
@@ -93,7 +132,7 @@ pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>)
     if error.use_stderr() && arguments.any(needs_escaping) {
         error_line(error.to_string().trim_end());
     } else {
-        let _ = error.print();
+        remember(error.print());
     }
 }
 
@@ -114,11 +153,11 @@ pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     let terminal = console::Term::stdout();
     for line in text.lines().map(str::trim_end) {
         match terminal.size_checked() {
-            Some((_, width)) => println!(
+            Some((_, width)) => put!(
                 "{}",
                 console::truncate_str(line, usize::from(width), "\u{2026}")
             ),
-            None => println!("{line}"),
+            None => put!("{line}"),
         }
     }
 }
@@ -127,7 +166,7 @@ pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
 pub fn facts(facts: &[(&str, Option<String>)]) {
     for (name, fact) in facts {
         if let Some(fact) = fact {
-            println!("{:<14} {}", console::style(name).dim(), cell(fact));
+            put!("{:<14} {}", console::style(name).dim(), cell(fact));
         }
     }
 }
@@ -171,7 +210,7 @@ fn cell(text: &str) -> String {
 pub fn json(answer: &impl Serialize) -> Result<(), Refusal> {
     let text = serde_json::to_string_pretty(answer)
         .map_err(|error| Refusal::new(Kind::Io, error.to_string()))?;
-    println!("{}", plain(&text));
+    put!("{}", plain(&text));
     Ok(())
 }
 

@@ -38,6 +38,14 @@ impl<'a> Question<'a> {
         })
     }
 
+    /// For a plan that came with its own `seen`.
+    pub(super) fn since(context: &'a Context, seen: Seen) -> Self {
+        Self {
+            seen: Some(seen),
+            ..Self::never(context)
+        }
+    }
+
     /// For an action that never asks.
     pub(super) fn never(context: &'a Context) -> Self {
         Self {

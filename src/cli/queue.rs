@@ -76,8 +76,22 @@ pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         all.next = next;
     }
 
+    // A full page has a `next` even if nothing follows it.
+    let has_more = |after| {
+        page(Some(after), 1).map_or(true, |rest| {
+            !rest.messages.is_empty() || rest.next.is_some()
+        })
+    };
+    let note_if_more_match = || {
+        if all.next.is_some_and(has_more) {
+            errln!("More messages match. Raise --limit to list them.");
+        }
+    };
+
     if args.json {
-        return print::json(&all);
+        print::json(&all)?;
+        note_if_more_match();
+        return Ok(());
     }
     if !all.messages.is_empty() {
         // No column for the kind, because most keys contain it.
@@ -117,9 +131,7 @@ pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
             "Ask the vendor about each unknown outcome. Then run `onceward settle ID` with `--sent`, `--failed` or `--not-sent`."
         );
     }
-    if all.next.is_some() {
-        errln!("More messages match. Raise --limit to list them.");
-    }
+    note_if_more_match();
     match overview {
         Some(Ok(overview)) => print_other_trouble(&overview),
         Some(Err(refusal)) => errln!("Cannot tell what else needs attention: {}", refusal.text),

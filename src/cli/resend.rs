@@ -3,10 +3,10 @@
 use std::io::{IsTerminal, stdin};
 
 use super::filter::{self, FilterArgs};
-use super::ids;
 use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
+use super::{ids, names};
 use crate::operations::messages::resend::Resent;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal, Resend, Selection};
@@ -37,8 +37,8 @@ pub(super) struct Args {
     /// Fetch waiting delivery reports and show what would be resent, without queueing anything
     #[arg(long)]
     dry_run: bool,
-    /// Confirm --all without a filter, matches at several destinations, or a message that has a
-    /// correction
+    /// Confirm --all without a filter, and skip the questions on a terminal, such as for matches at
+    /// several destinations or a message that has a correction
     #[arg(long)]
     yes: bool,
     /// Reason, recorded in the audit log
@@ -49,6 +49,7 @@ pub(super) struct Args {
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let selection = args.filters.build(&context.settings.agent.timezone)?;
     let has_filter = filter::narrows(&selection);
+    let has_only_wildcards = filter::warn_if_only_wildcards(&selection);
     if selection.trouble && !selection.for_failures().is_listing {
         errln!(
             "With resend, --trouble alone selects nothing. Add --state FAILED or --undelivered."
@@ -92,6 +93,10 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     }
 
     let may_ask = !args.dry_run && !args.yes && stdin().is_terminal();
+    if may_ask {
+        names::confirm(context, &args.messages, request.source.as_deref())?;
+    }
+
     ids::apply(args.messages, |messages| {
         let mut request = Resend {
             messages,
@@ -99,21 +104,30 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         };
         let question = Question::begin(context)?;
         if may_ask {
-            confirm(&question, &mut request)?;
+            confirm(&question, &mut request, has_only_wildcards)?;
         }
         Ok(question.run(request)?.result)
     })
 }
 
-/// Asks if a filter matches at several destinations, if a named message has a correction, or if a
-/// fallback has no report. A filter is narrowed to what had failed by then.
-fn confirm(question: &Question<'_>, request: &mut Resend) -> Result<(), Refusal> {
+/// Asks in these cases, and narrows a filter to what had failed by then:
+///
+/// - A filter has only wildcards, or matches at several destinations.
+/// - A named message has a correction.
+/// - A copy would follow a later message with its ordering key.
+/// - A fallback has no report.
+fn confirm(
+    question: &Question<'_>,
+    request: &mut Resend,
+    has_only_wildcards: bool,
+) -> Result<(), Refusal> {
     let plan = plan(question, request)?;
 
-    let mut needs_answer = plan.result.has_other_versions;
+    let mut needs_answer = plan.result.has_other_versions || plan.overtaken > 0;
     if let Some(filter) = &mut request.all {
         filter.as_of = plan.result.as_of;
         needs_answer |= plan.destinations.len() > 1;
+        needs_answer |= has_only_wildcards && plan.result.changed > 0;
     }
     if needs_answer {
         question.confirm(&plan.result.text, false)?;

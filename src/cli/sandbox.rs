@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use onceward_sandbox::{FAULTS_HELP, Fault, MAGIC_HELP, Options, Sandbox, magic_faults};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
-use super::print::outln;
+use super::print::{self, outln};
 use crate::net::sandbox_mark;
 use crate::operations::{Kind, Refusal};
 
@@ -77,6 +77,7 @@ pub fn run(args: Args) -> Result<(), Refusal> {
         "Received requests: http://{}/sandbox/arrivals",
         sandbox.address()
     );
+    print::end_if_failed()?;
 
     loop {
         std::thread::park();

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use super::ids;
 use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
+use super::{ids, names};
+use crate::operations::messages::look::LookAtNames;
 use crate::operations::{Fate, Refusal, Settle};
 
 #[derive(clap::Args)]
@@ -12,8 +13,8 @@ use crate::operations::{Fate, Refusal, Settle};
 Look up the message id at the vendor first. If you use --not-sent for a message that was sent, the customer receives it twice.
 
 Examples:
-  onceward settle --from history.xlsx --dry-run
-  onceward settle ow-19b2c3d4e5f0123456789abcdef --sent --note 'found in their list'")]
+  onceward settle ow-19b2c3d4e5f0123456789abcdef --sent --note 'found in their list'
+  onceward settle --from history.xlsx --dry-run")]
 pub struct SettleArgs {
     /// Message ids or keys; - reads them from standard input, one per line
     #[arg(required_unless_present = "from")]
@@ -51,8 +52,16 @@ pub fn run(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
         Fate::NotSent
     };
 
+    // Without a note, the request is refused.
+    let requeues = fate == Fate::NotSent && args.note.is_some();
     ids::apply(args.messages, |messages| {
-        context.ask(&Settle {
+        let look = LookAtNames {
+            messages: messages.clone(),
+            source: args.source.clone(),
+            requeues,
+        };
+
+        names::confirm_settlement(&context, &look)?.run(Settle {
             messages,
             source: args.source.clone(),
             fate,

@@ -11,6 +11,7 @@ use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
 use crate::operations::messages::enqueue::PreviewEnqueue;
+use crate::operations::messages::look::LookAtNames;
 use crate::operations::messages::other_sources::FindInOtherSources;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
@@ -55,7 +56,7 @@ requests! {
     ApplicationFiles CheckSourceName
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
-    MarkHandled NoteUnused Replace WhyStopped FindInOtherSources
+    MarkHandled NoteUnused Replace WhyStopped FindInOtherSources LookAtNames
     EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob
 }
 

@@ -92,7 +92,7 @@ pub struct Args {
     #[arg(long)]
     json: bool,
     /// Validate, and show the final text with its type and size, and an HTTP destination's request,
-    /// without queueing anything
+    /// without queueing anything. With --job, put it before --
     #[arg(long, conflicts_with_all = ["wait", "json"])]
     dry_run: bool,
 }

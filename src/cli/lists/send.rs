@@ -45,7 +45,7 @@ pub(in crate::cli) struct SendArgs {
     /// Queue the new rows only if they match the preview that printed this code
     #[arg(long, value_name = "CODE", conflicts_with = "job")]
     confirm: Option<String>,
-    /// Only show the preview
+    /// Only show the preview. With --job, put it before --
     #[arg(long, conflicts_with_all = ["yes", "confirm"])]
     dry_run: bool,
     /// Print JSON

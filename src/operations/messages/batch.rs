@@ -462,11 +462,15 @@ impl Changed {
     /// Warns of messages that go again after a later one with their ordering key.
     pub(super) fn warn_of_overtaken(&mut self, count: u32) {
         if count > 0 {
-            self.text += &format!(
-                " Warning: for {}, a later one with the same ordering_key has gone, or goes first. The older content can overwrite the newer.",
-                words::count(count, "message", "messages")
-            );
+            self.text += &format!(" {}", Self::overtaken_warning(count));
         }
+    }
+
+    pub(crate) fn overtaken_warning(count: u32) -> String {
+        format!(
+            "Warning: for {}, a later one with the same ordering_key has gone, or goes first. The older content can overwrite the newer.",
+            words::count(count, "message", "messages")
+        )
     }
 
     /// Counts a message that stays unchanged.

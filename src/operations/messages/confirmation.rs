@@ -82,7 +82,7 @@ impl Confirmation {
             "nothing was changed"
         };
         let text = format!(
-            "{result}, because a message has gained a version or a resent copy since the confirmation prompt, or somebody has decided on another version. \
+            "{result}, because a message has gained a version or a resent copy since the confirmation prompt, or somebody has decided on it or on another version. \
              Run the command again to see the new state"
         );
         Refusal::new(Kind::Conflict, text)

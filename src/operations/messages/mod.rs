@@ -21,6 +21,7 @@ pub(crate) mod known;
 pub(crate) mod lift;
 pub(crate) mod lines;
 pub(crate) mod list_origin;
+pub(crate) mod look;
 pub(crate) mod named;
 pub(crate) mod other_sources;
 pub(crate) mod parked;

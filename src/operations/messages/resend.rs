@@ -91,8 +91,8 @@ pub(crate) struct Resent {
     /// For the page: how many messages were refused because the vendor could not be asked.
     #[serde(skip)]
     pub(crate) unasked: u32,
-    /// For the page: how many copies follow a later message with their ordering key.
-    #[serde(skip)]
+    /// How many copies follow a later message with their ordering key. An older agent omits it.
+    #[serde(default)]
     pub(crate) overtaken: u32,
 }
 

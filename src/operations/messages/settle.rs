@@ -56,6 +56,13 @@ impl Request for Settle {
     }
 }
 
+/// Whether [`Fate::NotSent`] would send the message, judging by what is stored.
+pub(super) fn may_go_again(record: &Record, policy: &Policy) -> bool {
+    let is_open = record.status == Status::Error
+        || record.status == Status::Cancelled && record.has_incomplete_history();
+    is_open && check_expiry(record, true, policy).is_ok()
+}
+
 impl Settle {
     /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {

@@ -11,6 +11,7 @@ mod notified;
 mod page;
 mod payments;
 mod questions;
+mod slips;
 mod versions;
 
 use std::io::Write;

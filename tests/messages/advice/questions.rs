@@ -14,7 +14,11 @@ fn resend(world: &World, arguments: &[&str], answer: impl FnOnce() -> &'static s
 }
 
 /// Runs a command on a terminal. Returns whether it has asked, and so called `answer`.
-fn asks(world: &World, arguments: &[&str], answer: impl FnOnce() -> &'static str) -> bool {
+pub(super) fn asks(
+    world: &World,
+    arguments: &[&str],
+    answer: impl FnOnce() -> &'static str,
+) -> bool {
     let keyboard = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
     grantpt(&keyboard).unwrap();
     unlockpt(&keyboard).unwrap();

@@ -47,7 +47,7 @@ pub(crate) struct Seen {
     #[serde(skip)]
     last_change: Option<i64>,
     /// See [`Self::strictly`].
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_strict: bool,
 }
 

@@ -1,0 +1,98 @@
+//! Asks on a terminal before a command acts on arguments that may be a slip.
+//!
+//! Without quotes, the words of a note become arguments: `settle A --not-sent --note vendor has only B`
+//! would send B too. Its other words name no message, and that gives the slip away.
+
+use std::io::{IsTerminal, stdin};
+
+use super::input::confirm_on_terminal;
+use super::print::errln;
+use super::question::Question;
+use super::reach::Context;
+use crate::operations::Refusal;
+use crate::operations::messages::batch::Changed;
+use crate::operations::messages::look::{Look, LookAtNames};
+
+/// How many arguments a question quotes, of those that name a message and of the others.
+const QUOTED_MAX: usize = 10;
+
+/// For `release`, `resend` and `cancel`: asks if only some of the arguments name a message.
+pub(super) fn confirm(
+    context: &Context,
+    names: &[String],
+    source: Option<&str>,
+) -> Result<(), Refusal> {
+    let request = LookAtNames {
+        messages: names.to_vec(),
+        source: source.map(Into::into),
+        requeues: false,
+    };
+
+    match look(context, &request).and_then(|look| stray_words(names, &look)) {
+        Some(warning) => confirm_on_terminal(&warning, false),
+        None => Ok(()),
+    }
+}
+
+/// For `settle`: also asks if a message would follow a later one with its ordering key. A yes does
+/// not cover a request that is made while the question waits.
+pub(super) fn confirm_settlement<'a>(
+    context: &'a Context,
+    request: &LookAtNames,
+) -> Result<Question<'a>, Refusal> {
+    let Some(look) = look(context, request) else {
+        return Ok(Question::never(context));
+    };
+
+    let mut warnings = Vec::from_iter(stray_words(&request.messages, &look));
+    if look.overtaken > 0 {
+        warnings.push(Changed::overtaken_warning(look.overtaken));
+    }
+
+    let question = Question::since(context, look.seen.strictly());
+    if !warnings.is_empty() {
+        question.confirm(&warnings.join("\n"), false)?;
+    }
+    Ok(question)
+}
+
+/// `None` if no question is possible.
+fn look(context: &Context, request: &LookAtNames) -> Option<Look> {
+    let may_be_a_slip = request.messages.len() > 1 || request.requeues;
+    if !may_be_a_slip || !stdin().is_terminal() {
+        return None;
+    }
+
+    // An older agent does not know this request, and still acts.
+    let warn = |refusal: &Refusal| {
+        errln!("Warning: the messages could not be checked beforehand: {refusal}");
+    };
+    context.ask(request).inspect_err(warn).ok()
+}
+
+fn stray_words(names: &[String], look: &Look) -> Option<String> {
+    let (unknown, known): (Vec<&String>, Vec<&String>) =
+        names.iter().partition(|name| look.unknown.contains(name));
+    if unknown.is_empty() || known.is_empty() {
+        return None;
+    }
+
+    Some(format!(
+        "These arguments name no message: {}. If they belong to a note, put the note in quotes.\nThe command would act on: {}.",
+        quoted(&unknown),
+        quoted(&known)
+    ))
+}
+
+fn quoted(names: &[&String]) -> String {
+    let mut first = Vec::from_iter(
+        names
+            .iter()
+            .take(QUOTED_MAX)
+            .map(|name| format!("{name:?}")),
+    );
+    if names.len() > QUOTED_MAX {
+        first.push(format!("and {} more", names.len() - QUOTED_MAX));
+    }
+    first.join(", ")
+}
