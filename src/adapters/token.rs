@@ -58,6 +58,12 @@ impl Tokens {
             .is_some_and(|(_, renew_at)| Instant::now() < *renew_at)
     }
 
+    /// How long the token stays fresh, if there is one.
+    pub(crate) fn time_left(&self) -> Option<Duration> {
+        let (_, renew_at) = *self.held().as_ref()?;
+        Some(renew_at.saturating_duration_since(Instant::now()))
+    }
+
     /// Calls `login` unless the token is fresh. Concurrent callers wait for that login.
     pub fn renew(
         &self,

@@ -39,6 +39,7 @@ use self::comparison::Comparison;
 use self::polls::Polls;
 pub(crate) use self::polls::UNNAMED;
 use self::rate::SLOW_DOWN;
+pub(crate) use self::rate::TokenLives;
 pub(crate) use self::trials::NextTrial;
 use self::trials::Trials;
 use self::unknown::Kind;
@@ -218,7 +219,8 @@ impl Destination {
     }
 
     /// Records the start of a probe. It has its own backoff, and does not count towards the rate
-    /// limit: at a slow rate, a login's token would expire before the next message may start.
+    /// limit: at a slow rate, a login's token would expire before the next message may start. Only
+    /// a short pause follows it.
     pub fn start_probe(&mut self, _now: Instant) {
         self.free -= 1;
         self.probing = true;

@@ -4,6 +4,8 @@
 //! share an outbox share the rate, so each multiplies the gap by their number. An idle destination
 //! saves up no more than [`CATCH_UP`], so there are no bursts.
 
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::Destination;
@@ -16,6 +18,24 @@ const SLOW_DOWN_MAX: Duration = Duration::from_secs(3_600);
 /// How much time a destination may make up after a late timer, by starting requests closer together
 /// than its rate allows.
 const CATCH_UP: Duration = Duration::from_millis(20);
+/// The longest pause between a probe or a login and the next message.
+const AFTER_PROBE_MAX: Duration = Duration::from_secs(2);
+
+/// For each destination's index: how long its token was still usable when its last probe ended.
+#[derive(Clone, Default)]
+pub(crate) struct TokenLives(Arc<Mutex<HashMap<usize, Option<Duration>>>>);
+
+impl TokenLives {
+    pub(crate) fn set(&self, destination: usize, life: Option<Duration>) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.insert(destination, life);
+    }
+
+    pub(crate) fn get(&self, destination: usize) -> Option<Duration> {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        *all.get(&destination)?
+    }
+}
 
 /// The minimum interval between requests, or zero without a rate limit. It is 2% longer than the
 /// rate requires, so that [`CATCH_UP`] cannot exceed the rate in any second.
@@ -45,6 +65,14 @@ impl Destination {
     pub(super) fn take_worker(&mut self, now: Instant) {
         self.free -= 1;
         self.next_start = self.earliest_start(now) + self.gap * self.agents;
+    }
+
+    /// Delays the next message after a probe or a login, because a gateway may count those towards
+    /// its limit. The token must outlast the pause, or the destination would log in forever.
+    pub(crate) fn pause_after_probe(&mut self, token_life: Option<Duration>, now: Instant) {
+        let longest = token_life.map_or(AFTER_PROBE_MAX, |life| AFTER_PROBE_MAX.min(life / 2));
+        let pause = (self.gap * self.agents).min(longest);
+        self.next_start = self.next_start.max(now + pause);
     }
 
     /// Pauses all requests, unless a longer pause is in force.

@@ -1,6 +1,6 @@
 //! What a destination allows after each event. Times are in seconds since the start.
 
-use Do::{End, Look, Probe, Probed, Send, TryNow};
+use Do::{End, LoggedIn, Look, Probe, Probed, Send, TryNow};
 use Ended::{Denied, Refused, Throttled, Unknown, Unreachable, Well};
 
 use super::*;
@@ -13,6 +13,8 @@ enum Do {
     End(&'static str, Ended),
     Probe,
     Probed(Ended),
+    /// A probe has got a token that is usable for so many seconds.
+    LoggedIn(u64),
     /// Only time passes.
     Look,
     TryNow,
@@ -97,7 +99,14 @@ fn play(keys: &str, table: &[(u64, Do, &str)]) -> Destination {
                 destination.finish_message(kind, began, &ended.outcome(), None, now);
             }
             Probe => destination.start_probe(now),
-            Probed(Well) => destination.finish_probe(Ok(()), now),
+            Probed(Well) => {
+                destination.finish_probe(Ok(()), now);
+                destination.pause_after_probe(None, now);
+            }
+            LoggedIn(life) => {
+                destination.finish_probe(Ok(()), now);
+                destination.pause_after_probe(Some(Duration::from_secs(life)), now);
+            }
             Probed(ended) => destination.finish_probe(Err(&ended.outcome()), now),
             Look => {}
             TryNow => destination.try_now(now),
@@ -477,8 +486,12 @@ fn probes_keep_their_backoff_and_leave_the_rate_to_messages() {
             (203, Probed(Well), "at 322"),
             // A login for the next message.
             (323, Probe, "wait"),
-            (324, Probed(Well), "1"),
-            (324, Send("A"), "at 446"),
+            (324, LoggedIn(60), "at 326"),
+            (326, Send("A"), "at 448"),
+            (326, End("A", Well), "at 448"),
+            // The token outlasts the pause.
+            (449, Probe, "wait"),
+            (449, LoggedIn(2), "at 450"),
             (450, Probe, "wait"),
             (450, Probed(Throttled(1)), "at 455"),
         ],

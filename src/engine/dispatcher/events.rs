@@ -20,6 +20,7 @@ use super::trials::NextTrials;
 use crate::adapters::NoReports;
 use crate::base::health::Health;
 use crate::base::{channel, clock};
+use crate::engine::destination::TokenLives;
 use crate::model::message::{Finished, MessageId, Outcome};
 use crate::model::reports::LookedUp;
 use crate::store::db;
@@ -124,6 +125,7 @@ pub struct ToDispatcher {
     pub(crate) requests: RequestGate,
     pub(crate) reloads: Reloads,
     pub(crate) started: Instant,
+    pub(crate) token_lives: TokenLives,
     pub(crate) transcripts: Transcripts,
     suspension: Arc<Mutex<Option<Suspension>>>,
 }
@@ -141,6 +143,7 @@ impl ToDispatcher {
             requests: RequestGate::default(),
             reloads: Reloads::default(),
             started: clock::mono(),
+            token_lives: TokenLives::default(),
             transcripts: Transcripts::default(),
             feed: Arc::default(),
             suspension: Arc::default(),

@@ -9,6 +9,7 @@ use super::{Event, Job, Rules, SourcePermission, Suspension, Workers};
 use crate::base::clock::Now;
 use crate::base::health::{Health, Thread};
 use crate::engine::destination::Destination;
+use crate::engine::destination::TokenLives;
 use crate::model::condition::Scope;
 use crate::model::message::LogPosition;
 use crate::model::recipient::Region;
@@ -57,6 +58,7 @@ pub(super) struct Planner<'a> {
     pub(super) workers: &'a [Workers],
     pub(super) health: &'a Health,
     pub(super) requests: &'a RequestGate,
+    pub(super) token_lives: &'a TokenLives,
     pub(super) epoch: &'a Epoch,
     pub(super) limiter: Option<Limiter<'a>>,
     pub(super) region: Region,
@@ -73,7 +75,12 @@ impl Planner<'_> {
             Event::Probed {
                 destination,
                 outcome,
-            } => plan.destinations[*destination].finish_probe(outcome.as_ref().copied(), self.mono),
+            } => {
+                let token_life = self.token_lives.get(*destination);
+                let destination = &mut plan.destinations[*destination];
+                destination.finish_probe(outcome.as_ref().copied(), self.mono);
+                destination.pause_after_probe(token_life, self.mono);
+            }
             Event::Fetched {
                 destination,
                 outcome,

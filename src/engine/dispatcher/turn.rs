@@ -135,6 +135,7 @@ impl Dispatcher {
             workers: &self.workers,
             health: &self.handle.health,
             requests: &self.handle.requests,
+            token_lives: &self.handle.token_lives,
             epoch: &epoch,
             limiter: Limiter::new(&turn, &self.limits, Reading::at(now, read_at)),
             region: self.handle.opt_outs.region,

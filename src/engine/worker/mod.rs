@@ -176,6 +176,10 @@ impl Worker {
         };
         let outcome = self.guard(|| self.probe());
 
+        let queries = self.reports.queries.as_ref();
+        let life = queries.and_then(|queries| queries.token_login()?.tokens.time_left());
+        self.dispatcher.token_lives.set(self.destination, life);
+
         self.dispatcher.send(Event::Probed {
             destination: self.destination,
             outcome: outcome.unwrap_or_else(|| Err(crashed())),

@@ -228,3 +228,18 @@ fn failed_and_successful_logins_leave_a_slow_rate_to_the_messages() {
         assert_eq!(world.count("SENT"), sent);
     }
 }
+
+#[test]
+fn the_pause_after_a_login_is_shorter_than_the_tokens_life() {
+    for life in [0, 3] {
+        let token = format!(r#"{{"access_token": "t", "expires_in": {life}}}"#);
+        let receiver = Receiver::start(move |_, _| Answer::json(200, token.clone()));
+        let login = format!("auth.login.url = '{}/token'", receiver.origin());
+        let world = world_for(&receiver.url, &format!("rate = '20/m'\n{login}"));
+        let id = world.insert("1");
+
+        let _agent = world.start();
+
+        wait_for_status(&world, &id, "SENT");
+    }
+}

@@ -22,9 +22,10 @@ fn nginx(world: &World, address: std::net::SocketAddr, server: &str) -> Daemon {
         .map(|name| format!("{name}_temp_path {name};"))
         .concat();
     let process = "daemon off; master_process off; pid nginx.pid; error_log stderr; events {}";
+    let zone = "limit_req_zone $server_port zone=all:1m rate=2r/s;";
     world.write(
         "nginx.conf",
-        &format!("{process} http {{ access_log off; {temporary} server {{ {server} }} }}"),
+        &format!("{process} http {{ access_log off; {temporary} {zone} server {{ {server} }} }}"),
     );
 
     let mut command = programs::command("nginx");
@@ -111,4 +112,29 @@ fn no_value_leaves_its_place_behind_an_nginx_that_rewrites_paths() {
     );
     let _nginx = nginx(&world, address, &server);
     send_hostile_values(&world, &receiver);
+}
+
+#[test]
+#[ignore = "needs nginx"]
+fn a_message_does_not_follow_its_login_into_a_limit_that_counts_both() {
+    // Each message needs a login.
+    let token = r#"{"access_token": "t", "expires_in": 3}"#;
+    let receiver = Receiver::start(move |_, _| Answer::json(200, token));
+    let address = ports::reserve();
+    let login = format!("rate = '30/m'\nauth.login.url = 'http://{address}/token'");
+    let world = world_for(&format!("http://{address}/send"), &login);
+
+    let server = format!(
+        "listen {address}; location / {{ limit_req zone=all; proxy_pass {}; }}",
+        receiver.origin()
+    );
+    let _nginx = nginx(&world, address, &server);
+    let ids = ["1", "2", "3"].map(|key| world.insert(key));
+
+    let _agent = world.start();
+
+    crate::support::wait("all have ended", || {
+        world.count("SENT") + world.count("ERROR") == 3
+    });
+    assert_eq!(ids.map(|id| world.status(&id)), ["SENT"; 3]);
 }
