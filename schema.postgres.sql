@@ -104,6 +104,7 @@ CREATE TABLE onceward.agent (
 -- The last known identity of this database server. It changes after a failover, restore or copy, any of which can lose the record
 -- of sent messages. Claims then stop until every agent has reconciled. Each claim locks this row.
 CREATE TABLE onceward.server (id text NOT NULL, since timestamptz NOT NULL, line text NOT NULL DEFAULT '');
+ALTER TABLE onceward.server REPLICA IDENTITY FULL; -- without it, a publication FOR ALL TABLES would make its updates fail
 CREATE FUNCTION onceward.server_id() RETURNS text LANGUAGE sql VOLATILE AS
 $$ SELECT system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) || '/' || 'onceward.outbox'::regclass::oid
             || '/' || oid

@@ -269,3 +269,41 @@ for_each_database!(
     drift_is_shown_checked_and_repaired,
     a_batch_is_queued_once
 );
+
+#[test]
+fn check_warns_of_a_foreign_key_to_an_applications_outbox_unless_it_sets_null() {
+    for (flags, table) in [
+        (&[][..], "outbox"),
+        (&["--table", "onceward_outbox"], "onceward_outbox"),
+    ] {
+        let world = World::new();
+        let path = world.path("shop.db");
+        let sql = format!(
+            "CREATE TABLE visit (message REFERENCES {table} ON DELETE CASCADE);
+             CREATE TABLE bill (message REFERENCES {} (id));
+             CREATE TABLE harmless (message REFERENCES {table} ON DELETE SET NULL, visit REFERENCES visit)",
+            table.to_uppercase()
+        );
+        Connection::open(&path)
+            .unwrap()
+            .execute_batch(&sql)
+            .unwrap();
+        run(
+            &world,
+            &[&["source", "add", "shop", path.to_str().unwrap()], flags].concat(),
+        );
+        let _agent = world.start();
+
+        let said = world.exits(0, &["check"]);
+
+        let warns = |name| {
+            said.lines()
+                .any(|line| line.starts_with("warning  source shop") && line.contains(name))
+        };
+        assert_eq!(
+            ["visit has", "bill has", "harmless has"].map(warns),
+            [true, true, false],
+            "{said}"
+        );
+    }
+}

@@ -10,6 +10,7 @@ mod conformance;
 mod connecting;
 mod copies;
 mod corrections;
+mod encodings;
 mod failover;
 mod failures;
 mod false_success;
@@ -19,6 +20,7 @@ mod ownership;
 mod pause;
 mod reports;
 mod requests;
+mod setups;
 mod storm;
 mod told;
 

@@ -415,3 +415,32 @@ fn an_inferred_loss_does_not_write_the_row_again() {
     wait("the cursor has passed it again", is_written_back);
     assert_eq!(server.sql("SELECT count(*) FROM public.told"), "1");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_report_whose_text_the_database_lacks_reaches_the_other_agent_whole() {
+    let server = Server::with_encoding("LATIN1");
+    let vendor = World::new();
+    let worlds = two_agents(
+        &server,
+        &bizppurio("biz", &vendor.vendor.address().to_string(), WEBHOOK),
+        "",
+    );
+    let [sender, receiver] = &worlds[..] else {
+        unreachable!()
+    };
+    let _agent = sender.start();
+    insert(&server, "order", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    let _other = receiver.start();
+
+    let id = server.sql("SELECT message_id FROM onceward.outbox");
+    let report = json!({ "MSGID": "x", "RESULT": "실패🎉", "REFKEY": id });
+    assert_eq!(post(receiver, &report), 200);
+
+    wait("the sender has it", || {
+        sender
+            .rows("inbox", "SELECT code FROM report")
+            .contains("실패🎉")
+    });
+}

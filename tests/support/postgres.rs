@@ -93,12 +93,28 @@ fn template() -> PathBuf {
 impl Server {
     /// A new server with the tables of a shared outbox.
     pub fn start() -> Self {
+        Self::with_encoding("UTF8")
+    }
+
+    pub fn with_encoding(encoding: &str) -> Self {
         let data = folder();
         run(as_postgres("cp")
             .args(["-a", "--reflink=auto"])
             .arg(template().join("."))
             .arg(&data));
         let server = Self::launch(data);
+        if encoding != "UTF8" {
+            server.sessions.lock().expect("sound").clear();
+            let create =
+                format!("CREATE DATABASE postgres TEMPLATE template0 ENCODING '{encoding}'");
+            run(server.psql("DROP DATABASE postgres WITH (FORCE)").args([
+                "-d",
+                "template1",
+                "-c",
+                &create,
+            ]));
+        }
+
         server.sql(include_str!("../../schema.postgres.sql"));
         server.pass_a_minute();
         server
@@ -236,6 +252,7 @@ impl Server {
         let mut psql = programs::command(programs::postgres("psql"));
         // If a test's DDL deadlocks with an agent, the agent detects it first, and retries.
         psql.env("PGOPTIONS", "-c deadlock_timeout=10s");
+        psql.env("PGCLIENTENCODING", "UTF8");
         psql.args([
             "-h",
             "127.0.0.1",

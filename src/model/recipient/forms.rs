@@ -77,7 +77,7 @@ fn has_calling_code_1(region: Region) -> bool {
 }
 
 /// Like [`for_sending`], but for the keys that opt-outs match, which must never become fewer.
-pub(super) fn for_matching(text: &str, region: Region) -> Option<String> {
+pub(crate) fn for_matching(text: &str, region: Region) -> Option<String> {
     unmistakable(text, Origin::Region(region))
 }
 

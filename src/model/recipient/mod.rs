@@ -17,8 +17,8 @@ pub(crate) mod strict;
 mod tests;
 
 pub(crate) use self::forms::{
-    calling_code, for_korean_vendor, for_sending, has_country_code, region_that_reads,
-    replicated_forms, stored_form,
+    calling_code, for_korean_vendor, for_matching, for_sending, has_country_code,
+    region_that_reads, replicated_forms, stored_form,
 };
 pub(crate) use self::payload::{
     keys_with_payload, number_in_other_region, with_origin, without_origin,

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::operations::sources::store::{AnySource, Timeout};
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::{By, Did, SourceKind};
-use crate::store::outbox::OWN;
 use crate::store::outbox::drift::Drift;
+use crate::store::outbox::{OWN, SET_REPLICA_IDENTITY};
 
 /// Migrates outboxes to the current format version, and repairs schema drift.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
@@ -43,6 +43,15 @@ impl Request for Migrate {
             let migrated = target.migrate(operator, who);
             let is_current = migrated.is_ok();
             results.push(migrated);
+            if is_current
+                && operator
+                    .settings
+                    .sources
+                    .iter()
+                    .any(|one| one.name == target.name)
+            {
+                results.extend(target.set_replica_identity(operator, who).transpose());
+            }
             if self.refuse_old_agents && is_current {
                 results.push(target.refuse_old_agents(operator, who));
             }
@@ -141,6 +150,31 @@ impl Target<'_> {
             advice += &format!("\n{more}");
         }
         Ok(advice)
+    }
+
+    /// `None` if it is set already. Few databases need it, so a role that may not set it is no failure.
+    fn set_replica_identity(
+        &self,
+        operator: &Operator,
+        who: &str,
+    ) -> Result<Option<String>, Refusal> {
+        let (mut server, _) = operator.connect(&self.name)?;
+        if !server.lacks_replica_identity()? {
+            return Ok(None);
+        }
+
+        let line = match server.set_replica_identity() {
+            Ok(()) => self.audit(
+                operator,
+                who,
+                "set the replica identity of onceward.server".into(),
+            )?,
+            Err(error) => format!(
+                "{}: the replica identity was not set ({error}). If a publication includes these tables, their owner must run:\n{SET_REPLICA_IDENTITY}",
+                self.name
+            ),
+        };
+        Ok(Some(line))
     }
 
     fn refuse_old_agents(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {

@@ -11,6 +11,7 @@ use crate::model::recipient;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{channel, number};
 use crate::store::inbox::opt_outs::Identity;
+use crate::store::outbox::shared::stay_local;
 use crate::store::outbox::suppress::rows;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -93,11 +94,26 @@ fn publish(
                 };
                 at_ms = server.tell_opt_outs(&forms, &covers, note, opt_in)?;
             }
-            Ok(at_ms)
+
+            let unusual = Vec::from_iter(
+                recipients
+                    .iter()
+                    .map(String::as_str)
+                    .filter(|text| !text.is_ascii()),
+            );
+            if opt_in || unusual.is_empty() {
+                return Ok((at_ms, 0));
+            }
+            Ok((at_ms, server.count_unpublishable(&unusual)?))
         });
 
         match published {
-            Ok(at_ms) => first_ms = first_ms.or(Some(at_ms)),
+            Ok((at_ms, unpublished)) => {
+                first_ms = first_ms.or(Some(at_ms));
+                result
+                    .warnings
+                    .extend((unpublished > 0).then(|| stay_local(unpublished)));
+            }
             Err(error) => {
                 let remedy = if opt_in {
                     "Run this command again later"

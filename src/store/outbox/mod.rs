@@ -236,3 +236,14 @@ impl Source {
 
 /// The name of the built-in source, `outbox.db`.
 pub const OWN: &str = crate::store::inbox::OWN;
+
+/// Lets a PostgreSQL publication include the one table that has no primary key.
+pub(crate) const SET_REPLICA_IDENTITY: &str = "ALTER TABLE onceward.server REPLICA IDENTITY FULL;";
+
+/// The warning for an application's table whose foreign key to the outbox is not `SET NULL`.
+pub(crate) fn foreign_key_warning(table: &str) -> String {
+    format!(
+        "the table {table} has a foreign key to the outbox. The agent deletes old outbox rows, which then fails, or deletes rows of that table too. \
+         Store the dedup_key without a foreign key, or use ON DELETE SET NULL"
+    )
+}

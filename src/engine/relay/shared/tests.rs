@@ -276,6 +276,10 @@ impl SharedStore for Store {
         migrate(&Drift) -> ();
         refuse_old_agents() -> ();
         check() -> Vec<&'static str>;
+        setup_warnings() -> Vec<String>;
+        lacks_replica_identity() -> bool;
+        set_replica_identity() -> ();
+        count_unpublishable(&[&str]) -> usize;
         waiting(u32) -> Load;
         never_due() -> Vec<String>;
         claimed_keys(&str, u32) -> Vec<String>;

@@ -25,7 +25,7 @@ use crate::store::outbox::shared::SharedRow;
 use crate::store::outbox::sqlite::migrate::Migration;
 use crate::store::outbox::sqlite::waiting::{self, OutboxPage};
 use crate::store::outbox::sqlite::{self, batches};
-use crate::store::outbox::{OWN, Row, Source};
+use crate::store::outbox::{OWN, Row, Source, foreign_key_warning};
 
 pub(super) struct FileSource<'a> {
     operator: &'a Operator,
@@ -246,6 +246,13 @@ impl SourceStore for FileSource<'_> {
 
         self.check_link(&what, verdicts);
         self.check_shared_file(log.as_ref(), &what, verdicts);
+
+        // The agent enforces no foreign keys in its own files.
+        if source.name != OWN && log.is_none() {
+            for table in sqlite::drift::referring_tables(self.path()).unwrap_or_default() {
+                verdicts.add(Grade::Warning, &what, foreign_key_warning(&table));
+            }
+        }
     }
 
     fn migrations(&mut self) -> Result<&'static Migrations, Refusal> {

@@ -246,5 +246,15 @@ fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result
     for text in warnings {
         verdicts.add(Grade::Warning, what, text);
     }
+
+    // A role may lack the right to read some catalogs.
+    let unchecked = |error| {
+        vec![format!(
+            "the database's setup could not be checked: {error}"
+        )]
+    };
+    for text in store.setup_warnings().unwrap_or_else(unchecked) {
+        verdicts.add(Grade::Warning, what, text);
+    }
     Ok(())
 }

@@ -8,17 +8,20 @@
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, SimpleQueryMessage};
 
-/// Takes the lock that serializes claims, and then selects the cursor if any row is aside.
+/// Takes the lock that serializes claims, and then selects the cursor if any row is aside. The cursor
+/// travels in hex, because an ordering key in SQL_ASCII may not be UTF-8.
 const LOCK: &str = "
     SET LOCAL lock_timeout = 0; SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
     SELECT FROM onceward.server FOR UPDATE;
-    SELECT line FROM onceward.server WHERE (SELECT ordering_key FROM onceward.outbox WHERE is_aside ORDER BY 1 DESC LIMIT 1) IS NOT NULL";
+    SELECT encode(convert_to(line, 'SQL_ASCII'), 'hex') FROM onceward.server
+     WHERE (SELECT ordering_key FROM onceward.outbox WHERE is_aside ORDER BY 1 DESC LIMIT 1) IS NOT NULL";
 
 /// Covers up to 1,000 groups after `$1`, and returns the next cursor unless it reached the end. No
 /// condition names both `id` and `is_aside`, so only the primary key can serve it.
 const BRING_BACK: &str = "
-    WITH RECURSIVE lines (key, nth) AS (
-      SELECT (SELECT ordering_key FROM onceward.outbox WHERE is_aside AND ordering_key > $1 ORDER BY 1 LIMIT 1), 1
+    WITH RECURSIVE previous AS (SELECT convert_from(decode($1, 'hex'), getdatabaseencoding()) COLLATE \"default\"),
+    lines (key, nth) AS (
+      SELECT (SELECT ordering_key FROM onceward.outbox WHERE is_aside AND ordering_key > (TABLE previous) ORDER BY 1 LIMIT 1), 1
       UNION ALL
       SELECT (SELECT ordering_key FROM onceward.outbox WHERE is_aside AND ordering_key > key ORDER BY 1 LIMIT 1), nth + 1
         FROM lines WHERE key IS NOT NULL AND nth < 1000),
@@ -28,7 +31,7 @@ const BRING_BACK: &str = "
       SELECT id FROM onceward.outbox WHERE id = ANY (ARRAY(SELECT id FROM heads WHERE is_aside)) FOR UPDATE SKIP LOCKED),
     back AS (UPDATE onceward.outbox SET is_aside = false WHERE id = ANY (ARRAY(TABLE free)))
     UPDATE onceward.server SET line = coalesce((SELECT ordering_key FROM onceward.outbox WHERE is_aside ORDER BY 1 DESC LIMIT 1), '')
-    RETURNING (SELECT key FROM lines WHERE nth = 1000)";
+    RETURNING (SELECT encode(convert_to(key, 'SQL_ASCII'), 'hex') FROM lines WHERE nth = 1000)";
 
 /// Runs `claim`, which calls `onceward.claim`, in the current transaction.
 pub(super) async fn bring_back_for<T>(
@@ -52,7 +55,7 @@ pub(super) async fn bring_back_for<T>(
     let claimed = claim.await?;
     client
         .execute_typed(
-            "UPDATE onceward.server SET line = coalesce($1, '')",
+            "UPDATE onceward.server SET line = coalesce(convert_from(decode($1, 'hex'), getdatabaseencoding()), '')",
             &[(&next, Type::TEXT)],
         )
         .await?;

@@ -4,6 +4,7 @@
 use serde_json::{Value, json};
 use tokio_postgres::types::Type;
 
+use super::encoding::Lacking;
 use super::insert::commit_durably;
 use super::people::inbox_status;
 use super::{BEGIN, Server};
@@ -50,9 +51,19 @@ impl Server {
         &mut self,
         definitions: &[(String, String)],
     ) -> Result<(), DbError> {
-        let (keys, values): (Vec<String>, Vec<String>) = definitions.iter().cloned().unzip();
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
+            let texts = definitions
+                .iter()
+                .flat_map(|(key, json)| [key.as_str(), json]);
+            let lacking = Lacking::among(client, texts).await?;
+
+            // A batch whose name the database cannot store can have no messages in it either.
+            let (keys, values): (Vec<&String>, Vec<String>) = definitions
+                .iter()
+                .filter(|(key, _)| lacking.spares(key))
+                .map(|(key, json)| (key, lacking.escape_in(json)))
+                .unzip();
             let added = client
                 .execute_typed(
                     DEFINE,

@@ -24,6 +24,7 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
 use super::BEGIN;
+use super::encoding::{storable, with_key, with_keys};
 use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::{Record, reason_in_outbox};
 use crate::store::outbox::Compared;
@@ -252,27 +253,28 @@ impl Comparing<'_> {
             .map(|record| record.message.message_id.as_str())
             .collect();
         let statuses: Vec<&str> = records().map(|record| record.status.in_outbox()).collect();
-        let reasons: Vec<Option<&str>> = records().map(outbox_reason).collect();
+        let reasons = storable(client, records().map(outbox_reason)).await?;
         let times: Vec<i64> = records().map(|record| record.updated_at_ms).collect();
 
         // A row that is up to date is not written, so that no trigger fires twice.
+        let write = "WITH matched AS MATERIALIZED (
+                       SELECT row.id, my.*,
+                              (row.status, row.reason, row.updated_at_ms, row.claimed_by) IS DISTINCT FROM (my.status, my.reason, my.at_ms, $1)
+                                OR row.claimed_at_ms IS NULL OR row.is_aside AS is_outdated
+                         FROM onceward.outbox AS row
+                         JOIN unnest($2, $3, $4, $5, $6) AS my (dedup_key, message_id, status, reason, at_ms) USING (dedup_key, message_id)
+                        WHERE CASE WHEN row.claimed_by = $1 THEN my.status <> 'PUBLISHED' OR NOT onceward.is_doubtful(row)
+                                   WHEN row.claimed_by IS NULL THEN my.status <> 'PUBLISHED' OR $8
+                                   ELSE my.status <> 'PUBLISHED' AND row.status IN ('PUBLISHING', 'PUBLISHED') AND $7 END
+                          FOR NO KEY UPDATE OF row),
+                     written AS (
+                       UPDATE onceward.outbox AS row SET status = matched.status, reason = matched.reason, updated_at_ms = matched.at_ms,
+                              claimed_by = $1, claimed_at_ms = coalesce(claimed_at_ms, onceward.now_ms()), is_aside = false
+                         FROM matched WHERE row.id = matched.id AND matched.is_outdated)
+                     SELECT message_id FROM matched";
         let matched = client
             .query_typed(
-                "WITH matched AS MATERIALIZED (
-                   SELECT row.id, my.*,
-                          (row.status, row.reason, row.updated_at_ms, row.claimed_by) IS DISTINCT FROM (my.status, my.reason, my.at_ms, $1)
-                            OR row.claimed_at_ms IS NULL OR row.is_aside AS is_outdated
-                     FROM onceward.outbox AS row
-                     JOIN unnest($2, $3, $4, $5, $6) AS my (dedup_key, message_id, status, reason, at_ms) USING (dedup_key, message_id)
-                    WHERE CASE WHEN row.claimed_by = $1 THEN my.status <> 'PUBLISHED' OR NOT onceward.is_doubtful(row)
-                               WHEN row.claimed_by IS NULL THEN my.status <> 'PUBLISHED' OR $8
-                               ELSE my.status <> 'PUBLISHED' AND row.status IN ('PUBLISHING', 'PUBLISHED') AND $7 END
-                      FOR NO KEY UPDATE OF row),
-                 written AS (
-                   UPDATE onceward.outbox AS row SET status = matched.status, reason = matched.reason, updated_at_ms = matched.at_ms,
-                          claimed_by = $1, claimed_at_ms = coalesce(claimed_at_ms, onceward.now_ms()), is_aside = false
-                     FROM matched WHERE row.id = matched.id AND matched.is_outdated)
-                 SELECT dedup_key FROM matched",
+                &with_keys(write, 2, &keys),
                 &[
                     (self.agent, Type::TEXT),
                     (&keys, Type::TEXT_ARRAY),
@@ -311,7 +313,7 @@ impl Comparing<'_> {
             ..Compared::default()
         };
         for record in self.mine {
-            if matched.contains(record.message.dedup_key.as_str())
+            if matched.contains(record.message.message_id.as_str())
                 || reason::code(record.reason.as_deref()) == Some(ReasonCode::GivenAway)
             {
                 continue;
@@ -332,10 +334,14 @@ impl Comparing<'_> {
     }
 
     pub(super) async fn find(&self, client: &Client, mine: &Record) -> Result<Found, Error> {
+        let is_taken = "SELECT coalesce(claimed_by <> $2, false) OR onceward.is_doubtful(row) FROM onceward.outbox AS row WHERE dedup_key = $1";
         let row = client
             .query_typed_opt(
-                "SELECT coalesce(claimed_by <> $2, false) OR onceward.is_doubtful(row) FROM onceward.outbox AS row WHERE dedup_key = $1",
-                &[(&mine.message.dedup_key, Type::TEXT), (self.agent, Type::TEXT)],
+                &with_key(is_taken, &mine.message.dedup_key),
+                &[
+                    (&mine.message.dedup_key, Type::TEXT),
+                    (self.agent, Type::TEXT),
+                ],
             )
             .await?;
         if let Some(row) = row {
@@ -348,7 +354,10 @@ impl Comparing<'_> {
 
         let key = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
         let key = client
-            .query_typed_opt(key, &[(&mine.message.dedup_key, Type::TEXT)])
+            .query_typed_opt(
+                &with_key(key, &mine.message.dedup_key),
+                &[(&mine.message.dedup_key, Type::TEXT)],
+            )
             .await?;
         Ok(if key.is_some() {
             Found::KeyOnly
@@ -364,22 +373,24 @@ impl Comparing<'_> {
         let key = &message.dedup_key;
         let id = message.message_id.as_str();
         let class = message.class.as_str();
+        let reason = storable(client, [outbox_reason(mine)]).await?.remove(0);
 
         // Blocks while the application is inserting the same key again.
         let insert_key =
             "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
         client
-            .execute_typed(insert_key, &[(key, Type::TEXT)])
+            .execute_typed(&with_key(insert_key, key), &[(key, Type::TEXT)])
             .await?;
 
         // The application may have inserted the key again. Delete that row if it has the same
         // content. If its content differs, the next statement renames it to KEY#FINGERPRINT and
         // holds it, unless that key exists already, in which case it is deleted here too.
+        let delete = "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'
+                         AND (onceward.content(kind, recipient, payload) = onceward.content($2, $3, $4)
+                              OR $1 || '#0:' || substr(onceward.content(kind, recipient, payload), 9) IN (SELECT dedup_key FROM onceward.outbox_key))";
         client
             .execute_typed(
-                "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'
-                    AND (onceward.content(kind, recipient, payload) = onceward.content($2, $3, $4)
-                         OR $1 || '#0:' || substr(onceward.content(kind, recipient, payload), 9) IN (SELECT dedup_key FROM onceward.outbox_key))",
+                &with_key(delete, key),
                 &[
                     (key, Type::TEXT),
                     (&message.kind, Type::TEXT),
@@ -388,26 +399,25 @@ impl Comparing<'_> {
                 ],
             )
             .await?;
+        let rename = "WITH another AS (
+                        UPDATE onceward.outbox SET dedup_key = dedup_key || '#0:' || substr(onceward.content(kind, recipient, payload), 9),
+                                                   reason = 'OTHER_CONTENT: its dedup_key stands for other content'
+                         WHERE dedup_key = $1 AND status = 'PENDING' RETURNING dedup_key)
+                      INSERT INTO onceward.outbox_key (dedup_key) SELECT dedup_key FROM another UNION ALL SELECT $1 ON CONFLICT DO NOTHING";
         client
-            .execute_typed(
-                "WITH another AS (
-                   UPDATE onceward.outbox SET dedup_key = dedup_key || '#0:' || substr(onceward.content(kind, recipient, payload), 9),
-                                              reason = 'OTHER_CONTENT: its dedup_key stands for other content'
-                    WHERE dedup_key = $1 AND status = 'PENDING' RETURNING dedup_key)
-                 INSERT INTO onceward.outbox_key (dedup_key) SELECT dedup_key FROM another UNION ALL SELECT $1 ON CONFLICT DO NOTHING",
-                &[(key, Type::TEXT)],
-            )
+            .execute_typed(&with_key(rename, key), &[(key, Type::TEXT)])
             .await?;
 
         // Inserts nothing if this agent has already claimed the row that the application inserted
         // again.
+        let insert = "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, message_id, class, destination, priority,
+                                                  not_before_ms, expires_at_ms, traceparent, created_at_ms, status, reason, updated_at_ms,
+                                                  claimed_by, claimed_at_ms, ordering_key)
+                      VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, onceward.now_ms(), $17)
+                      ON CONFLICT (dedup_key) DO NOTHING";
         client
             .execute_typed(
-                "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, message_id, class, destination, priority,
-                                             not_before_ms, expires_at_ms, traceparent, created_at_ms, status, reason, updated_at_ms,
-                                             claimed_by, claimed_at_ms, ordering_key)
-                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, onceward.now_ms(), $17)
-                 ON CONFLICT (dedup_key) DO NOTHING",
+                &with_key(insert, key),
                 &[
                     (key, Type::TEXT),
                     (&message.kind, Type::TEXT),
@@ -422,7 +432,7 @@ impl Comparing<'_> {
                     (&message.traceparent, Type::TEXT),
                     (&message.created_at_ms, Type::INT8),
                     (&status, Type::TEXT),
-                    (&outbox_reason(mine), Type::TEXT),
+                    (&reason, Type::TEXT),
                     (&mine.updated_at_ms, Type::INT8),
                     (self.agent, Type::TEXT),
                     (&message.ordering_key, Type::TEXT),

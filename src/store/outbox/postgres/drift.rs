@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
 
+use super::encoding::with_keys;
 use super::{MESSAGE, Server, read, shape};
 use crate::base::clock;
 use crate::store::db::DbError;
@@ -118,7 +119,11 @@ impl Server {
     }
 
     pub(super) fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {
-        let sql = format!("SELECT {MESSAGE} FROM onceward.outbox WHERE dedup_key = ANY ($1)");
+        let sql = format!(
+            "SELECT {} FROM onceward.outbox WHERE dedup_key = ANY ($1)",
+            *MESSAGE
+        );
+        let sql = with_keys(&sql, 1, keys);
         self.run(async |client| {
             let rows = super::server::statement(client, &sql, &[(&keys, Type::TEXT_ARRAY)]).await?;
             rows.iter().map(read).collect()

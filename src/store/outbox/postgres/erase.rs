@@ -2,6 +2,7 @@
 
 use tokio_postgres::types::Type;
 
+use super::encoding::{Bytes, as_bytes, storable, with_keys};
 use super::insert::commit_durably;
 use super::people::SharedRow;
 use super::requests::has_table;
@@ -48,13 +49,16 @@ impl Server {
 
     pub(crate) fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError> {
         const HAS_OLD_AGENT: &str = "SELECT FROM onceward.agent WHERE seen_at IS NOT NULL AND onceward.release_order(version) < '{0,2,0}'";
-        const INSERT: &str = "INSERT INTO onceward.outbox_request (dedup_key, action) SELECT unnest($1), 'cancel' RETURNING dedup_key, id";
         // The trigger adds a request for each conflict of a key, but a conflict can be another
         // customer's message.
         const REFUSE_OTHERS: &str = "
             UPDATE onceward.outbox_request SET result = 'REFUSED', reason = $2, answered_at_ms = onceward.now_ms()
              WHERE result IS NULL AND xmin = pg_current_xact_id()::xid AND dedup_key <> ALL ($1)";
 
+        let insert = format!(
+            "INSERT INTO onceward.outbox_request (dedup_key, action) SELECT unnest($1), 'cancel' RETURNING id, {}",
+            as_bytes(&["dedup_key"])
+        );
         let reason = ReasonCode::OtherContent.with("it is not a message of the erased customer");
         self.run(async |client| {
             if !has_table(client).await?
@@ -65,11 +69,11 @@ impl Server {
 
             client.batch_execute(BEGIN).await?;
             let rows = client
-                .query_typed(INSERT, &[(&keys, Type::TEXT_ARRAY)])
+                .query_typed(&with_keys(&insert, 1, keys), &[(&keys, Type::TEXT_ARRAY)])
                 .await?;
             client
                 .execute_typed(
-                    REFUSE_OTHERS,
+                    &with_keys(REFUSE_OTHERS, 1, keys),
                     &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
                 )
                 .await?;
@@ -77,7 +81,7 @@ impl Server {
 
             Ok(rows
                 .iter()
-                .map(|row| (row.get("dedup_key"), row.get("id")))
+                .map(|row| (row.get::<_, Bytes<'_>>("dedup_key").key(), row.get("id")))
                 .collect())
         })
     }
@@ -97,6 +101,7 @@ impl Server {
                         WHERE message_id = $1 AND claimed_by = $2 AND status = 'PUBLISHED'";
             let id = record.message.message_id.as_str();
             let status = record.status.as_str();
+            let reason = storable(client, [reason]).await?.remove(0);
             client
                 .execute_typed(
                     sql,
@@ -134,7 +139,7 @@ impl Server {
             client.batch_execute(BEGIN).await?;
             client
                 .execute_typed(
-                    &cancel,
+                    &with_keys(&cancel, 1, &keys),
                     &[
                         (&keys, Type::TEXT_ARRAY),
                         (&recipients, Type::TEXT_ARRAY),
@@ -144,7 +149,7 @@ impl Server {
                 .await?;
             let wiped = client
                 .execute_typed(
-                    &wipe,
+                    &with_keys(&wipe, 1, &keys),
                     &[(&keys, Type::TEXT_ARRAY), (&recipients, Type::TEXT_ARRAY)],
                 )
                 .await?;

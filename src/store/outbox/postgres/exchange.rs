@@ -2,6 +2,7 @@
 
 use tokio_postgres::types::Type;
 
+use super::encoding::{storable, with_keys};
 use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read};
 use crate::model::message::MessageId;
 use crate::store::db::DbError;
@@ -127,23 +128,22 @@ async fn write_changes(
     let statuses: Vec<&str> = row_changes()
         .map(|change| change.status.in_outbox())
         .collect();
-    let reasons: Vec<Option<&str>> = row_changes()
-        .map(|change| change.reason.as_deref())
-        .collect();
+    let reasons = storable(client, row_changes().map(|change| change.reason.as_deref())).await?;
     let times: Vec<i64> = row_changes().map(|change| change.at_ms).collect();
 
+    let write = "WITH mine AS MATERIALIZED (
+                   SELECT row.id, new.* FROM onceward.outbox AS row
+                     JOIN unnest($2, $3, $4, $5, $6) AS new (dedup_key, message_id, status, reason, at_ms) USING (dedup_key, message_id)
+                    WHERE claimed_by = $1 AND row.status <> 'PUBLISHING'),
+                 free AS MATERIALIZED (SELECT id FROM onceward.outbox WHERE id IN (SELECT id FROM mine) FOR UPDATE SKIP LOCKED),
+                 told AS (
+                   UPDATE onceward.outbox AS row SET status = mine.status, reason = mine.reason, updated_at_ms = mine.at_ms
+                     FROM mine WHERE row.id = mine.id AND row.id IN (TABLE free)
+                      AND (row.status, row.reason, row.updated_at_ms) IS DISTINCT FROM (mine.status, mine.reason, mine.at_ms))
+                 SELECT message_id FROM mine WHERE id NOT IN (TABLE free)";
     let locked = client
         .query_typed(
-            "WITH mine AS MATERIALIZED (
-               SELECT row.id, new.* FROM onceward.outbox AS row
-                 JOIN unnest($2, $3, $4, $5, $6) AS new (dedup_key, message_id, status, reason, at_ms) USING (dedup_key, message_id)
-                WHERE claimed_by = $1 AND row.status <> 'PUBLISHING'),
-             free AS MATERIALIZED (SELECT id FROM onceward.outbox WHERE id IN (SELECT id FROM mine) FOR UPDATE SKIP LOCKED),
-             told AS (
-               UPDATE onceward.outbox AS row SET status = mine.status, reason = mine.reason, updated_at_ms = mine.at_ms
-                 FROM mine WHERE row.id = mine.id AND row.id IN (TABLE free)
-                  AND (row.status, row.reason, row.updated_at_ms) IS DISTINCT FROM (mine.status, mine.reason, mine.at_ms))
-             SELECT message_id FROM mine WHERE id NOT IN (TABLE free)",
+            &with_keys(write, 2, &keys),
             &[
                 (agent, Type::TEXT),
                 (&keys, Type::TEXT_ARRAY),
@@ -182,16 +182,20 @@ async fn write_changes(
         .map(|(key, change)| (key, change.message_id.as_str()))
         .unzip();
     if !keys.is_empty() {
+        let wipe = "UPDATE onceward.outbox SET recipient = '', payload = onceward.content(kind, recipient, payload), ordering_key = NULL
+                     WHERE (dedup_key, message_id) IN (SELECT * FROM unnest($2, $3)) AND claimed_by = $1
+                       AND status <> 'PUBLISHING' AND status <> 'PUBLISHED' AND message_id <> ALL ($4)";
         client
             .execute_typed(
-                "UPDATE onceward.outbox SET recipient = '', payload = onceward.content(kind, recipient, payload), ordering_key = NULL
-                  WHERE (dedup_key, message_id) IN (SELECT * FROM unnest($2, $3)) AND claimed_by = $1
-                    AND status <> 'PUBLISHING' AND status <> 'PUBLISHED' AND message_id <> ALL ($4)",
+                &with_keys(wipe, 2, &keys),
                 &[
                     (agent, Type::TEXT),
                     (&keys, Type::TEXT_ARRAY),
                     (&ids, Type::TEXT_ARRAY),
-                    (&locked.iter().map(MessageId::as_str).collect::<Vec<_>>(), Type::TEXT_ARRAY),
+                    (
+                        &locked.iter().map(MessageId::as_str).collect::<Vec<_>>(),
+                        Type::TEXT_ARRAY,
+                    ),
                 ],
             )
             .await?;
@@ -209,7 +213,10 @@ async fn claim(
     let (kinds, destinations) = patterns(wanted.routes);
     let rows = client
         .query_typed(
-            &format!("SELECT {MESSAGE} FROM onceward.claim($1, $2, $3, $4, $5, $6)"),
+            &format!(
+                "SELECT {} FROM onceward.claim($1, $2, $3, $4, $5, $6)",
+                *MESSAGE
+            ),
             &[
                 (agent, Type::TEXT),
                 (&i64::from(wanted.most), Type::INT8),
@@ -255,7 +262,8 @@ async fn claim_close_deadlines(
          claimed AS (
            UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $1, claimed_at_ms = (TABLE now), is_aside = false
             WHERE id = ANY (ARRAY(TABLE chosen)) RETURNING *)
-         SELECT {MESSAGE} FROM claimed ORDER BY id"
+         SELECT {} FROM claimed ORDER BY id",
+        *MESSAGE
     );
 
     let rows = client

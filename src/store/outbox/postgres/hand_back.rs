@@ -19,6 +19,7 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error};
 
 use super::compare::{Comparing, Found};
+use super::encoding::{storable, with_keys};
 use super::{BEGIN, IS_KNOWN, PostgresOutbox};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
@@ -203,7 +204,11 @@ impl Comparing<'_> {
         let ids: Vec<_> = messages()
             .map(|message| message.message_id.as_str())
             .collect();
-        let holds: Vec<_> = records.iter().map(|record| &record.reason).collect();
+        let holds = storable(
+            client,
+            records.iter().map(|record| record.reason.as_deref()),
+        )
+        .await?;
         let times: Vec<_> = messages().map(|message| message.not_before_ms).collect();
         let values: [(&(dyn ToSql + Sync), Type); 5] = [
             (self.agent, Type::TEXT),
@@ -214,6 +219,9 @@ impl Comparing<'_> {
         ];
 
         let sql = format!("UPDATE onceward.outbox AS row SET {change}");
-        client.execute_typed(&sql, &values).await.map(drop)
+        client
+            .execute_typed(&with_keys(&sql, 2, &keys), &values)
+            .await
+            .map(drop)
     }
 }

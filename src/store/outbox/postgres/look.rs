@@ -32,6 +32,14 @@ impl PostgresOutbox {
         ];
         let sql = "SELECT * FROM onceward.look($1, $2, $3)";
         let row = self.server.query(sql, &me)?.remove(0);
+        if row.get::<_, Option<bool>>("is_new").is_none() {
+            // The next round then reports the drift.
+            self.server.last_comparison = None;
+            return Err(self.server.error(
+                "its schema has drifted: onceward.server is empty. Run `onceward migrate`",
+            ));
+        }
+
         self.beats = row.get("beat");
         self.last_server_id = row.get("this_server");
 

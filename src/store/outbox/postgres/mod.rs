@@ -27,6 +27,7 @@ mod aside;
 mod batches;
 mod compare;
 mod drift;
+mod encoding;
 mod erase;
 mod exchange;
 mod hand_back;
@@ -43,6 +44,7 @@ mod requests;
 mod retention;
 mod row;
 mod server;
+mod setup;
 mod shape;
 mod store;
 

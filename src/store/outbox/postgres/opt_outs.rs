@@ -5,15 +5,17 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
+use super::encoding::{Bytes, Lacking, as_bytes, storable};
 use super::{BEGIN, Server};
-use crate::model::recipient;
+use crate::model::recipient::{self, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
 use crate::store::inbox::opt_outs::OptOutRow;
-use crate::store::outbox::shared::OptOutChange;
+use crate::store::outbox::shared::{OptOutChange, stay_local};
 
 impl Server {
     /// Publishes opt-outs to all agents, or with `opt_in` their removal. Returns the server's time.
+    /// It leaves out those that the database's encoding cannot hold in any spelling.
     pub fn tell_opt_outs(
         &mut self,
         recipients: &[&str],
@@ -21,12 +23,16 @@ impl Server {
         note: Option<&str>,
         opt_in: bool,
     ) -> Result<i64, DbError> {
+        let region = self.region;
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
+            let recipients = spellings(client, recipients, region).await?;
+            let note = storable(client, [note]).await?.remove(0);
+
             client
                 .execute_typed(
                     "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, opt_in)
-                     SELECT recipient, $2, $3, $4, $5, $6 FROM unnest($1) AS recipient",
+                     SELECT recipient, $2, $3, $4, $5, $6 FROM unnest($1) AS recipient WHERE recipient IS NOT NULL",
                     &[
                         (&recipients, Type::TEXT_ARRAY),
                         (&covers.destination, Type::TEXT),
@@ -44,6 +50,40 @@ impl Server {
     }
 }
 
+/// How many of these recipients the database's encoding cannot hold in any spelling.
+pub(super) fn count_unpublishable(
+    server: &mut Server,
+    recipients: &[&str],
+) -> Result<usize, DbError> {
+    let region = server.region;
+    server.run(async |client| {
+        client.batch_execute(BEGIN).await?;
+        let found = spellings(client, recipients, region).await?;
+        client.batch_execute("COMMIT").await?;
+        Ok(found.iter().filter(|one| one.is_none()).count())
+    })
+}
+
+/// Each recipient as it is written, or else in a normal form, if the database can store that.
+async fn spellings(
+    client: &Client,
+    recipients: &[&str],
+    region: Region,
+) -> Result<Vec<Option<String>>, Error> {
+    let lacking = Lacking::among(client, recipients.iter().copied()).await?;
+    let spell = |text: &&str| {
+        let text = text.replace('\0', " ");
+        if lacking.spares(&text) {
+            return Some(text);
+        }
+
+        let normal =
+            Some(recipient::stored_form(&text, region)).filter(|form| lacking.spares(form));
+        normal.or_else(|| recipient::for_matching(&text, region))
+    };
+    Ok(recipients.iter().map(spell).collect())
+}
+
 /// A value that changes whenever the database may have lost commits. It includes the row in
 /// `onceward.server`, because restoring a disk snapshot does not change `onceward.server_id()`.
 pub(super) fn epoch(server: &mut Server) -> Result<String, DbError> {
@@ -55,16 +95,31 @@ pub(super) fn opt_outs_after(
     server: &mut Server,
     position: i64,
 ) -> Result<Vec<OptOutChange>, DbError> {
-    let sql = "SELECT id, recipient, destination, channel, class, note, opt_in, at_ms FROM onceward.suppress
-                WHERE id > $1 ORDER BY id LIMIT 10000";
-    let rows = server.ask(sql, &[(&position, Type::INT8)])?;
-    rows.iter()
-        .map(read)
-        .collect::<Result<_, _>>()
-        .map_err(|error| server.error(error.to_string()))
+    let texts = as_bytes(&["recipient", "destination", "channel", "note"]);
+    let sql = format!(
+        "SELECT id, class, opt_in, at_ms, {texts} FROM onceward.suppress WHERE id > $1 ORDER BY id LIMIT 10000"
+    );
+    let rows = server.ask(&sql, &[(&position, Type::INT8)])?;
+
+    let read_whole = |row: &Row| {
+        let change = read(row).map_err(|error| server.error(error.to_string()))?;
+        let is_utf8 = |column: &str| row.get::<_, Bytes<'_>>(column).is_utf8();
+        let has_number = || recipient::for_matching(&change.recipient, server.region).is_some();
+        if is_utf8("destination") && is_utf8("channel") && (is_utf8("recipient") || has_number()) {
+            return Ok(change);
+        }
+
+        // To go on without it could reach that customer.
+        Err(server.error(format!(
+            "row {} of onceward.suppress is not UTF-8, so it is unclear who has opted out. Correct that row",
+            change.position
+        )))
+    };
+    rows.iter().map(read_whole).collect()
 }
 
 pub(super) fn publish_opt_outs(server: &mut Server, rows: &[OptOutRow]) -> Result<bool, DbError> {
+    let region = server.region;
     server.run(async |client| {
         // Wait only briefly: an application's uncommitted opt-out may hold the lock that orders the
         // log.
@@ -72,7 +127,7 @@ pub(super) fn publish_opt_outs(server: &mut Server, rows: &[OptOutRow]) -> Resul
             .batch_execute(&format!("{BEGIN}; SET LOCAL lock_timeout = '200ms'"))
             .await?;
 
-        match insert(client, rows).await {
+        match insert(client, rows, region).await {
             Err(error) if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
                 client.batch_execute("ROLLBACK").await.map(|()| false)
             }
@@ -87,7 +142,7 @@ pub(super) async fn opt_out_recipient(
     client: &Client,
     message_id: &str,
     scope: &OptOut,
-    region: recipient::Region,
+    region: Region,
 ) -> Result<(), Error> {
     let sql =
         "SELECT recipient, payload FROM onceward.outbox WHERE message_id = $1 AND recipient <> ''";
@@ -99,32 +154,49 @@ pub(super) async fn opt_out_recipient(
     let found = client
         .query_typed(sql, &[(&message_id, Type::TEXT)])
         .await?;
-    insert(client, &found.iter().map(opt_out).collect::<Vec<_>>()).await
+    insert(
+        client,
+        &found.iter().map(opt_out).collect::<Vec<_>>(),
+        region,
+    )
+    .await
 }
 
-/// Appends opt-outs to the log, except those with a blank recipient or an unknown class. A time
+/// Appends opt-outs to the log, except those with a blank or unstorable recipient or an unknown class. A time
 /// that is in the future or not in milliseconds becomes the current time, because removals are
 /// compared by time.
-async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
+async fn insert(client: &Client, rows: &[OptOutRow], region: Region) -> Result<(), Error> {
     let sql = "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, at_ms)
                SELECT left(recipient, 200), destination, channel, class, note,
                       least(CASE WHEN at_ms >= 1e11 THEN at_ms END, onceward.now_ms())
                  FROM unnest($1, $2, $3, $4, $5, $6) AS new (recipient, destination, channel, class, note, at_ms)
                 WHERE btrim(recipient) <> '' AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
 
-    // PostgreSQL's text cannot hold NUL.
-    let column = |value: fn(&OptOutRow) -> Option<String>| -> Vec<Option<String>> {
-        rows.iter()
-            .map(|row| value(row).map(|text| text.replace('\0', " ")))
-            .collect()
-    };
-    let texts = [
-        column(|row| Some(row.identity.recipient.lossy().into())),
-        column(|row| Some(row.identity.destination.lossy().into())),
-        column(|row| Some(row.identity.channel.lossy().into())),
-        column(|row| Some(row.identity.class.lossy().into())),
-        column(|row| row.note.clone()),
+    let column = |value: fn(&OptOutRow) -> String| Vec::from_iter(rows.iter().map(value));
+    let [recipients, destinations, channels, classes] = [
+        column(|row| row.identity.recipient.lossy().into()),
+        column(|row| row.identity.destination.lossy().into()),
+        column(|row| row.identity.channel.lossy().into()),
+        column(|row| row.identity.class.lossy().into()),
     ];
+
+    let recipients = spellings(
+        client,
+        &Vec::from_iter(recipients.iter().map(String::as_str)),
+        region,
+    )
+    .await?;
+    let unpublished = recipients.iter().filter(|one| one.is_none()).count();
+    if unpublished > 0 {
+        log::warn!("{}", stay_local(unpublished));
+    }
+
+    // A valid destination, channel or class is ASCII, so a replacement in one changes no match.
+    let mut texts = vec![recipients];
+    for scope in [&destinations, &channels, &classes] {
+        texts.push(storable(client, scope.iter().map(|text| Some(text.as_str()))).await?);
+    }
+    texts.push(storable(client, rows.iter().map(|row| row.note.as_deref())).await?);
     let times: Vec<i64> = rows.iter().map(|row| row.at_ms).collect();
 
     let mut values: Vec<_> = texts
@@ -136,15 +208,16 @@ async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
 }
 
 fn read(row: &Row) -> Result<OptOutChange, Error> {
+    let text = |column: &str| row.try_get(column).map(|bytes: Bytes<'_>| bytes.lossy());
     Ok(OptOutChange {
         position: row.try_get("id")?,
-        recipient: row.try_get("recipient")?,
+        recipient: text("recipient")?,
         scope: OptOut {
-            destination: row.try_get("destination")?,
-            channel: row.try_get("channel")?,
+            destination: text("destination")?,
+            channel: text("channel")?,
             class: row.try_get("class")?,
         },
-        note: row.try_get("note")?,
+        note: super::row::text(row, "note")?,
         is_removal: row.try_get("opt_in")?,
         at_ms: row.try_get("at_ms")?,
     })

@@ -3,6 +3,7 @@
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
+use super::encoding::storable;
 use super::{BEGIN, Server};
 use crate::base::clock;
 use crate::store::db::DbError;
@@ -101,8 +102,7 @@ pub(super) fn unconfirmed_agents(
 async fn store(client: &Client, order: &PauseOrder) -> Result<u64, Error> {
     let sql = "INSERT INTO onceward.pause AS old (destination, revision, is_paused, who, note) VALUES ($1, $2, $3, $4, $5)
                ON CONFLICT (destination) DO UPDATE SET revision = $2, is_paused = $3, who = $4, note = $5 WHERE old.revision < $2";
-    // PostgreSQL's text cannot hold NUL.
-    let note = order.note.as_ref().map(|note| note.replace('\0', " "));
+    let texts = storable(client, [Some(order.who.as_str()), order.note.as_deref()]).await?;
     client
         .execute_typed(
             sql,
@@ -110,8 +110,8 @@ async fn store(client: &Client, order: &PauseOrder) -> Result<u64, Error> {
                 (&order.destination, Type::TEXT),
                 (&order.revision, Type::INT8),
                 (&order.is_paused, Type::BOOL),
-                (&order.who, Type::TEXT),
-                (&note, Type::TEXT),
+                (&texts[0], Type::TEXT),
+                (&texts[1], Type::TEXT),
             ],
         )
         .await

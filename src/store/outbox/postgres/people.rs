@@ -2,7 +2,9 @@
 
 use tokio_postgres::types::{ToSql, Type};
 
+use super::encoding::{Bytes, as_bytes, storable, with_keys};
 use super::erase::may_match;
+use super::row::text;
 use super::{BEGIN, MESSAGE, Server, like, patterns, read};
 use crate::config::Route;
 use crate::model::lifecycle::Status;
@@ -80,9 +82,18 @@ impl Server {
     }
 
     pub(crate) fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
-        let sql = "SELECT dedup_key FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2";
-        let rows = self.ask(sql, &[(&this, Type::TEXT), (&i64::from(limit), Type::INT8)])?;
-        Ok(rows.iter().map(|row| row.get("dedup_key")).collect())
+        let key = as_bytes(&["dedup_key"]);
+        let sql = format!(
+            "SELECT {key} FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2"
+        );
+        let rows = self.ask(
+            &sql,
+            &[(&this, Type::TEXT), (&i64::from(limit), Type::INT8)],
+        )?;
+        Ok(rows
+            .iter()
+            .map(|row| row.get::<_, Bytes<'_>>(0).key())
+            .collect())
     }
 
     /// The message with this id or key.
@@ -95,7 +106,7 @@ impl Server {
     pub fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError> {
         let sql = format!("{FREE} AND (message_id = ANY ($2) OR dedup_key = ANY ($2))");
         self.rows(
-            &sql,
+            &with_keys(&sql, 2, names),
             &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)],
             this,
         )
@@ -205,6 +216,7 @@ impl Server {
     ) -> Result<Vec<String>, DbError> {
         self.run(async |client| {
             client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
+            let reason = storable(client, [Some(reason)]).await?.remove(0);
             let rows = client
                 .query_typed(
                     "WITH fetched AS (
@@ -226,9 +238,10 @@ impl Server {
 
     /// The next page of `this` agent's rows, for comparison with the inbox.
     pub fn page(&mut self, this: &str, after: i64, limit: u32) -> Result<OutboxPage, DbError> {
+        let key = as_bytes(&["dedup_key"]);
         let rows = self.ask(
-            "SELECT id, dedup_key, message_id, status, (SELECT told FROM onceward.agent WHERE id = $1) AS told FROM onceward.outbox
-              WHERE claimed_by = $1 AND id > $2 ORDER BY id LIMIT $3",
+            &format!("SELECT id, {key}, message_id, status, (SELECT told FROM onceward.agent WHERE id = $1) AS told FROM onceward.outbox
+                       WHERE claimed_by = $1 AND id > $2 ORDER BY id LIMIT $3"),
             &[(&this, Type::TEXT), (&after, Type::INT8), (&i64::from(limit), Type::INT8)],
         )?;
 
@@ -238,7 +251,7 @@ impl Server {
             .map(|row| {
                 (
                     row.get("id"),
-                    row.get("dedup_key"),
+                    row.get::<_, Bytes<'_>>("dedup_key").key(),
                     row.get("message_id"),
                     row.get("status"),
                 )
@@ -266,8 +279,9 @@ impl Server {
     ) -> Result<Vec<(i64, SharedRow)>, DbError> {
         let status = inbox_status();
         let sql = format!(
-            "SELECT {MESSAGE}, {status} AS inbox_status, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' AS is_claimed
-               FROM onceward.outbox WHERE {condition}"
+            "SELECT {}, {status} AS inbox_status, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' AS is_claimed
+               FROM onceward.outbox WHERE {condition}",
+            *MESSAGE
         );
         let rows = self.ask(&sql, values)?;
 
@@ -311,7 +325,7 @@ fn shared_row(
     let message = read(row)?.message;
     let status: &str = row.get("inbox_status");
     let mut agent: Option<String> = row.get("claimed_by");
-    let reason: Option<String> = row.get("reason");
+    let reason = text(row, "reason")?;
     let is_claimed: bool = row.get("is_claimed");
 
     let did_not_arrive =
@@ -319,7 +333,7 @@ fn shared_row(
     let taken_at_ms = row
         .get::<_, Option<i64>>("claimed_at_ms")
         .unwrap_or(message.created_at_ms);
-    let is_in_doubt = reason::code(row.get("reason")).is_some_and(|code| code.implies_doubt());
+    let is_in_doubt = reason::code(reason.as_deref()).is_some_and(|code| code.implies_doubt());
     let record = Record {
         doubt: is_in_doubt.then_some(Cause::Unrecorded),
         status: Status::parse(status).unwrap_or(Status::Pending),

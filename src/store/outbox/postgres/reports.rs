@@ -14,6 +14,7 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
+use super::encoding::Lacking;
 use super::insert::commit_durably;
 use super::opt_outs::opt_out_recipient;
 use super::{BEGIN, Server};
@@ -66,6 +67,9 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
                 "{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'"
             ))
             .await?;
+
+        let lacking = Lacking::among(client, bodies.iter().map(String::as_str)).await?;
+        let bodies = Vec::from_iter(bodies.iter().map(|body| lacking.escape_in(body)));
 
         let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
         let inserted = client.query_typed(insert, &columns).await?;

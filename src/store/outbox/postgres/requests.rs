@@ -11,6 +11,7 @@
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
+use super::encoding::{Bytes, as_bytes, storable, with_keys};
 use super::{BEGIN, POLL, PostgresOutbox, Server};
 use crate::base::clock;
 use crate::store::db::DbError;
@@ -67,9 +68,10 @@ impl RequestTable for PostgresOutbox {
             client.batch_execute(BEGIN).await?;
             // A request stays unanswered while an application locks its message's row, or if that
             // row was reassigned.
-            let lock = "SELECT dedup_key FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED";
-            let rows = client.query_typed(lock, &[(agent, Type::TEXT), (&keys, Type::TEXT_ARRAY)]).await?;
-            let ours: Vec<String> = rows.iter().map(|row| row.get("dedup_key")).collect();
+            let key = as_bytes(&["dedup_key"]);
+            let lock = format!("SELECT {key} FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED");
+            let rows = client.query_typed(&with_keys(&lock, 2, &keys), &[(agent, Type::TEXT), (&keys, Type::TEXT_ARRAY)]).await?;
+            let ours: Vec<String> = rows.iter().map(|row| row.get::<_, Bytes<'_>>(0).key()).collect();
 
             let revisions: Vec<_> = revisions
                 .iter()
@@ -108,7 +110,9 @@ impl PostgresOutbox {
 
     fn requests_of_claimed(&mut self, keys: &[&str]) -> Result<Vec<OutboxRequest>, DbError> {
         let any = "SELECT FROM unnest($1) AS key, LATERAL (SELECT FROM onceward.outbox_request WHERE dedup_key = key LIMIT 1) AS request LIMIT 1";
-        let found = self.server.query(any, &[(&keys, Type::TEXT_ARRAY)])?;
+        let found = self
+            .server
+            .query(&with_keys(any, 1, keys), &[(&keys, Type::TEXT_ARRAY)])?;
         if found.is_empty() {
             return Ok(Vec::new());
         }
@@ -116,7 +120,7 @@ impl PostgresOutbox {
         let condition = format!(
             "dedup_key = ANY ($2) AND (result IS NULL OR {IS_LATE_CANCEL} AND {AWAITS_INGESTION})"
         );
-        self.select_own(&condition, (&keys, Type::TEXT_ARRAY))
+        self.select_own(&with_keys(&condition, 2, keys), (&keys, Type::TEXT_ARRAY))
     }
 
     fn oldest_requests(&mut self, limit: u32) -> Result<Vec<OutboxRequest>, DbError> {
@@ -153,8 +157,9 @@ impl PostgresOutbox {
         condition: &str,
         parameter: Parameter<'_>,
     ) -> Result<Vec<OutboxRequest>, DbError> {
+        let key = as_bytes(&["dedup_key"]);
         let sql = format!(
-            "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, action, not_before_ms,
+            "SELECT id, coalesce(request_id, id::text) AS request_id, {key}, action, not_before_ms,
                     {AWAITS_INGESTION} IS TRUE AS awaits_ingestion
              {OWN} AND {condition} ORDER BY id"
         );
@@ -204,19 +209,21 @@ impl Server {
             return Ok(Vec::new());
         }
 
-        let sql = "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, message_id, answered_at_ms
-                     FROM onceward.outbox_request
-                    WHERE id > $1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT $2";
+        let key = as_bytes(&["dedup_key"]);
+        let sql = format!(
+            "SELECT id, coalesce(request_id, id::text) AS request_id, {key}, message_id, answered_at_ms FROM onceward.outbox_request
+              WHERE id > $1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT $2"
+        );
         let read = |row: &Row| AnsweredCancel {
             row: row.get("id"),
             request_id: row.get("request_id"),
-            dedup_key: row.get("dedup_key"),
+            dedup_key: row.get::<_, Bytes<'_>>("dedup_key").key(),
             message_id: row.get("message_id"),
             answered_at_ms: row.get::<_, Option<i64>>("answered_at_ms").unwrap_or(0),
         };
 
         let rows = self.ask(
-            sql,
+            &sql,
             &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)],
         )?;
         Ok(rows.iter().map(read).collect())
@@ -272,7 +279,7 @@ pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error
                 OR result = 'UNKNOWN_KEY' AND to_timestamp(answered_at_ms / 1000.0) > (SELECT since FROM onceward.server)
                    AND NOT EXISTS (SELECT FROM onceward.outbox WHERE dedup_key = request.dedup_key))");
     client
-        .execute_typed(&reopen, &[(&keys, Type::TEXT_ARRAY)])
+        .execute_typed(&with_keys(&reopen, 1, &keys), &[(&keys, Type::TEXT_ARRAY)])
         .await
         .map(drop)
 }
@@ -291,7 +298,7 @@ fn read(row: &Row) -> Result<OutboxRequest, Error> {
     Ok(OutboxRequest {
         row: row.try_get("id")?,
         request_id: row.try_get("request_id")?,
-        dedup_key: row.try_get("dedup_key")?,
+        dedup_key: row.try_get::<_, Bytes<'_>>("dedup_key")?.key(),
         action: RequestedAction::parse(row.try_get("action")?, row.try_get("not_before_ms")?),
         awaits_ingestion: row.try_get("awaits_ingestion")?,
         last_conflict_id: None,
@@ -306,16 +313,16 @@ async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
         .iter()
         .map(|revised| revised.not_before_ms)
         .collect();
-    let reasons: Vec<_> = revisions
+    let reasons = revisions
         .iter()
-        .map(|revised| &revised.cancel_reason)
-        .collect();
+        .map(|revised| revised.cancel_reason.as_deref());
+    let reasons = storable(client, reasons).await?;
 
     // In every format version, a trigger refuses to change a claimed row's send time. So make the
     // row PENDING within this transaction.
     let unlock = "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
     client
-        .execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)])
+        .execute_typed(&with_keys(unlock, 1, &keys), &[(&keys, Type::TEXT_ARRAY)])
         .await?;
 
     let write = "
@@ -325,7 +332,7 @@ async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
          WHERE row.dedup_key = new.dedup_key AND status = 'PENDING'";
     client
         .execute_typed(
-            write,
+            &with_keys(write, 1, &keys),
             &[
                 (&keys, Type::TEXT_ARRAY),
                 (&times, Type::INT8_ARRAY),
@@ -354,6 +361,7 @@ async fn write_answers(client: &Client, answers: &[&Answer]) -> Result<(), Error
         .iter()
         .map(|answer| answer.decision.reason())
         .collect();
+    let reasons = storable(client, reasons.iter().map(|reason| reason.as_deref())).await?;
 
     let write = "
         UPDATE onceward.outbox_request AS request SET result = new.result, reason = new.reason, answered_at_ms = onceward.now_ms()

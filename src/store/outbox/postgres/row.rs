@@ -1,8 +1,12 @@
 //! Reads a row of `onceward.outbox`.
 
+use std::sync::LazyLock;
+
 use tokio_postgres::Row as SqlRow;
 
+use super::encoding::{Bytes, as_bytes};
 use crate::ingest::row::{Key, ParsedRow, RawRow};
+use crate::ingest::validate::FieldError;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::damage::carry_over;
@@ -10,35 +14,65 @@ use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::store::inbox::InitialStatus;
 use crate::store::outbox::{Place, Row};
 
-/// The columns that [`read`] needs.
-pub(super) const MESSAGE: &str = "id, message_id, dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, \
-                       expires_at_ms, traceparent, created_at_ms, reason, ordering_key";
+/// The texts that make a message invalid if they are not UTF-8.
+const TEXTS: [&str; 7] = [
+    "kind",
+    "recipient",
+    "payload",
+    "class",
+    "destination",
+    "ordering_key",
+    "traceparent",
+];
+
+/// The select list that [`read`] needs.
+pub(super) static MESSAGE: LazyLock<String> = LazyLock::new(|| {
+    let texts = as_bytes(&[&TEXTS[..], &["dedup_key", "reason"]].concat());
+    format!("id, message_id, priority, not_before_ms, expires_at_ms, created_at_ms, {texts}")
+});
+
+/// A text that was selected as bytes.
+pub(super) fn text(row: &SqlRow, column: &str) -> Result<Option<String>, tokio_postgres::Error> {
+    let bytes: Option<Bytes<'_>> = row.try_get(column)?;
+    Ok(bytes.map(|bytes| bytes.lossy()))
+}
 
 /// Reads a row. An invalid value makes the message PARKED. A column of the wrong type is an error,
 /// because it affects all rows.
 pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
+    let key: Bytes<'_> = row.try_get("dedup_key")?;
+    let is_unreadable = |column: &&str| {
+        row.try_get(*column)
+            .is_ok_and(|bytes: Bytes<'_>| !bytes.is_utf8())
+    };
+    let unreadable = TEXTS.into_iter().find(is_unreadable);
+
     let raw = RawRow {
         message_id: MessageId::new(row.try_get::<_, &str>("message_id")?),
-        dedup_key: Key::Text(row.try_get("dedup_key")?),
+        dedup_key: if key.is_utf8() {
+            Key::Text(key.key())
+        } else {
+            Key::Encoded(key.key())
+        },
         priority: row.try_get::<_, Option<i32>>("priority")?.map(i64::from),
-        kind: row.try_get("kind")?,
-        recipient: row.try_get("recipient")?,
-        payload: row.try_get("payload")?,
-        class: row.try_get("class")?,
-        destination: row.try_get("destination")?,
-        ordering_key: row.try_get("ordering_key")?,
-        traceparent: row.try_get("traceparent")?,
+        kind: text(row, "kind")?,
+        recipient: text(row, "recipient")?,
+        payload: text(row, "payload")?,
+        class: text(row, "class")?,
+        destination: text(row, "destination")?,
+        ordering_key: text(row, "ordering_key")?,
+        traceparent: text(row, "traceparent")?,
         not_before_ms: row.try_get("not_before_ms")?,
         expires_at_ms: row.try_get("expires_at_ms")?,
         created_at_ms: row.try_get("created_at_ms")?,
-        unreadable: None,
+        unreadable: unreadable.map(|column| FieldError::new(column, "is not readable text")),
     };
     let ParsedRow { message, damage } = raw.parse();
 
     Ok(Row {
         place: Place::Outbox(row.try_get("id")?),
         message,
-        initial: initial_status(row.try_get("reason")?, damage),
+        initial: initial_status(text(row, "reason")?, damage),
     })
 }
 

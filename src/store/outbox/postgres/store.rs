@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{PostgresOutbox, Server, agents, migrate, name_there, opt_outs, pause, reports};
+use super::{PostgresOutbox, Server, agents, migrate, name_there, opt_outs, pause, reports, setup};
 use crate::config::{Route, Settings};
 use crate::model::message::Message;
 use crate::model::recipient::{RecipientSearch, Region};
@@ -15,7 +15,6 @@ use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
 use crate::store::inbox::{Load, Record, Selection};
-use crate::store::outbox::Outbox;
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::report_log::LogEntry;
 use crate::store::outbox::shared::{
@@ -25,6 +24,7 @@ use crate::store::outbox::shared::{
 use crate::store::outbox::sqlite::own_path;
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 use crate::store::outbox::waker::Waker;
+use crate::store::outbox::{Outbox, SET_REPLICA_IDENTITY};
 
 /// Implements each method by calling the function of the same name in a type or module.
 macro_rules! forward {
@@ -69,7 +69,12 @@ impl SharedStore for Server {
         } else {
             ""
         };
-        Ok(migrate::script(&self.drift()?) + fence)
+
+        let mut script = migrate::script(&self.drift()?);
+        if self.lacks_replica_identity()? {
+            script += &format!("{SET_REPLICA_IDENTITY}\n");
+        }
+        Ok(script + fence)
     }
 
     fn reassign(
@@ -96,6 +101,9 @@ impl SharedStore for Server {
         Server => migrate(drift: &Drift) -> ();
         Server => refuse_old_agents() -> ();
         Server => check() -> Vec<&'static str>;
+        setup => setup_warnings() -> Vec<String>;
+        setup => lacks_replica_identity() -> bool;
+        setup => set_replica_identity() -> ();
         Server => waiting(limit: u32) -> Load;
         Server => never_due() -> Vec<String>;
         Server => claimed_keys(this: &str, limit: u32) -> Vec<String>;
@@ -109,6 +117,7 @@ impl SharedStore for Server {
         Server => decision(request: i64) -> Option<Decision>;
         Server => import_keys(records: &[Record], counts: &mut ImportCounts) -> ();
         Server => tell_opt_outs(recipients: &[&str], covers: &OptOut, note: Option<&str>, opt_in: bool) -> i64;
+        opt_outs => count_unpublishable(recipients: &[&str]) -> usize;
         opt_outs => publish_opt_outs(rows: &[OptOutRow]) -> bool;
         opt_outs => opt_outs_after(position: i64) -> Vec<OptOutChange>;
         agents => last_applied_change(this: &str) -> Option<i64>;

@@ -15,7 +15,7 @@ mod store;
 mod types;
 
 pub(crate) use self::member::{Session, SharedOutbox};
-pub(crate) use self::opt_outs::{OptOutReplica, open_for_sharing};
+pub(crate) use self::opt_outs::{OptOutReplica, open_for_sharing, stay_local};
 pub(crate) use self::reports::ReportExchange;
 pub(crate) use self::store::SharedStore;
 pub use self::types::{Among, Reassigned, SharedRow, SharingAgent};

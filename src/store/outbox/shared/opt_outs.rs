@@ -57,6 +57,14 @@ pub(crate) fn open_for_sharing(path: &Path) -> Result<Connection, DbError> {
     Ok(outbox)
 }
 
+/// The warning for opt-outs that a shared outbox cannot store.
+pub(crate) fn stay_local(count: usize) -> String {
+    format!(
+        "Opt-outs that apply only on this server, because the shared database's encoding cannot store their recipients: {count}. \
+         Add them on each server."
+    )
+}
+
 /// Keeps this agent's `suppress` table up to date with one shared outbox's opt-out log.
 pub(crate) struct OptOutReplica {
     /// The key of the cursor in `outbox_meta`.

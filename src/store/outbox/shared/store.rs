@@ -67,6 +67,10 @@ pub(crate) trait SharedStore: Send {
     fn refuse_old_agents(&mut self) -> Result<(), DbError>;
     /// Tries a transaction, and returns warnings about durability.
     fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
+    /// Warnings about the database's encoding, row security, publications and foreign keys.
+    fn setup_warnings(&mut self) -> Result<Vec<String>, DbError>;
+    fn lacks_replica_identity(&mut self) -> Result<bool, DbError>;
+    fn set_replica_identity(&mut self) -> Result<(), DbError>;
 
     /// Counts unclaimed messages, up to `limit` for each combination of kind, destination, class
     /// and priority.
@@ -130,6 +134,8 @@ pub(crate) trait SharedStore: Send {
         note: Option<&str>,
         opt_in: bool,
     ) -> Result<i64, DbError>;
+    /// How many of these recipients the database's encoding cannot hold in any spelling.
+    fn count_unpublishable(&mut self, recipients: &[&str]) -> Result<usize, DbError>;
     /// Publishes existing opt-outs with their original times. Returns false after a short wait if
     /// another transaction blocks the write.
     fn publish_opt_outs(&mut self, rows: &[OptOutRow]) -> Result<bool, DbError>;

@@ -78,6 +78,19 @@ pub(crate) fn inspect(path: &Path) -> Result<Drift, DbError> {
     })
 }
 
+/// The tables with a foreign key to the outbox that is not `SET NULL`. It is no drift.
+pub(crate) fn referring_tables(path: &Path) -> std::result::Result<Vec<String>, DbError> {
+    let sql = "SELECT DISTINCT own.name FROM sqlite_schema AS own, pragma_foreign_key_list(own.name) AS key
+                WHERE own.type = 'table' AND key.\"table\" = ?1 COLLATE NOCASE AND key.on_delete <> 'SET NULL' ORDER BY 1";
+
+    OutboxFile::with(path, |file| {
+        let mut select = file.connection().prepare(sql)?;
+        select
+            .query_map([file.table().to_string()], |row| row.get(0))?
+            .collect()
+    })
+}
+
 /// The first row with each of these inbox keys, to compare with its message after a repair.
 pub(super) fn rows_with_keys(file: &OutboxFile, keys: &[&str]) -> Result<Vec<Row>> {
     let snapshot = file.snapshot()?;

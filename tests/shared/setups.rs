@@ -1,0 +1,144 @@
+//! What a database's owner may have set up: row security, publications and foreign keys.
+
+use crate::failover::the_wait_is_over;
+use crate::postgres::Server;
+use crate::support::{World, wait};
+use crate::{agents, succeeds};
+
+const IDENTITY: &str = "SELECT relreplident FROM pg_class WHERE oid = 'onceward.server'::regclass";
+const AS_BEFORE_0_14_0: &str = "ALTER TABLE onceward.server REPLICA IDENTITY DEFAULT";
+
+/// An agent whose role does not own the tables.
+fn with_own_role(server: &Server) -> World {
+    server.sql(
+        "CREATE ROLE agent LOGIN; GRANT USAGE ON SCHEMA onceward TO agent;
+         GRANT ALL ON ALL TABLES IN SCHEMA onceward TO agent; GRANT ALL ON ALL SEQUENCES IN SCHEMA onceward TO agent",
+    );
+    let world = agents(1, server.port, "").remove(0);
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write(
+        "onceward.toml",
+        &settings.replace("//postgres@", "//agent@"),
+    );
+    world
+}
+
+fn warns(world: &World, words: &str) -> bool {
+    let said = world.exits(0, &["check"]);
+    said.lines()
+        .any(|line| line.starts_with("warning  source shop") && line.contains(words))
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn row_security_gets_a_warning_and_a_harmless_policy_still_sends() {
+    let server = Server::start();
+    let world = with_own_role(&server);
+    let _agent = world.start();
+    server.insert("first", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    assert!(!warns(&world, "row-level security") && !warns(&world, "encoding"));
+
+    server.sql("CREATE POLICY everything ON onceward.suppress USING (true); ALTER TABLE onceward.suppress ENABLE ROW LEVEL SECURITY");
+    assert!(warns(
+        &world,
+        "row-level security applies to the agent on onceward.suppress"
+    ));
+
+    server.insert("second", 1);
+    wait("it is sent", || server.count("SENT") == 2);
+    assert!(!succeeds(&world, &["status"]).contains("security"));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_publication_of_all_tables_works_with_a_new_schema_and_after_migrate() {
+    let server = Server::start();
+    let world = agents(1, server.port, "").remove(0);
+    server.sql("CREATE PUBLICATION everything FOR ALL TABLES");
+    let agent = world.start();
+    server.insert("first", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    assert!(!warns(&world, "publication"));
+
+    server.sql(AS_BEFORE_0_14_0);
+    assert!(warns(
+        &world,
+        "the publication everything includes onceward.server"
+    ));
+    assert!(succeeds(&world, &["migrate", "shop", "--sql"]).contains("REPLICA IDENTITY FULL"));
+    assert!(succeeds(&world, &["migrate"]).contains("set the replica identity"));
+    assert!(!succeeds(&world, &["migrate"]).contains("replica identity"));
+
+    agent.stop();
+    let _agent = world.start();
+    server.insert("second", 1);
+    wait("it is sent", || server.count("SENT") == 2);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_missing_replica_identity_is_no_drift_and_another_role_gets_the_statement() {
+    let server = Server::start();
+    server.sql(AS_BEFORE_0_14_0);
+    let world = with_own_role(&server);
+    let _agent = world.start();
+    server.insert("first", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    assert!(!warns(&world, "identity") && !warns(&world, "drift"));
+
+    let said = succeeds(&world, &["migrate"]);
+    assert_eq!(server.sql(IDENTITY), "d");
+
+    server.sql(
+        said.lines()
+            .find(|line| line.starts_with("ALTER"))
+            .expect(&said),
+    );
+    assert_eq!(server.sql(IDENTITY), "f");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_lost_row_of_the_server_table_is_drift() {
+    let server = Server::start();
+    let world = agents(1, server.port, "").remove(0);
+    let agent = world.start();
+    server.insert("first", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+
+    server.sql("DELETE FROM onceward.server");
+    wait("it is reported", || {
+        world
+            .rows("inbox", "SELECT reason FROM source")
+            .contains("SOURCE_DRIFT")
+    });
+
+    succeeds(&world, &["migrate"]);
+    server.insert("second", 1);
+    wait("it is sent", || {
+        the_wait_is_over(&server);
+        server.count("SENT") == 2
+    });
+    assert!(!agent.log().contains("panicked"), "{}", agent.log());
+    succeeds(&world, &["check"]);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_foreign_key_gets_a_warning_unless_it_sets_null() {
+    let server = Server::start();
+    let world = agents(1, server.port, "").remove(0);
+    let _agent = world.start();
+    server.sql(
+        "CREATE TABLE visit (message bigint REFERENCES onceward.outbox ON DELETE CASCADE);
+         CREATE TABLE bill (message text REFERENCES onceward.outbox (dedup_key));
+         CREATE TABLE harmless (message bigint REFERENCES onceward.outbox ON DELETE SET NULL)",
+    );
+    server.insert("first", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+
+    let found = ["visit", "bill", "harmless"]
+        .map(|table| warns(&world, &format!("{table} has a foreign key")));
+    assert_eq!(found, [true, true, false]);
+}
