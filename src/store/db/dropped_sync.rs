@@ -1,9 +1,10 @@
-//! Detects a sync that ext4 has acknowledged and dropped.
+//! Detects a sync that ext4 or XFS has acknowledged and dropped.
 //!
 //! If ext4's journal aborts during `fdatasync`, the call can return 0 although the WAL's new length
 //! is lost. A second sync can succeed too, and the mount can still look writable. Removing an
 //! extended attribute needs the journal even if the attribute is absent, so that call fails. On a
-//! healthy file system it writes nothing. It also opens no descriptor, so SQLite keeps its locks.
+//! healthy file system it opens an empty transaction of the journal, and changes no file. It opens no
+//! descriptor, so SQLite keeps its locks.
 
 use std::ffi::CStr;
 

@@ -1,10 +1,38 @@
 //! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and
 //! later *forgotten* (deleted with its key). `undecided.rs` ends those that wait for a person.
 //!
-//! Each stage walks the messages in order of change number, up to the number of a cutoff day
-//! (`days.rs`), and keeps a cursor in `meta`. It works in short steps, because it runs in the
-//! dispatcher's turns. Wiping gives a message a new change number, so the walk that forgets meets
-//! the messages in the order in which they were wiped.
+//! Three walks pass over the messages in order of change number, each up to the number of a cutoff
+//! day (`days.rs`). They work in short steps, because they run in the dispatcher's turns. Wiping
+//! gives a message a new change number, so the walk that forgets meets the messages in the order in
+//! which they were wiped.
+//!
+//! | Walk | Goes up to the day of | What it does |
+//! |---|---|---|
+//! | Wipe | `bodies` ago | Wipes each finished message |
+//! | Forget | `keys` minus `bodies` ago | Deletes the messages that ended `keys` ago. It waits at a younger one that was wiped on schedule, and passes the other younger ones |
+//! | Sweep | `keys` ago | Deletes what the second walk has passed, such as a message that was settled after its wipe |
+//!
+//! # Marks in `meta`
+//!
+//! | Key | Meaning |
+//! |---|---|
+//! | `wiped SOURCE` | The change number that the first walk has reached |
+//! | `forgotten SOURCE` | The same for the second walk |
+//! | `swept SOURCE` | The same for the sweep |
+//! | `outbox rows kept from` | The relays delete finished outbox rows from before this time |
+//! | `deleted until` | The time of the newest deleted message. A report says so if its period reaches back that far |
+//! | `keys deleted until` | The same, but never later than the cutoff of `keys`. A job is held if it prints a key that was known by then |
+//!
+//! # Branches only for data from before 0.13.0
+//!
+//! Old backups must open, so these stay.
+//!
+//! | Place | What the data lacks | What is done instead |
+//! |---|---|---|
+//! | `forgotten_before_ms` | `outbox rows kept from` | It counts from the first day |
+//! | The second half of `wipe_old` | The days that wiping needs | Each message goes by its own time |
+//! | `has_missed_last_tenth` in `jobs/lines.rs` | `keys deleted until` | It judges by the first day |
+//! | The first statement of `wipe` | A wipe of `ordering_key`, before 0.5.0 | It is removed now |
 //!
 //! # Invariants
 //!
