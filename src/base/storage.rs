@@ -18,7 +18,7 @@ pub(crate) enum Storage {
 
 /// What to do about a place that must be written, and is on a read-only file system.
 pub(crate) const READ_ONLY_REMEDY: &str = "Under systemd, run `sudo systemctl edit onceward`, and add the directory to \
-    [Service] ReadWritePaths=. A state_dir also needs STATE_DIR-witness there. Otherwise mount it for writing";
+    [Service] ReadWritePaths=. A state_dir also needs STATE_DIR-witness there. Otherwise look for disk errors with `sudo dmesg`";
 
 /// Whether a file can be read, and only its file system forbids writing.
 pub(crate) fn is_read_only(path: &Path) -> bool {

@@ -73,20 +73,20 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     };
 
     if args.is_final {
-        moving::final_backup(state_dir, zone, folder)?;
+        let warning = moving::final_backup(state_dir, zone, folder)?;
         outln!(
             "This server is retired: it sends nothing, and outbox.db refuses new messages. Its final backup is in {}.\n\
              Restore that on the new server, and run `onceward adopt --moved` there. To cancel the move, do the same here.",
             folder.display()
         );
-        warn_of_damage(state_dir, folder);
+        warn(warning);
         return Ok(());
     }
 
     let Some(keep) = args.keep else {
-        backup::backup(state_dir, zone, folder)?;
+        let warning = backup::backup_and_test(state_dir, zone, folder)?;
         outln!("Backed up the databases to {}.", folder.display());
-        warn_of_damage(state_dir, folder);
+        warn(warning);
         return Ok(());
     };
 
@@ -109,14 +109,9 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     rotated.damage.map_or(Ok(()), Err)
 }
 
-/// Only warns, because somebody may be saving what is left of a failing disk.
-fn warn_of_damage(state_dir: &Path, folder: &Path) {
-    match backup::find_damage(state_dir, folder) {
-        Ok(None) => {}
-        Ok(Some(damage)) => errln!(
-            "Warning: {damage}. The backup has the same damage, so keep the older ones. `restore` rebuilds its indexes."
-        ),
-        Err(refusal) => errln!("Warning: the backup could not be tested: {refusal}"),
+fn warn(warning: Option<String>) {
+    if let Some(warning) = warning {
+        errln!("Warning: {warning}");
     }
 }
 

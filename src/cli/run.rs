@@ -11,7 +11,7 @@ use sd_notify::NotifyState;
 
 use super::{logging, signals};
 use crate::base::user;
-use crate::config::{Settings, SettingsError};
+use crate::config::Settings;
 use crate::embedded::Embedded;
 use crate::operations::health::volumes;
 use crate::operations::{GetStatus, Kind, Refusal, Request};
@@ -23,8 +23,7 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(20);
 pub fn run(path: &Path) -> Result<(), Refusal> {
     let signal = Signal::listen()?;
     let settings = Settings::load_with_secrets(path).inspect_err(|error| {
-        let is_retried = matches!(error, SettingsError::Unreadable(..));
-        alert::report_failed_start(path, &error.outline(), is_retried);
+        alert::report_failed_start(path, &error.outline(), error.may_pass());
     })?;
     let agent = start(settings).inspect_err(|refusal| {
         // These kinds have the exit codes in the systemd unit's RestartPreventExitStatus.

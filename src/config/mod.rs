@@ -16,6 +16,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use rustix::io::Errno;
+
 use toml::de::DeTable;
 
 use self::reread::SourceText;
@@ -114,6 +116,31 @@ pub enum SettingsError {
     /// Everything that is wrong in the file.
     #[error("{}", in_lines(.0, .1))]
     Wrong(PathBuf, Vec<Problem>),
+}
+
+impl SettingsError {
+    /// Whether another attempt may succeed with the same settings. A problem has only the text of its
+    /// error.
+    pub(crate) fn may_pass(&self) -> bool {
+        let passing = [
+            Errno::IO,
+            Errno::NOMEM,
+            Errno::NFILE,
+            Errno::MFILE,
+            Errno::STALE,
+        ];
+        let may_pass = |problem: &Problem| {
+            passing
+                .iter()
+                .any(|error| problem.what.contains(&error.to_string()))
+        };
+
+        match self {
+            Self::Missing(_) => false,
+            Self::Unreadable(..) => true,
+            Self::Wrong(_, problems) => problems.iter().any(may_pass),
+        }
+    }
 }
 
 fn in_lines(path: &Path, problems: &[Problem]) -> String {

@@ -216,6 +216,7 @@ impl From<SettingsError> for Refusal {
                 Kind::NotPermitted
             }
             SettingsError::Unreadable(..) => Kind::Io,
+            SettingsError::Wrong(..) if error.may_pass() => Kind::Io,
             SettingsError::Wrong(..) => Kind::Settings,
         };
         Self::new(kind, error.to_string())

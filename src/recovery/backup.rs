@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use jiff::tz::TimeZone;
 use rusqlite::Connection;
 
-use super::original::Original;
+use super::original::{Original, bad_copy, is_bad_copy};
 use crate::base::{clock, user};
-use crate::operations::maintenance::init::{cannot, make_folder};
+use crate::operations::maintenance::init::{cannot, make_folder, remove};
 use crate::operations::{Kind, Refusal};
 use crate::service::last_backup;
 use crate::store::db::migrate::{INBOX, OUTBOX, Store};
@@ -23,8 +23,45 @@ use crate::store::outbox::sqlite;
 
 /// Copies both databases and the mirrors into a new folder, at any time.
 pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
-    copy_both(state_dir, zone, folder)?;
-    record_time(state_dir)
+    backup_and_test(state_dir, zone, folder).map(drop)
+}
+
+/// Like [`backup`], and returns the warning of [`copy_or_warn`].
+pub(crate) fn backup_and_test(
+    state_dir: &Path,
+    zone: &TimeZone,
+    folder: &Path,
+) -> Result<Option<String>, Refusal> {
+    let warning = copy_or_warn(state_dir, zone, folder)?;
+    record_time(state_dir)?;
+    Ok(warning)
+}
+
+/// Makes a backup, and returns a warning if a database is damaged or cannot be tested. That is no
+/// failure, because somebody may be saving what is left of a failing disk.
+pub(super) fn copy_or_warn(
+    state_dir: &Path,
+    zone: &TimeZone,
+    folder: &Path,
+) -> Result<Option<String>, Refusal> {
+    let tested = copy_both(state_dir, zone, folder).and_then(|()| match find_damage(state_dir, folder) {
+        Ok(damage) => Ok(damage.map(|damage| {
+            format!("{damage}. The backup has the same damage, so keep the older ones. `restore` rebuilds its indexes.")
+        })),
+        Err(refusal) if is_bad_copy(&refusal) => Err(refusal),
+        Err(refusal) => Ok(Some(format!("the backup could not be tested: {refusal}"))),
+    });
+
+    if tested.as_ref().is_err_and(is_bad_copy) {
+        // The folder was empty. Nothing in it may pass for a backup.
+        for Database { name, .. } in databases(state_dir)
+            .iter()
+            .chain(&mirrors(state_dir, folder).unwrap_or_default())
+        {
+            let _ = remove(&folder.join(name));
+        }
+    }
+    tested
 }
 
 /// Records that a backup has just succeeded.
@@ -67,6 +104,21 @@ pub(super) fn copy_all(
             .map_err(|error| cannot(&copy, &error))?;
     }
 
+    // Only the copies are touched from here on, but they may have inherited damage.
+    mark_and_sync(folder, &mirrors, began_ms, zone).or_else(|error| {
+        let damage = find_damage(state_dir, folder)?;
+        let why = error.to_string();
+        let why = why.split(". ").next().unwrap_or_default();
+        Err(damage.unwrap_or_else(|| bad_copy(state_dir, &folder.join("inbox.db"), &why)))
+    })
+}
+
+fn mark_and_sync(
+    folder: &Path,
+    mirrors: &[Database],
+    began_ms: i64,
+    zone: &TimeZone,
+) -> Result<(), DbError> {
     let outbox = folder.join("outbox.db");
     let inbox = folder.join("inbox.db");
     missing::note_copy(&db::open(&inbox, Use::Application)?, Some(began_ms))
@@ -85,20 +137,26 @@ pub(super) fn copy_all(
     for path in mirror_copies.chain([outbox, inbox, folder.to_owned()]) {
         File::open(&path)
             .and_then(|file| file.sync_all())
-            .map_err(|error| cannot(&path, &error))?;
+            .map_err(|error| DbError::unusable(&path, error.to_string()))?;
     }
     Ok(())
 }
 
-/// Gives each database of a new backup the full test. The error for a damaged copy names its
-/// original, which has the same damage.
+/// Gives each database of a new backup the full test. If a copy fails it, tests the original too,
+/// and returns its damage. A sound original makes it a [`bad_copy`].
 pub(crate) fn find_damage(state_dir: &Path, folder: &Path) -> Result<Option<Refusal>, Refusal> {
     let own = user::as_owner_of(state_dir, || Ok::<_, Refusal>(databases(state_dir)))?;
 
     for Database { path, name, .. } in own.iter().chain(&mirrors(state_dir, folder)?) {
-        if let Some(finding) = damage::find(&folder.join(name))? {
-            return Ok(Some(DbError::unusable(path, finding).into()));
+        let copy = folder.join(name);
+        if matches!(damage::find(&copy), Ok(None)) {
+            continue;
         }
+
+        return match user::as_owner_of(state_dir, || Ok::<_, Refusal>(damage::find(path)?))? {
+            Some(finding) => Ok(Some(DbError::unusable(path, finding).into())),
+            None => Err(bad_copy(path, &copy, &"it cannot be read back whole")),
+        };
     }
     Ok(None)
 }

@@ -25,16 +25,20 @@ use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{self, adopt, retirement};
 
 /// Retires the state folder and backs it up. On a folder that is retired already, it only makes
-/// another final backup.
+/// another final backup. Returns a warning if a database is damaged.
 pub(crate) fn final_backup(
     state_dir: &Path,
     zone: &TimeZone,
     folder: &Path,
-) -> Result<(), Refusal> {
+) -> Result<Option<String>, Refusal> {
     user::as_owner_of(state_dir, || retire_and_copy(state_dir, zone, folder))
 }
 
-fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+fn retire_and_copy(
+    state_dir: &Path,
+    zone: &TimeZone,
+    folder: &Path,
+) -> Result<Option<String>, Refusal> {
     let _lock = Lock::take(state_dir).map_err(|error| match error {
         LockError::InUse { holder, .. } => Refusal::try_again(format!(
             "{} is in use by {holder}. Stop the agent before a final backup",
@@ -58,7 +62,7 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
     let earlier = Retirement::read(&turn)?;
     let agent = inbox::agent_id(&turn)?;
     let is_confirmed =
-        Witness::open_to_read(state_dir).is_ok_and(|witness| witness.confirms(&agent, last_turn));
+        Witness::find(state_dir)?.is_some_and(|witness| witness.confirms(&agent, last_turn));
     if !is_confirmed || inbox::needs_adopt(&turn)?.is_some() {
         let text = "these databases were restored or copied, so some sent messages may be missing from them. Run `onceward adopt` first";
         return Err(Refusal::new(Kind::Conflict, text));
@@ -79,7 +83,7 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
 
     let copied = retirement::impose(&mut outbox)
         .map_err(|error| DbError::new(&outbox_path, error).into())
-        .and_then(|()| user::as_caller(|| backup::copy_both(state_dir, zone, folder)));
+        .and_then(|()| user::as_caller(|| backup::copy_or_warn(state_dir, zone, folder)));
     if copied.is_err() && earlier.is_none() {
         // No final backup exists, so this server may continue.
         retirement::lift(&outbox).map_err(|error| DbError::new(&outbox_path, error))?;
@@ -87,14 +91,15 @@ fn retire_and_copy(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(
         Retirement::remove(&turn)?;
         turn.commit()?;
     }
-    copied?;
+    let warning = copied?;
     let _ = kill::point("move-before-final-mark");
 
     let copy = folder.join("inbox.db");
     user::as_caller(|| {
         let connection = db::open(&copy, Use::Application)?;
         mark.store(&connection)
-            .map_err(|error| DbError::new(&copy, error).into())
+            .map_err(|error| DbError::new(&copy, error))?;
+        Ok(warning)
     })
 }
 

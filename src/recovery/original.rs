@@ -1,6 +1,7 @@
 //! A database that one user opens and another copies, because the state and a backup can have
 //! different owners.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use rusqlite::backup::{Backup, StepResult};
@@ -64,7 +65,27 @@ impl Original {
             Some(ErrorCode::CannotOpen) if !to.parent().is_some_and(db::is_writable) => {
                 DbError::new(to, error).into()
             }
+            // SQLite does not say which of the two files has failed.
+            _ if !db::is_busy(&error) && db::check_integrity(&self.reader).is_ok() => {
+                bad_copy(&self.path, to, &error)
+            }
             _ => DbError::new(&self.path, error).into(),
         })
     }
+}
+
+const ORIGINAL_IS_SOUND: &str = "The original is sound, so check the disk of that folder";
+
+/// The error for a copy that has failed although its original is sound.
+pub(super) fn bad_copy(original: &Path, copy: &Path, why: &dyn Display) -> Refusal {
+    let text = format!(
+        "{}: the copy of {} in this folder has failed ({why}). {ORIGINAL_IS_SOUND}",
+        copy.parent().unwrap_or(copy).display(),
+        original.display()
+    );
+    Refusal::new(Kind::Io, text)
+}
+
+pub(super) fn is_bad_copy(refusal: &Refusal) -> bool {
+    refusal.text.ends_with(ORIGINAL_IS_SOUND)
 }

@@ -21,6 +21,7 @@ mod idle;
 mod later;
 mod litestream;
 mod open_readers;
+mod passing_errors;
 mod pool;
 mod readers;
 mod requests;

@@ -25,6 +25,7 @@ mod one_token;
 mod one_token_vendor;
 mod proxy;
 mod retention;
+mod slips;
 #[path = "../support/mod.rs"]
 mod support;
 mod templates;

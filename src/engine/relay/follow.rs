@@ -17,7 +17,7 @@ use crate::model::fingerprint;
 use crate::model::reason::{self, ReasonCode};
 use crate::policy::route;
 use crate::store::db::descriptors::Mark;
-use crate::store::db::{DbError, side_files};
+use crate::store::db::{self, DbError, side_files};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
 use crate::store::inbox::sources::followed_path::FollowedPath;
@@ -198,7 +198,7 @@ impl Link {
             outbox.close();
         }
 
-        if is_followed && !self.source.path.exists() {
+        if is_followed && !db::exists(&self.source.path)? {
             log::warn!(
                 "source {}: its mirror is missing, so the table is read again",
                 self.source.name

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::config::Settings;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::alert::{self, Receipt};
@@ -19,6 +20,12 @@ impl Request for TryAlerts {
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Verdicts, Refusal> {
         let mut verdicts = Verdicts::default();
+        let in_file = Settings::load_with_secrets(&operator.settings.file_as_named).ok();
+        let outdated = in_file.and_then(|new| super::check::outdated(&operator.settings, &new));
+        if let Some(text) = &outdated {
+            verdicts.add(Grade::Warning, "agent", text);
+        }
+
         alert::test_hooks(&operator.settings, |hook, done| match done {
             Ok(_) if hook == "heartbeat" => {
                 verdicts.add(Grade::Ok, hook, "the monitor accepted a call")
@@ -28,7 +35,10 @@ impl Request for TryAlerts {
             Ok(Receipt::Delivered) => verdicts.add(Grade::Ok, hook, "test alert sent"),
             Err(why) => verdicts.add(Grade::Bad, hook, why),
         })
-        .map_err(|why| Refusal::new(Kind::Settings, why))?;
+        .map_err(|why| match outdated {
+            Some(text) => Refusal::new(Kind::Settings, format!("{why}\nWarning: {text}")),
+            None => Refusal::new(Kind::Settings, why),
+        })?;
 
         super::unprotected::check_hooks(&mut verdicts, &operator.settings.alert);
         Ok(verdicts)

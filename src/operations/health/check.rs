@@ -148,6 +148,19 @@ impl Request for Check {
     }
 }
 
+/// The warning for an agent that runs with `old`, although its file has `new`.
+pub(super) fn outdated(old: &Settings, new: &Settings) -> Option<String> {
+    let is_running = old.with_secrets;
+    if !is_running || new == old {
+        return None;
+    }
+
+    Some(match &new.clone().keep_fixed_keys_of(old)[..] {
+        [] => "the settings or secrets have changed, and the agent still uses the old ones. Run `onceward reload`".to_owned(),
+        keys => format!("the settings have changed. Restart the agent to apply {}", keys.join(", ")),
+    })
+}
+
 impl Check {
     /// Loads the settings and secrets as a starting agent would. `None` if they are invalid, or
     /// only the service can read them.
@@ -169,11 +182,7 @@ impl Check {
 
         match Settings::load_with_secrets(&old.file_as_named) {
             Ok(new) => {
-                if is_running && new != **old {
-                    let text = match &new.clone().keep_fixed_keys_of(old)[..] {
-                        [] => "the settings or secrets have changed, and the agent still uses the old ones. Run `onceward reload`".to_owned(),
-                        keys => format!("the settings have changed. Restart the agent to apply {}", keys.join(", ")),
-                    };
+                if let Some(text) = outdated(old, &new) {
                     verdicts.add(Grade::Warning, "agent", text);
                 }
                 Some(new)

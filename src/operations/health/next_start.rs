@@ -3,13 +3,14 @@
 
 use std::net::TcpListener;
 use std::os::unix::net::{SocketAddr, UnixStream};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
 use crate::config::Settings;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::service::alert::Alerts;
+use crate::store::db;
 use crate::store::inbox;
 use crate::store::outbox::sqlite;
 
@@ -52,14 +53,16 @@ pub(super) fn check(verdicts: &mut Verdicts, next: &Settings, current: &Settings
 
     let state_dir = &next.agent.state_dir;
     let databases = [inbox::path(state_dir), sqlite::own_path(state_dir)];
-    if let Some(missing) = databases.iter().find(|path| !path.exists()) {
-        fails(
-            "state directory",
-            format!(
-                "{} does not exist. Check [agent] state_dir",
-                missing.display()
-            ),
-        );
+    let trouble = |path: &PathBuf| match db::exists(path) {
+        Ok(true) => None,
+        Ok(false) => Some(format!(
+            "{} does not exist. Check [agent] state_dir",
+            path.display()
+        )),
+        Err(error) => Some(error.to_string()),
+    };
+    if let Some(why) = databases.iter().find_map(trouble) {
+        fails("state directory", why);
     }
 }
 

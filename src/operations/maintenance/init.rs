@@ -94,7 +94,10 @@ pub(crate) fn init_with(new_owner: Owner, settings: &Settings) -> Result<Initial
 
     user::become_owner_of(state_dir)?;
     let witness = inbox::witness_dir(state_dir).join("witness");
-    let had_witness = witness.symlink_metadata().is_ok_and(|file| file.len() > 0);
+    let had_witness = match witness.symlink_metadata() {
+        Ok(file) => file.len() > 0,
+        Err(error) => error.kind() != std::io::ErrorKind::NotFound,
+    };
 
     Ok(Initialised {
         made: make_databases(state_dir)?,
@@ -165,7 +168,8 @@ fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     make_inner_folders(state_dir)?;
 
     // A running agent has the lock, and both files.
-    let is_complete = inbox::path(state_dir).exists() && sqlite::own_path(state_dir).exists();
+    let is_complete =
+        db::exists(&inbox::path(state_dir))? && db::exists(&sqlite::own_path(state_dir))?;
     let _lock = if is_complete {
         None
     } else {
@@ -177,8 +181,11 @@ fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     let made_inbox = make(&path, 0o600, db::schema("inbox"), inbox_pages, |inbox| {
         let agent = inbox::new_agent_id(state_dir);
         inbox::set_agent_id(inbox, &agent)?;
-        for mirror in files::all(state_dir) {
-            forgotten::record(inbox, &mirror.name)?;
+        let mirrors = files::sources_in(&files::folder(state_dir)).map_err(|error| {
+            db::other(format!("the folder of the mirrors cannot be read: {error}"))
+        })?;
+        for name in mirrors {
+            forgotten::record(inbox, &name)?;
         }
 
         let witness = Witness::open(state_dir).and_then(|witness| witness.begin(&agent, 0));
@@ -327,7 +334,7 @@ fn make(
     page_bytes: u32,
     first_rows: impl FnOnce(&Connection) -> rusqlite::Result<()>,
 ) -> Result<bool, Refusal> {
-    if path.exists() {
+    if db::exists(path)? {
         return Ok(false);
     }
 
@@ -348,18 +355,20 @@ fn make(
 pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Refusal> {
     let time = clock::local(clock::wall_ms(), &TimeZone::UTC);
     let name = time.strftime(".old-%Y%m%dT%H%M%SZ").to_string();
-    let aside = std::iter::once(name.clone())
-        .chain((2_u32..).map(|count| format!("{name}-{count}")))
-        .map(|name| db::beside(path, &name))
-        .find(|aside| !aside.exists())
-        .expect("the names never run out");
+    let mut aside = db::beside(path, &name);
+    for count in 2_u32.. {
+        if !db::exists(&aside)? {
+            break;
+        }
+        aside = db::beside(path, &format!("{name}-{count}"));
+    }
 
     for suffix in ["-wal", "-shm", ""] {
         let old = db::beside(path, suffix);
         let aside = db::beside(&aside, suffix);
         // A link leaves the database in place until the new one replaces it, so that a restore
         // after a crash still finds one to merge.
-        if old.exists() && !(suffix.is_empty() && std::fs::hard_link(&old, &aside).is_ok()) {
+        if db::exists(&old)? && !(suffix.is_empty() && std::fs::hard_link(&old, &aside).is_ok()) {
             std::fs::rename(&old, aside).map_err(|error| cannot(&old, &error))?;
         }
     }
@@ -381,7 +390,7 @@ pub(crate) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
 pub(crate) fn remove(path: &Path) -> Result<(), Refusal> {
     for suffix in ["", "-wal", "-shm", "-journal"] {
         let file = db::beside(path, suffix);
-        if file.exists() {
+        if db::exists(&file)? {
             std::fs::remove_file(&file).map_err(|error| cannot(&file, &error))?;
         }
     }

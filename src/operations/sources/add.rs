@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::registration::{check_name, check_not_registered, real_path, with_warnings};
 use crate::base::storage;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::db::{DbError, location};
+use crate::store::db::{self, DbError, location};
 use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By, Did};
@@ -76,8 +76,8 @@ impl Request for AddSourceTable {
             );
             return Err(Refusal::new(Kind::Conflict, text));
         }
-        let former_mirror = Some(files::of(&operator.settings.agent.state_dir, name))
-            .filter(|mirror| mirror.path.exists());
+        let mirror = files::of(&operator.settings.agent.state_dir, name);
+        let former_mirror = db::exists(&mirror.path)?.then_some(mirror);
         if let Some(mirror) = &former_mirror
             && waiting::count(&mirror.path, |key| inbox::has_key(&reader, name, key))?.0 > 0
         {

@@ -13,7 +13,7 @@ use super::forgotten::{unblock, wrong_file};
 use super::registration::{check_name, check_not_registered, real_path, with_warnings};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::db::{DbError, descriptors, location};
+use crate::store::db::{self, DbError, descriptors, location};
 use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::sources::former_names;
@@ -61,10 +61,12 @@ impl Request for FollowSource {
         let former_names = former_names(&*operator.read()?, &path)?;
         let is_forgotten = forgotten::contains(&*operator.read()?, name)?;
         if !former_names.contains(name) && !is_forgotten {
-            let has_mirror = |former: &String| files::of(state_dir, former).path.exists();
-            table.former_source = table
-                .former_source
-                .or(former_names.into_iter().find(has_mirror));
+            for former in former_names {
+                if table.former_source.is_none() && db::exists(&files::of(state_dir, &former).path)?
+                {
+                    table.former_source = Some(former);
+                }
+            }
         }
         check_table(name, &path, &table)?;
 
@@ -81,7 +83,7 @@ impl Request for FollowSource {
             "{follows} the table {TABLE} in {named}, and never writes to that file."
         )];
 
-        let has_mirror = mirror.path.exists();
+        let has_mirror = db::exists(&mirror.path)?;
         let is_adopted = !has_mirror || adopt::served_by(&mirror)?.as_ref() == Some(&agent);
         if has_mirror {
             let is_followed = followed_file(&*operator.read()?, name)?.is_some();

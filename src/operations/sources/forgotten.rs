@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::db;
 use crate::store::inbox::recovery::{forgotten, twins};
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By};
@@ -66,7 +67,7 @@ pub(super) fn wrong_file(mirror: &Source, log: &mut SqliteLog) -> Result<Option<
 /// could then be released under both names.
 pub(super) fn check_removal(operator: &Operator, name: &str) -> Result<(), Refusal> {
     let mirror = files::of(&operator.settings.agent.state_dir, name);
-    if !mirror.path.exists() {
+    if !db::exists(&mirror.path)? {
         return Ok(());
     }
 
@@ -162,7 +163,7 @@ fn await_ingest(operator: &Operator, name: &str, wrong_name: &str) -> Result<(),
 
 fn not_ingested(operator: &Operator, name: &str) -> Result<u32, Refusal> {
     let mirror = files::of(&operator.settings.agent.state_dir, name);
-    if !mirror.path.exists() {
+    if !db::exists(&mirror.path)? {
         return Ok(0);
     }
 

@@ -29,6 +29,7 @@ use crate::operations::maintenance::init::cannot;
 use crate::operations::{Kind, Refusal};
 use crate::service::loss::revert;
 use crate::service::offsite::Record;
+use crate::store::db;
 use crate::store::inbox::{self, Witness};
 use crate::store::lock::{Lock, LockError};
 
@@ -82,7 +83,7 @@ fn reason_to_skip(settings: &Settings) -> Result<Option<&'static str>, Refusal> 
     let state_dir = &settings.agent.state_dir;
 
     // An error makes the unit compare at the next start, when the disk may be mounted.
-    if !inbox::path(state_dir).exists() {
+    if !db::exists(&inbox::path(state_dir))? {
         return Err(Refusal::not_found(
             "nothing was compared, because the state directory has no inbox yet",
         ));

@@ -16,6 +16,7 @@ use crate::operations::{Kind, Refusal};
 use crate::recovery::restore;
 use crate::service::loss;
 use crate::service::offsite::RunningTime;
+use crate::store::db;
 use crate::store::inbox;
 use crate::store::lock::Lock;
 use crate::store::outbox::sqlite;
@@ -246,8 +247,8 @@ enum Usage {
 /// How far the state directory has been used. Fails while the server's agent runs.
 fn usage(state_dir: &Path) -> Result<Usage, Refusal> {
     user::as_owner_of(state_dir, || {
-        let has_inbox = inbox::path(state_dir).exists();
-        if !has_inbox && !sqlite::own_path(state_dir).exists() {
+        let has_inbox = db::exists(&inbox::path(state_dir))?;
+        if !has_inbox && !db::exists(&sqlite::own_path(state_dir))? {
             return Ok(Usage::NoDatabases);
         }
 

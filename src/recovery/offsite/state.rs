@@ -65,10 +65,7 @@ pub(super) fn may_send(state_dir: &Path) -> Result<bool, Refusal> {
 fn is_witnessed(inbox: &Connection, state_dir: &Path) -> Result<bool, Refusal> {
     let agent = inbox::agent_id(inbox)?;
     let turn = || progress::last_turn(inbox).unwrap_or(i64::MIN);
-    Ok(
-        Witness::open_to_read(state_dir)
-            .is_ok_and(|witness| witness.confirms_running(&agent, turn)),
-    )
+    Ok(Witness::find(state_dir)?.is_some_and(|witness| witness.confirms_running(&agent, turn)))
 }
 
 /// A digest of the agent's id.

@@ -31,6 +31,7 @@ use crate::service::loss::{self, own_files, revert};
 use crate::service::offsite::{
     NOT_RESTORED, Record, RunningTime, SAMPLE_PASSWORD, Step, TWO_SERVERS,
 };
+use crate::store::db;
 use crate::store::inbox;
 
 struct Run<'a> {
@@ -79,7 +80,7 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
 fn lock(state_dir: &Path, say: &dyn Fn(String)) -> Result<Option<File>, Refusal> {
     let path = inbox::witness_dir(state_dir);
     // A state without a witness stores nothing.
-    if !path.exists() {
+    if !db::exists(&path)? {
         return Ok(None);
     }
 
@@ -340,7 +341,10 @@ impl Run<'_> {
             Original::copy_pages,
         )?;
         // A page copy would pass damage on, and the good snapshots would expire.
-        let turn = state::verify(&workspace.databases(), Path::new(""))?;
+        let turn = state::verify(&workspace.databases(), Path::new("")).or_else(|refusal| {
+            // This fails if only the copy is damaged.
+            backup::find_damage(self.state_dir, &workspace.databases()).and(Err(refusal))
+        })?;
 
         let label = Label {
             number,

@@ -102,7 +102,7 @@ impl Restored {
     ) -> Result<Option<T>, DbError> {
         let why = match result {
             Ok(value) => return Ok(Some(value)),
-            Err(DbError::Missing(_)) => "it does not exist".to_owned(),
+            Err(DbError::Missing(_)) => super::report::ABSENT.to_owned(),
             Err(DbError::Unusable { reason, .. }) => {
                 reason.split(". ").next().unwrap_or_default().to_owned()
             }

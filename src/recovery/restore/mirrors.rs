@@ -32,7 +32,7 @@ pub(super) fn copy_backup(
 
 /// Merges the existing mirror, if any, into its restored copy `new`.
 pub(super) fn merge(mirror: &Database, new: &Path, report: &mut Restored) -> Result<(), Refusal> {
-    if !mirror.path.exists() {
+    if !db::exists(&mirror.path)? {
         return Ok(());
     }
     let Some(old) = Replaced::read(mirror, new, report)? else {

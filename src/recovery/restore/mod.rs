@@ -51,7 +51,7 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
     }
 
     let mut report = Restored {
-        is_new_server: databases.iter().all(|database| !database.path.exists()),
+        is_new_server: [db::exists(&outbox.path)?, db::exists(&inbox.path)?] == [false; 2],
         lacks_outbox: !contents.has_outbox,
         damage,
         ..Restored::default()
@@ -141,7 +141,7 @@ impl Contents {
             database.store.open(&path, Use::Reading).map(drop)
         };
         open(inbox)?;
-        let has_outbox = folder.join(&outbox.name).exists();
+        let has_outbox = db::exists(&folder.join(&outbox.name))?;
         if has_outbox {
             open(outbox)?;
         }

@@ -7,6 +7,12 @@ use crate::recovery::adopt::STEPS_BEFORE_ADOPT;
 use crate::service::loss::LOST_OUTBOX;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 
+/// Why a file that was lost could not be read.
+pub(super) const ABSENT: &str = "it does not exist";
+
+const RESTORE_OLD_FILES: &str = "If a disk error was the cause, the previous databases may be whole once it has passed. \
+    Then copy their .old- files, with those that end in -wal, into a new folder under their former names, and restore that folder.";
+
 /// What a restore has kept of the replaced files, and what it could not read.
 #[derive(Default)]
 pub(crate) struct Restored {
@@ -65,6 +71,9 @@ impl Restored {
         if !self.is_new_server {
             for what in &self.unread {
                 lines.push(format!("Could not read all of the previous files: {what}."));
+            }
+            if self.unread.iter().any(|what| !what.contains(ABSENT)) {
+                lines.push(RESTORE_OLD_FILES.into());
             }
         }
         if self.lacks_outbox {

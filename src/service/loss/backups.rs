@@ -3,7 +3,6 @@
 //! The off-site copy is at most a quarter of an hour old, so it is preferred. If both are restored,
 //! it comes last, because the last restore determines where the missing period begins.
 
-use std::io::ErrorKind;
 use std::path::Path;
 
 use super::own_files::{self, LostFile};
@@ -135,11 +134,9 @@ impl<'a> Backups<'a> {
     /// Whether anything of an earlier agent, or of its backups, is left on this machine.
     pub(super) fn has_had_an_agent(&self) -> bool {
         let state_dir = &self.settings.agent.state_dir;
-        let has_witness = match inbox::witness_dir(state_dir).join("witness").metadata() {
-            Ok(_) => true,
-            Err(error) => error.kind() == ErrorKind::PermissionDenied,
-        };
-        let has_database = own_files::all(state_dir).iter().any(|path| path.exists());
+        let may_exist = |path: &Path| path.try_exists().unwrap_or(true);
+        let has_witness = may_exist(&inbox::witness_dir(state_dir).join("witness"));
+        let has_database = own_files::all(state_dir).iter().any(|path| may_exist(path));
         let has_daily = self.is_for_the_service() && Path::new(DAILY_FOLDER).exists();
 
         has_witness || has_database || has_daily || self.offsite != Offsite::NotSetUp

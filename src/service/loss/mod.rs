@@ -54,6 +54,12 @@ impl<'a> Loss<'a> {
                 folder.display()
             ));
         }
+        if self.file.fate == Fate::Damaged {
+            steps.push(format!(
+                "Look for disk errors with `sudo dmesg`. If there are any, reboot, and run `{}` before you restore",
+                backups.command("check")
+            ));
+        }
         if !backups.has_had_an_agent() {
             steps.push("For a new installation, run `onceward init` first".into());
             steps.push(format!(
@@ -88,12 +94,15 @@ impl<'a> Loss<'a> {
 
     /// The main steps for a Korean alert, as whole sentences.
     pub(crate) fn korean(&self) -> String {
-        let mount = match self.file.fate {
+        let first = match self.file.fate {
             Fate::FolderMissing(_) => "먼저 디스크가 마운트되어 있는지 확인하세요. ",
-            Fate::Missing | Fate::Damaged => "",
+            Fate::Damaged => {
+                "먼저 `sudo dmesg`로 디스크 오류를 확인하세요. 오류가 있으면 재부팅하고, 복원하기 전에 `onceward check`를 실행하세요. "
+            }
+            Fate::Missing => "",
         };
         format!(
-            "서버 담당자용 안내: {mount}데이터베이스를 sqlite3로 고치지 마세요. 에이전트를 중지한 뒤 백업을 복원하세요: `{}`",
+            "서버 담당자용 안내: {first}데이터베이스를 sqlite3로 고치지 마세요. 에이전트를 중지한 뒤 백업을 복원하세요: `{}`",
             self.backups.commands().join("`, `")
         )
     }

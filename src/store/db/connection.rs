@@ -43,7 +43,11 @@ pub fn check_file(path: &Path) -> Result<(), DbError> {
         Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
             Err(DbError::NotPermitted(path.to_owned()))
         }
-        _ => Ok(()),
+        Err(error) => Err(DbError::unusable(
+            path,
+            super::file_place::unexamined(&error),
+        )),
+        Ok(_) => Ok(()),
     }
 }
 

@@ -7,13 +7,15 @@ use std::path::Path;
 
 use super::{DbError, Use};
 
-pub(super) const DAMAGED: &str =
-    "is damaged or is not a SQLite database. If it is damaged, keep a copy, then restore a backup";
+/// SQLite also calls a file malformed if a read of it fails.
+pub(super) const DAMAGED: &str = "is damaged or is not a SQLite database. The disk may be failing, so look for errors in `dmesg` first. \
+    If the file is damaged, keep a copy, then restore a backup";
 pub(super) const EMPTY: &str = "is empty. Restore a backup";
 pub(super) const LOST_COMMITS: &str =
     "its WAL has lost committed data. Check the disk, then restore a backup";
 pub(super) const NO_VERSION: &str = "its format version is missing or unreadable. Restore a backup";
-pub(super) const FAILED_CHECK: &str = "is damaged: ";
+/// The beginning of [`DAMAGED`] in every release, and of a failed integrity check.
+pub(super) const IS_DAMAGED: &str = "is damaged";
 
 /// SQLite's own words, in an error that was not classified.
 const FROM_SQLITE: [&str; 3] = [
@@ -27,7 +29,7 @@ const SCAN_BYTES_MAX: u64 = 128 << 20;
 
 /// Whether the text that follows a file's name in an error says that the file is damaged.
 pub(crate) fn is_reported_by(text: &str) -> bool {
-    [DAMAGED, EMPTY, LOST_COMMITS, NO_VERSION, FAILED_CHECK]
+    [IS_DAMAGED, EMPTY, LOST_COMMITS, NO_VERSION]
         .iter()
         .chain(&FROM_SQLITE)
         .any(|words| text.starts_with(words))

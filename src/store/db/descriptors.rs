@@ -37,7 +37,7 @@ fn with_descriptor<T>(
     work: impl FnOnce(&mut Descriptor) -> io::Result<T>,
 ) -> io::Result<T> {
     let mut open = OPEN.lock().unwrap_or_else(PoisonError::into_inner);
-    let id = place(path);
+    let id = super::file_place::examine(path)?;
     if let Some(known) = open.iter_mut().find(|one| Some(one.id) == id) {
         return work(known);
     }

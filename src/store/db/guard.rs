@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
 use rusqlite::Connection;
 
-use super::side_files::SideFiles;
+use super::side_files::{self, SideFiles};
 use super::{DbError, Use, beside};
 
 /// The guards of this process. Each `db::open` and each check of a `FilePlace` consults them.
@@ -70,7 +70,7 @@ pub(crate) fn rescued_path(path: &Path) -> PathBuf {
 }
 
 /// Fails if this process guards the database, and one of its side files is not the one that was
-/// opened.
+/// opened, or cannot be examined.
 pub(super) fn check(path: &Path) -> Result<(), String> {
     let guards = GUARDS.lock().unwrap_or_else(PoisonError::into_inner);
     let guard = guards
@@ -119,15 +119,22 @@ impl Guard {
     }
 
     fn check(&self) -> Result<(), String> {
+        let has_index = || {
+            let index = beside(&self.path, "-shm");
+            index
+                .try_exists()
+                .map_err(|error| side_files::describe(&index, &error))
+        };
         if self.hold.get().is_none()
-            && beside(&self.path, "-shm").exists()
+            && has_index()?
             && let Ok(hold) = Hold::take(&self.path)
         {
             let _ = self.hold.set(hold);
         }
 
         if self.fault.get().is_none()
-            && let Some(file) = self.hold.get().and_then(|hold| hold.side_files.replaced())
+            && let Some(hold) = self.hold.get()
+            && let Some(file) = hold.side_files.replaced()?
         {
             // Other threads wait here, so nobody is told to restart the agent before the commits
             // are saved.

@@ -50,6 +50,7 @@ pub(crate) use self::connection::{
 use self::connection::{open_unguarded, prepare_own};
 pub use self::error::{DbError, is_about_the_file, other};
 pub(crate) use self::error::{is_busy, simulated_disk_full};
+pub(crate) use self::file_place::exists;
 pub use self::file_place::{FilePlace, place};
 pub(crate) use self::lossy::Lossy;
 pub(crate) use self::named_row::NamedRow;
@@ -102,7 +103,10 @@ pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
     };
     if verdict != "ok" {
         let findings = verdict.replace('\n', " ");
-        return Err(other(format!("{}{findings}", damage::FAILED_CHECK)));
+        return Err(other(format!(
+            "{}: {findings}. The disk may be failing",
+            damage::IS_DAMAGED
+        )));
     }
     Ok(())
 }

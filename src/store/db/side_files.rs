@@ -2,14 +2,16 @@
 //! same two files.
 
 use std::fs::{File, Metadata, Permissions};
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use onceward_wal::DatabaseFile;
 use rusqlite::Connection;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 
-use super::{BUSY_TIMEOUT, DbError, Use, beside, holder, is_busy, place};
+use super::file_place::unexamined;
+use super::{BUSY_TIMEOUT, DbError, FilePlace, Use, beside, holder, is_busy};
 use crate::base::{clock, user};
 use crate::model::fingerprint::random;
 
@@ -54,11 +56,16 @@ fn prepare_locked(file: &DatabaseFile<'_>, path: &Path, purpose: Use) -> rusqlit
         return file.unlock();
     }
 
-    let missing: Vec<PathBuf> = ["-wal", "-shm"]
-        .into_iter()
-        .map(|suffix| beside(path, suffix))
-        .filter(|side| !side.exists())
-        .collect();
+    let mut missing = Vec::new();
+    for side in ["-wal", "-shm"].map(|suffix| beside(path, suffix)) {
+        if !side
+            .try_exists()
+            .map_err(|error| super::other(describe(&side, &error)))?
+        {
+            missing.push(side);
+        }
+    }
+
     // On a simulated disk, only SQLite sees the WAL.
     if missing.is_empty() || missing.len() == 2 && file.wal().is_some() {
         return Ok(());
@@ -84,7 +91,7 @@ fn prepare_locked(file: &DatabaseFile<'_>, path: &Path, purpose: Use) -> rusqlit
 /// Creates an empty file that has the database's group and mode from the moment it appears. SQLite
 /// sets the mode only after it has created the file, and a program that opens the file in between
 /// fails, or can only read.
-fn create_like(database: &Metadata, path: &Path) -> std::io::Result<()> {
+fn create_like(database: &Metadata, path: &Path) -> io::Result<()> {
     let temporary = beside(path, &format!(".{}", random::<4>()));
     let file = File::create_new(&temporary)?;
 
@@ -104,7 +111,7 @@ fn create_like(database: &Metadata, path: &Path) -> std::io::Result<()> {
 /// Gives a file the database's group and, as root, its owner. The unit's system call filter denies
 /// `fchown`, so the service relies on its own group or on a set-group-ID folder, and makes no call
 /// where either has done the job.
-fn copy_ownership(database: &Metadata, file: &File) -> std::io::Result<()> {
+fn copy_ownership(database: &Metadata, file: &File) -> io::Result<()> {
     let owner = user::is_root().then_some(database.uid());
     if owner.is_none() && file.metadata()?.gid() == database.gid() {
         return Ok(());
@@ -131,62 +138,61 @@ pub(crate) fn has_stray_user(path: &Path) -> bool {
         .any(|pid| suspects.contains(pid))
 }
 
-/// The identity of the side files that an open connection uses.
+/// The error for a side file that cannot be examined. It is meant to follow the database's path.
+pub(super) fn describe(side: &Path, error: &io::Error) -> String {
+    let name = side.file_name().unwrap_or_default().display();
+    format!("{name} {}", unexamined(error))
+}
+
+/// The identity of the side files that an open connection uses. Outside WAL mode, both are absent.
 #[derive(Debug)]
 pub(crate) struct SideFiles {
-    wal: SideFile,
-    index: SideFile,
-}
-
-#[derive(Debug)]
-struct SideFile {
-    path: PathBuf,
-    /// The file's device and inode. `None` outside WAL mode.
-    id: Option<(u64, u64)>,
-}
-
-impl SideFile {
-    fn at(path: PathBuf) -> Self {
-        let id = place(&path);
-        Self { path, id }
-    }
-
-    fn is_replaced(&self) -> bool {
-        self.id.is_some() && place(&self.path) != self.id
-    }
+    wal: FilePlace,
+    index: FilePlace,
 }
 
 impl SideFiles {
     /// Records the current side files. Call this after the connection's first read.
     pub(crate) fn of(path: &Path) -> Self {
         Self {
-            wal: SideFile::at(beside(path, "-wal")),
-            index: SideFile::at(beside(path, "-shm")),
+            wal: FilePlace::of(&beside(path, "-wal")),
+            index: FilePlace::of(&beside(path, "-shm")),
         }
     }
 
-    /// The file that was deleted or replaced, if any.
-    pub(crate) fn replaced(&self) -> Option<&Path> {
-        [&self.wal, &self.index]
-            .into_iter()
-            .find(|side| side.is_replaced())
-            .map(|side| side.path.as_path())
+    /// The file that was deleted or replaced, if any. Fails if one cannot be examined.
+    pub(crate) fn replaced(&self) -> Result<Option<&Path>, String> {
+        for side in [&self.wal, &self.index] {
+            if side
+                .is_replaced()
+                .map_err(|error| describe(&side.path, &error))?
+            {
+                return Ok(Some(&side.path));
+            }
+        }
+        Ok(None)
     }
 
+    /// Also true if that cannot be told.
     pub(crate) fn has_lost_wal(&self) -> bool {
-        self.wal.is_replaced()
+        self.wal.is_replaced().unwrap_or(true)
     }
 
     /// Whether a checkpoint is safe. It is not if another program may have written a frame that we
     /// cannot see.
     pub(crate) fn allow_checkpoint(&self) -> bool {
-        if !self.wal.is_replaced() {
-            return !self.index.is_replaced();
+        let has_same_index = || {
+            self.index
+                .is_replaced()
+                .is_ok_and(|is_replaced| !is_replaced)
+        };
+        if !self.has_lost_wal() {
+            return has_same_index();
         }
 
         match std::fs::metadata(&self.wal.path) {
-            Ok(new_wal) => new_wal.len() == 0 && !self.index.is_replaced(),
-            Err(_) => true,
+            Ok(new_wal) => new_wal.len() == 0 && has_same_index(),
+            Err(error) => error.kind() == ErrorKind::NotFound,
         }
     }
 }

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use crate::base::storage;
 use crate::store::db;
+use crate::store::db::DbError;
 
 pub(super) const MISSING: &str =
     "the state directory is a copy, or its witness directory was deleted";
@@ -85,6 +86,18 @@ impl Witness {
             file: File::open(folder.join("witness"))?,
             folder,
         })
+    }
+
+    /// Like [`Self::open_to_read`]. `None` if the file is absent, and an error if it cannot be read.
+    pub(crate) fn find(state_dir: &Path) -> Result<Option<Self>, DbError> {
+        match Self::open_to_read(state_dir).and_then(|witness| witness.text().and(Ok(witness))) {
+            Ok(witness) => Ok(Some(witness)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => {
+                let path = witness_dir(state_dir).join("witness");
+                Err(DbError::unusable(&path, format!("cannot be read: {error}")))
+            }
+        }
     }
 
     /// Makes the witness confirm no inbox, durably, because it may have been reverted with its

@@ -47,7 +47,7 @@ impl Mirror {
     ) -> Result<(), DbError> {
         let _alone = CREATING.lock().unwrap_or_else(PoisonError::into_inner);
         let path = &source.path;
-        if !matches!(db::check_file(path), Err(DbError::Missing(_))) {
+        if db::exists(path)? {
             return Ok(());
         }
 
@@ -55,7 +55,7 @@ impl Mirror {
             |error: std::io::Error| DbError::unusable(path, format!("cannot be created: {error}"));
         let folder = path.parent().unwrap_or(Path::new("."));
         let new = db::beside(path, ".new");
-        if !folder.exists() {
+        if !db::exists(folder)? {
             DirBuilder::new()
                 .mode(files::FOLDER_MODE)
                 .create(folder)
@@ -325,7 +325,7 @@ impl Mirror {
 fn remove(path: &Path) -> std::io::Result<()> {
     for suffix in ["", "-wal", "-shm"] {
         let file = db::beside(path, suffix);
-        if file.exists() {
+        if file.try_exists()? {
             std::fs::remove_file(file)?;
         }
     }

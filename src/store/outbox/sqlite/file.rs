@@ -84,11 +84,11 @@ impl OutboxFile {
     }
 
     /// Whether its `-wal` or `-shm` was deleted or replaced. Other programs no longer see what this
-    /// connection writes.
+    /// connection writes. Also true if that cannot be told, so that opening it again reports why.
     pub(crate) fn has_lost_side_files(&self) -> bool {
         self.side_files
             .as_ref()
-            .is_some_and(|files| files.replaced().is_some())
+            .is_some_and(|files| files.replaced() != Ok(None))
     }
 
     /// Lets `work` change a claimed row's status, which the trigger `outbox_status` forbids to

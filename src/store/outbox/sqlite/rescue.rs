@@ -13,7 +13,7 @@ use crate::store::outbox::suppress;
 /// the others. Then deletes the copy. An interrupted merge can be repeated.
 pub(crate) fn merge(outbox: &mut Connection, path: &Path) -> Result<(), DbError> {
     let rescued = guard::rescued_path(path);
-    if !rescued.exists() {
+    if !db::exists(&rescued)? {
         return Ok(());
     }
 
