@@ -176,6 +176,7 @@ fn a_new_password() {
 
     shell(&shop, 0, &format!("echo new | {}", blocks.take()));
     shell(&shop, 0, &blocks.take());
+    shell(&shop, 0, &blocks.take());
     shop.reaches("meanwhile", "SENT");
     assert_eq!(vendor.ledger().totals().arrived, 1);
 }
@@ -207,6 +208,7 @@ fn another_vendor_with_messages_queued() {
     lacks(&shop.exits(0, &["reload"]), "old destination");
 
     shop.exits(0, &["suppress", "add", OPTED_OUT, "--dest", "bizppurio"]);
+    shell(&shop, 0, &blocks.take());
     shell(&shop, 0, &blocks.take());
 
     set(&shop, &blocks.take());

@@ -14,7 +14,8 @@ const JOBS: &str = "docs/administrators/other-software.md";
 const ROUTINE: &str = "docs/administrators/routine-changes.md";
 
 /// The blocks that are not run here: a page, words that only this block has, and why.
-const EXCUSED: [(&str, &str, &str); 12] = [
+const EXCUSED: [(&str, &str, &str); 13] = [
+    (OPERATING, "${PREFIX:?}", "slips.rs runs it"),
     (
         "docs/developers/mysql.md",
         "onceward release --job",
@@ -98,10 +99,14 @@ procedures! {
     lift_holds_over_the_api: "docs/developers/api.md", "/v1/holds/release";
     hold_and_cancel: OPERATING, "onceward hold --all";
     settle_each: OPERATING, "--not-sent";
-    settle_in_bulk: OPERATING, "onceward settle --from";
+    preview_a_history: OPERATING, "history.xlsx --dry-run";
+    settle_in_bulk: OPERATING, "history.xlsx\n";
     replace: OPERATING, "onceward release --replace";
-    resend: OPERATING, "onceward resend --undelivered";
-    clear_limits: OPERATING, "--over-limit";
+    preview_a_resend: OPERATING, "--from today --dry-run";
+    resend: OPERATING, "--from today\n";
+    cancel_repeats: OPERATING, "cancel --over-limit";
+    release_a_campaign: OPERATING, "release --over-limit";
+    look_at_a_list: "docs/operators/lists.md", "onceward resend --batch";
     stop_a_list: "docs/operators/lists.md", "onceward hold --batch";
     release_a_first_run: JOBS, "onceward release --job";
     release_after_a_restore: "docs/administrators/backup.md", "release --restored";
@@ -176,6 +181,32 @@ fn each_block_that_changes_messages_is_run_or_excused() {
             assert!(
                 known.contains(&(page, block.clone())),
                 "{page}: add this block to the procedures, or excuse it:\n{block}"
+            );
+        }
+    }
+}
+
+#[test]
+fn no_block_lists_something_and_then_changes_it() {
+    let looks =
+        Regex::new(r"onceward (queue|show|batch|(source|suppress) list)\b|--dry-run").unwrap();
+    let changes = Regex::new(
+        r"^\s*(sudo )?onceward (release|resend|settle|cancel|erase|send|suppress (add|import|remove)|source (reassign|remove))\b",
+    )
+    .unwrap();
+
+    for page in manual::pages() {
+        for block in blocks(page.to_str().unwrap()) {
+            let mut later = block
+                .lines()
+                .skip_while(|line| !looks.is_match(line) || !line.contains("onceward "))
+                .skip(1);
+            let change = later.find(|line| changes.is_match(line) && !line.contains("--dry-run"));
+            assert_eq!(
+                change,
+                None,
+                "{}: a pasted block runs whole",
+                page.display()
             );
         }
     }
@@ -310,14 +341,46 @@ fn resend(block: &str) {
     branch.sends_only(&[&branch.newest("ORDER_READY:7")]);
 }
 
-fn clear_limits(block: &str) {
+fn preview_a_history(block: &str) {
+    let mut branch = Branch::busy("ORDER_READY");
+    let [id, ..] = unknown_outcomes(&mut branch);
+    branch
+        .world
+        .write("history.csv", &format!("메시지 ID,결과\n{id},성공\n"));
+
+    follow(&branch, &block.replace(".xlsx", ".csv"));
+    assert_eq!(branch.world.status(&id), "ERROR");
+}
+
+fn preview_a_resend(block: &str) {
+    let branch = Branch::busy("ORDER_READY");
+
+    follow(&branch, block);
+    branch.sends(&[]);
+}
+
+fn cancel_repeats(block: &str) {
     let mut branch = Branch::busy("ORDER_READY");
     let repeat = branch.involve("by:repeat");
-    let campaign = branch.involve("by:total");
 
     follow(&branch, block);
     assert_eq!(branch.world.status(&repeat), "CANCELLED");
+    branch.sends(&[]);
+}
+
+fn release_a_campaign(block: &str) {
+    let mut branch = Branch::busy("ORDER_READY");
+    let campaign = branch.involve("by:total");
+
+    follow(&branch, block);
     branch.sends(&[&campaign]);
+}
+
+fn look_at_a_list(block: &str) {
+    let branch = Branch::busy("LIST");
+
+    follow(&branch, block);
+    branch.sends(&[]);
 }
 
 fn stop_a_list(block: &str) {
