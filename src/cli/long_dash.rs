@@ -52,7 +52,10 @@ pub(super) fn check(
 /// The name in a word such as `–dry-run` or `—class=ADVERTISING`.
 fn meant_flag(word: &str) -> Option<String> {
     let name = word.strip_prefix(is_long_dash)?;
-    let name = name.split('=').next()?.replace(is_long_dash, "-");
+    let name = name
+        .split(|sign: char| sign == '=' || sign.is_whitespace())
+        .next()?;
+    let name = name.replace(is_long_dash, "-");
     Some(name.trim_start_matches('-').to_owned())
 }
 

@@ -73,8 +73,16 @@ fn look(context: &Context, request: &LookAtNames) -> Option<Look> {
 fn stray_words(names: &[String], look: &Look) -> Option<String> {
     let (unknown, known): (Vec<&String>, Vec<&String>) =
         names.iter().partition(|name| look.unknown.contains(name));
-    if unknown.is_empty() || known.is_empty() {
+    if known.is_empty() {
         return None;
+    }
+    if unknown.is_empty() {
+        return name_after_note(names).map(|name| {
+            format!(
+                "{name:?} follows the note, and counts as a message. If it belongs to the note, put the note in quotes.\nThe command would act on: {}.",
+                quoted(&known)
+            )
+        });
     }
 
     Some(format!(
@@ -82,6 +90,19 @@ fn stray_words(names: &[String], look: &Look) -> Option<String> {
         quoted(&unknown),
         quoted(&known)
     ))
+}
+
+/// The `B` in `A --note only B`: a name after a note of one word, although the first name precedes it.
+fn name_after_note(names: &[String]) -> Option<&String> {
+    let words = Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned()));
+    let (before, after) = words.split_at(words.iter().position(|word| word == "--note")?);
+    let [_, note, next, ..] = after else {
+        return None;
+    };
+
+    let (first, others) = names.split_first()?;
+    let may_be_cut = before.contains(first) && !note.contains(char::is_whitespace);
+    others.iter().find(|name| may_be_cut && *name == next)
 }
 
 fn quoted(names: &[&String]) -> String {

@@ -184,6 +184,8 @@ fn review(
     } else if !args.yes || report.confirmation.is_none() {
         print::json(report)?;
     }
+    // Nobody has seen the warnings of a preview that was lost.
+    print::end_if_failed()?;
 
     let Some(code) = &report.confirmation else {
         let rows = words::count(report.invalid, "row", "rows");

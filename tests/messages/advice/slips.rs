@@ -68,6 +68,38 @@ fn the_words_of_a_note_without_quotes_cause_a_question() {
 }
 
 #[test]
+fn a_name_right_after_a_note_of_one_word_causes_a_question_too() {
+    let world = two("ERROR");
+    assert!(asks(
+        &world,
+        &words("settle A --not-sent --note only B"),
+        || ""
+    ));
+    assert_eq!(world.count("ERROR"), 2);
+
+    assert!(!asks(
+        &world,
+        &words("settle --not-sent --note asked A B"),
+        || ""
+    ));
+    assert_eq!(world.count("PENDING"), 2);
+}
+
+#[test]
+fn a_list_whose_preview_is_lost_is_not_queued() {
+    let world = World::with("payload = 'neutral'\nbody = '{{ text }}'");
+    world.write("list.csv", "Phone\n010-2000-0001\n");
+
+    run(
+        &world,
+        74,
+        "onceward send list.csv --batch b --text Hi --yes > /dev/full",
+    );
+
+    assert_eq!(world.rows("outbox", "SELECT count(*) FROM outbox"), "0");
+}
+
+#[test]
 fn nothing_asks_if_it_stops_or_is_confirmed_or_all_arguments_agree() {
     let world = two("HELD");
     for line in [
@@ -102,6 +134,7 @@ fn a_flag_with_a_long_dash_is_a_usage_error() {
         "settle A --sent --note asked —source=shop",
         "cancel A –dry-run",
         "suppress remove 01000000009 —class ADVERTISING",
+        "suppress remove 01000000009 —class\u{a0}ADVERTISING",
     ] {
         assert_has(&world.exits(64, &words(line)), &["long dash"]);
     }

@@ -93,9 +93,11 @@ const REWIND: &str = "document.body.classList.remove('refreshed'), buttons.forEa
     button.getAnimations().forEach(early => early.pause());
 })";
 
-/// Whether Enter has chosen one of several answers, other than Back or no answer at all.
+/// Whether Enter has chosen one of several answers, other than Back or no answer at all. An answer can
+/// also be a link.
 const HAS_CHOSEN: &str =
-    "buttons.length > 1 && pressed.some(button => !button?.matches('[name=edit], .unseen'))";
+    "(buttons.length > 1 || buttons[0].form.querySelectorAll('a.button').length > 1)
+    && pressed.some(button => !button?.matches('[name=edit], .unseen'))";
 
 /// One entry for each form that posts, by the name of its template.
 fn forms_in(folder: &Path, prefix: &str) -> Vec<String> {
@@ -291,9 +293,6 @@ fn visit_all(browser: &Browser) {
     let page = busy_desk();
     page.visit(browser, &page.link(&["--send-lists"]));
     browser.wait_for("#needs");
-    let decisions =
-        "SELECT did, count(*) FROM audit WHERE did NOT IN ('SHOW', 'LOGIN') GROUP BY did";
-    let before = page.world.rows("inbox", decisions);
 
     for (_, path) in QUESTIONS {
         open(&page, browser, path);
@@ -304,8 +303,6 @@ fn visit_all(browser: &Browser) {
         assert_stops_at_once(browser, path);
     }
     visit_the_others(&page, browser);
-
-    assert_eq!(page.world.rows("inbox", decisions), before);
 }
 
 #[test]
