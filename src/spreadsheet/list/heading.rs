@@ -164,7 +164,13 @@ pub(crate) fn is_void(text: &str) -> bool {
 /// Like [`is_void`], and also for a yes under a heading such as `Canceled`.
 pub(crate) fn is_void_under(title: &str, text: &str) -> bool {
     let says_yes = is_match!("(?i)^([yto1○✓✔☑예네]|yes|true)$", text);
-    is_void(text) || says_yes && is_void(title)
+    let is_negated = || {
+        is_match!(
+            r"(?i)\b(not|non|un|never|free)[ _-]*cancel|(미|비|무료) ?취소",
+            title
+        )
+    };
+    is_void(text) || says_yes && is_void(title) && !is_negated()
 }
 
 /// Whether a cell is a word for "booked". It only decides what the page proposes.

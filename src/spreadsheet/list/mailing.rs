@@ -164,7 +164,7 @@ impl<'a> Mailing<'a> {
         self.filter.failing(row).find(|column| {
             let text = row.text_in(*column).unwrap_or_default();
             let title = self.title(*column).unwrap_or_default();
-            is_refusal(text)
+            is_refusal(text) && self.topic(*column) != Topic::Status
                 || heading::is_consent(title)
                 || says_no(text) && heading::is_about_texts(title)
                 || is_flag(&fold(text)) && heading::is_about_contact(title)

@@ -144,13 +144,34 @@ fn a_number_that_says_yes_and_no_is_named_unless_the_column_is_a_status() {
     assert!(warning(&report, "CONSENT_DIFFERS").contains("row 2"));
     assert_eq!(report["new"], 2);
 
-    let bookings = "Name,Phone,Status\nA,303-555-0161,Booked\nA,303-555-0161,Cancelled\n";
-    let done = upload(
-        &world,
-        bookings,
-        &["--where=Status=Booked", "--dry-run", "--json"],
-    );
-    assert_eq!(codes(&json(&done)["warnings"]), [""; 0]);
+    for status in ["Cancelled", "unsubscribed"] {
+        let bookings =
+            format!("Name,Phone,Status\nA,303-555-0161,Booked\nA,303-555-0161,{status}\n");
+        let done = upload(
+            &world,
+            &bookings,
+            &["--where=Status=Booked", "--dry-run", "--json"],
+        );
+        assert_eq!(codes(&json(&done)["warnings"]), [""; 0], "{status}");
+    }
+}
+
+#[test]
+fn a_yes_under_a_negated_heading_is_no_cancelled_row() {
+    let world = clinic("");
+    for (heading, warns) in [
+        ("Cancelled", true),
+        ("Not cancelled", false),
+        ("미취소", false),
+        ("무료취소", false),
+    ] {
+        let done = upload(
+            &world,
+            &list(heading, ["yes", "no"]),
+            &["--dry-run", "--json"],
+        );
+        assert_eq!(done.out.contains("MARKED_VOID"), warns, "{heading}");
+    }
 }
 
 #[test]
