@@ -169,7 +169,7 @@ fn an_opt_out_is_published_in_its_normal_form_or_stays_local_and_blocks_no_other
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn a_local_list_whose_name_or_text_the_database_lacks_stops_nothing() {
+fn a_local_list_whose_name_or_column_the_database_lacks_stops_nothing() {
     let server = Server::with_encoding("LATIN1");
     let world = agents(1, server.port, "payload = 'neutral'\nbody = '{{ text }}'").remove(0);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
@@ -178,12 +178,20 @@ fn a_local_list_whose_name_or_text_the_database_lacks_stops_nothing() {
         "onceward.toml",
         settings.split("[[source]]").next().unwrap(),
     );
-    world.write("list.csv", "Phone\n010-2000-0001\n");
+    world.write("list.csv", "Phone,주문\n010-2000-0001,A7\n");
     let file = world.path("list.csv").display().to_string();
     for name in ["명단", "plain"] {
         succeeds(
             &world,
-            &["send", &file, "--batch", name, "--text", "안내", "--yes"],
+            &[
+                "send",
+                &file,
+                "--batch",
+                name,
+                "--text=Hi",
+                "--key-column=주문",
+                "--yes",
+            ],
         );
     }
 
@@ -192,7 +200,7 @@ fn a_local_list_whose_name_or_text_the_database_lacks_stops_nothing() {
     let definitions = "SELECT content FROM onceward.outbox_key WHERE dedup_key LIKE 'batch:%'";
     wait("one is shared", || !server.sql(definitions).is_empty());
     let shared: serde_json::Value = serde_json::from_str(&server.sql(definitions)).unwrap();
-    assert!(shared.to_string().contains("안내"), "{shared}");
+    assert!(shared.to_string().contains("주문"), "{shared}");
 }
 
 #[test]
@@ -250,6 +258,12 @@ fn a_row_that_is_not_utf8_is_parked_and_can_be_cancelled() {
 fn an_opt_out_that_is_not_utf8_is_never_skipped() {
     let server = Server::with_encoding("SQL_ASCII");
     let world = agents(1, server.port, "").remove(0);
+    // Its first 200 bytes end within a character.
+    let long = format!(
+        "INSERT INTO suppress (recipient) VALUES ('a{}')",
+        "가".repeat(70)
+    );
+    world.open("outbox").execute_batch(&long).unwrap();
     let agent = world.start();
 
     server.sql(&format!(
@@ -259,13 +273,26 @@ fn an_opt_out_that_is_not_utf8_is_never_skipped() {
     assert_eq!(outcome(&server, "01000000001"), "SENT");
 
     server.sql(&format!(
-        "INSERT INTO onceward.suppress (recipient) VALUES ({CP949})"
+        "INSERT INTO onceward.suppress (recipient) VALUES ('011-234-5678' || {CP949})"
     ));
     wait("the row is named", || {
         agent.log().contains("of onceward.suppress is not UTF-8")
     });
     server.insert("order", 1);
 
-    server.sql("UPDATE onceward.suppress SET recipient = '01000000001' WHERE note IS NULL");
+    server
+        .sql("UPDATE onceward.suppress SET recipient = '01000000001' WHERE recipient LIKE '011%'");
     wait("it applies", || server.count("SKIPPED") == 2);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_opt_out_whose_note_has_no_unicode_applies() {
+    let server = Server::with_encoding("EUC_KR");
+    let world = agents(1, server.port, "").remove(0);
+    server.sql(r"INSERT INTO onceward.suppress (recipient, note) VALUES ('01000000002', convert_from('\xc9a1', 'EUC_KR'))");
+
+    let _agent = world.start();
+
+    assert_eq!(outcome(&server, "01000000002"), "SKIPPED");
 }

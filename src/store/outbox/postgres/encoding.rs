@@ -2,7 +2,7 @@
 //!
 //! An encoding such as EUC_KR or LATIN1 lacks most characters, and a write with one of them fails.
 //! SQL_ASCII stores any bytes, and a read of those that are not UTF-8 fails. The relay would repeat
-//! either forever.
+//! either forever. A user-defined character of EUC_KR has no Unicode, and still fails the read of a message.
 //!
 //! # Invariants
 //!

@@ -95,21 +95,32 @@ pub(super) fn opt_outs_after(
     server: &mut Server,
     position: i64,
 ) -> Result<Vec<OptOutChange>, DbError> {
-    let texts = as_bytes(&["recipient", "destination", "channel", "note"]);
-    let sql = format!(
-        "SELECT id, class, opt_in, at_ms, {texts} FROM onceward.suppress WHERE id > $1 ORDER BY id LIMIT 10000"
-    );
-    let rows = server.ask(&sql, &[(&position, Type::INT8)])?;
+    let texts = as_bytes(&["recipient", "destination", "channel"]);
+    let mut select = |note: &str| {
+        let sql = format!(
+            "SELECT id, class, opt_in, at_ms, {texts}, {note} FROM onceward.suppress WHERE id > $1 ORDER BY id LIMIT 10000"
+        );
+        server.ask(&sql, &[(&position, Type::INT8)])
+    };
+    let rows = match select(&as_bytes(&["note"])) {
+        // A note has a character without Unicode. Only the names of the encodings are not translated.
+        Err(error) if error.to_string().contains("UTF8") => {
+            select("convert_to(note, 'SQL_ASCII') AS note")?
+        }
+        rows => rows?,
+    };
 
     let read_whole = |row: &Row| {
         let change = read(row).map_err(|error| server.error(error.to_string()))?;
         let is_utf8 = |column: &str| row.get::<_, Bytes<'_>>(column).is_utf8();
-        let has_number = || recipient::for_matching(&change.recipient, server.region).is_some();
-        if is_utf8("destination") && is_utf8("channel") && (is_utf8("recipient") || has_number()) {
+        if ["recipient", "destination", "channel"]
+            .into_iter()
+            .all(is_utf8)
+        {
             return Ok(change);
         }
 
-        // To go on without it could reach that customer.
+        // To go on without it could reach that customer. An unreadable byte can be one of the digits.
         Err(server.error(format!(
             "row {} of onceward.suppress is not UTF-8, so it is unclear who has opted out. Correct that row",
             change.position
@@ -167,10 +178,12 @@ pub(super) async fn opt_out_recipient(
 /// compared by time.
 async fn insert(client: &Client, rows: &[OptOutRow], region: Region) -> Result<(), Error> {
     let sql = "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, at_ms)
-               SELECT left(recipient, 200), destination, channel, class, note,
+               SELECT kept, destination, channel, class, note,
                       least(CASE WHEN at_ms >= 1e11 THEN at_ms END, onceward.now_ms())
-                 FROM unnest($1, $2, $3, $4, $5, $6) AS new (recipient, destination, channel, class, note, at_ms)
-                WHERE btrim(recipient) <> '' AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
+                 FROM unnest($1, $2, $3, $4, $5, $6) AS new (recipient, destination, channel, class, note, at_ms),
+                      LATERAL (SELECT CASE WHEN length(recipient) > 200 AND getdatabaseencoding() = 'SQL_ASCII' -- which counts bytes
+                                           THEN regexp_replace(left(recipient, 200), '[^ -~]+$', '') ELSE left(recipient, 200) END) AS cut (kept)
+                WHERE btrim(kept) <> '' AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
 
     let column = |value: fn(&OptOutRow) -> String| Vec::from_iter(rows.iter().map(value));
     let [recipients, destinations, channels, classes] = [
