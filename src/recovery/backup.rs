@@ -107,9 +107,7 @@ pub(super) fn copy_all(
     // Only the copies are touched from here on, but they may have inherited damage.
     mark_and_sync(folder, &mirrors, began_ms, zone).or_else(|error| {
         let damage = find_damage(state_dir, folder)?;
-        let why = error.to_string();
-        let why = why.split(". ").next().unwrap_or_default();
-        Err(damage.unwrap_or_else(|| bad_copy(state_dir, &folder.join("inbox.db"), &why)))
+        Err(damage.unwrap_or_else(|| bad_copy(state_dir, &folder.join("inbox.db"), &error)))
     })
 }
 
@@ -149,13 +147,13 @@ pub(crate) fn find_damage(state_dir: &Path, folder: &Path) -> Result<Option<Refu
 
     for Database { path, name, .. } in own.iter().chain(&mirrors(state_dir, folder)?) {
         let copy = folder.join(name);
-        if matches!(damage::find(&copy), Ok(None)) {
+        let Some(why) = damage::find(&copy).unwrap_or_else(|error| Some(error.to_string())) else {
             continue;
-        }
+        };
 
         return match user::as_owner_of(state_dir, || Ok::<_, Refusal>(damage::find(path)?))? {
             Some(finding) => Ok(Some(DbError::unusable(path, finding).into())),
-            None => Err(bad_copy(path, &copy, &"it cannot be read back whole")),
+            None => Err(bad_copy(path, &copy, &why)),
         };
     }
     Ok(None)

@@ -78,6 +78,10 @@ const ORIGINAL_IS_SOUND: &str = "The original is sound, so check the disk of tha
 
 /// The error for a copy that has failed although its original is sound.
 pub(super) fn bad_copy(original: &Path, copy: &Path, why: &dyn Display) -> Refusal {
+    // The later sentences of an error advise a restore.
+    let why = why.to_string();
+    let why = why.split(". ").next().unwrap_or_default();
+
     let text = format!(
         "{}: the copy of {} in this folder has failed ({why}). {ORIGINAL_IS_SOUND}",
         copy.parent().unwrap_or(copy).display(),

@@ -73,8 +73,8 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
         )),
         OutboxMoved => ask_admin(say!(
             language,
-            "The opt-out file was moved or replaced",
-            "수신 거부 목록 파일이 옮겨졌거나 바뀌었습니다"
+            "The opt-out file cannot be used",
+            "수신 거부 목록 파일을 사용할 수 없습니다"
         )),
         DiskFull => ask_admin(say!(
             language,

@@ -102,6 +102,9 @@ fn the_agent_waits_for_a_file_that_it_cannot_examine_and_needs_no_restart() {
             });
             if name.starts_with("outbox") {
                 assert_eq!(post(&world, "refused"), 500, "{name}{ending}");
+                world.hurry("the alert names it", || {
+                    agent.log().contains("outbox.db cannot be examined")
+                });
             }
             assert_eq!(world.requests(&id), 0, "{name}{ending}");
             drop(fault);
@@ -259,6 +262,8 @@ fn the_advice_on_damage_begins_with_the_disk_and_restore_names_the_way_back() {
     world.ends(&world.insert("newer"), "SENT", 1);
     agent.stop();
 
+    let checkpoint = "PRAGMA wal_checkpoint(TRUNCATE)";
+    world.open("inbox").execute_batch(checkpoint).unwrap();
     let whole = fs::read(world.database("inbox")).unwrap();
     fs::write(world.database("inbox"), vec![7; whole.len()]).unwrap();
     let said = world.exits(74, &["run"]);

@@ -14,6 +14,7 @@ use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_crash::Crash;
 use crate::service::last_start::Failure;
 use crate::service::loss::{own_files, revert};
+use crate::store::db;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, EventWebhookStatus};
 
@@ -84,6 +85,11 @@ impl Survey<'_> {
                 add(&mut found, InboxUnwritable, Critical, "", "inbox.db cannot be written")
                     .because(why)
                     .advise("Sending is suspended until writes succeed. Outcomes that are not recorded yet become ERROR if you restart the agent. After a disk error, see \"A read-only file system\" in the runbook");
+            }
+            Some(Suspension::OutboxMoved(why)) if why.contains(db::UNEXAMINED) => {
+                add(&mut found, OutboxMoved, Critical, "", "outbox.db cannot be examined")
+                    .because(why)
+                    .advise("That file has the opt-outs, so nothing is sent from any source until the error has passed. Look for disk errors with `sudo dmesg`");
             }
             Some(Suspension::OutboxMoved(why)) => {
                 let headline = "outbox.db was moved or replaced";

@@ -12,6 +12,8 @@ use std::sync::OnceLock;
 
 use super::{DbError, guard};
 
+pub(crate) const UNEXAMINED: &str = "cannot be examined";
+
 /// The device and inode of a file, read without opening it.
 pub fn place(path: &Path) -> Option<(u64, u64)> {
     examine(path).ok()?
@@ -36,7 +38,7 @@ pub(crate) fn exists(path: &Path) -> Result<bool, DbError> {
 
 /// The words that follow the name of a file whose `stat` has failed.
 pub(super) fn unexamined(error: &io::Error) -> String {
-    format!("cannot be examined: {error}")
+    format!("{UNEXAMINED}: {error}")
 }
 
 /// Detects that an open database was moved, replaced or deleted, which would lose further writes.

@@ -50,8 +50,8 @@ pub(crate) use self::connection::{
 use self::connection::{open_unguarded, prepare_own};
 pub use self::error::{DbError, is_about_the_file, other};
 pub(crate) use self::error::{is_busy, simulated_disk_full};
-pub(crate) use self::file_place::exists;
 pub use self::file_place::{FilePlace, place};
+pub(crate) use self::file_place::{UNEXAMINED, exists};
 pub(crate) use self::lossy::Lossy;
 pub(crate) use self::named_row::NamedRow;
 pub(crate) use self::raw_text::RawText;

@@ -23,9 +23,10 @@
 //! | `deleted until` | The time of the newest deleted message. A report says so if its period reaches back that far |
 //! | `keys deleted until` | The same, but never later than the cutoff of `keys`. A job is held if it prints a key that was known by then |
 //!
-//! # Branches only for data from before 0.13.0
+//! # Branches for data from before 0.13.0
 //!
-//! Old backups must open, so these stay.
+//! Old backups must open, so these stay. The first and the last serve only such data. The second also
+//! runs after `bodies` was raised beyond the days that remain, and the third is tested for every job.
 //!
 //! | Place | What the data lacks | What is done instead |
 //! |---|---|---|
