@@ -189,9 +189,10 @@ fn each_block_that_changes_messages_is_run_or_excused() {
 #[test]
 fn no_block_lists_something_and_then_changes_it() {
     let looks =
-        Regex::new(r"onceward (queue|show|batch|(source|suppress) list)\b|--dry-run").unwrap();
+        Regex::new(r"onceward (queue|show|batch|(source|suppress|logins) list)\b|--dry-run")
+            .unwrap();
     let changes = Regex::new(
-        r"^\s*(sudo )?onceward (release|resend|settle|cancel|erase|send|suppress (add|import|remove)|source (reassign|remove))\b",
+        r"^\s*(sudo )?onceward (release|resend|settle|cancel|erase|send|logins revoke|suppress (add|import|remove)|source (reassign|remove))\b",
     )
     .unwrap();
 
