@@ -122,7 +122,7 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 29] = [
+const COMMANDS_ALONE: [&str; 30] = [
     "why_stopped",
     "note_unused",
     "enqueue_job",
@@ -130,6 +130,7 @@ const COMMANDS_ALONE: [&str; 29] = [
     "preview_list_job",
     "replace",
     "find_in_other_sources",
+    "look_at_names",
     "send_job",
     "remove_job",
     "change_new_job",

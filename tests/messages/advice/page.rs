@@ -74,7 +74,7 @@ impl Browser<'_> {
         );
 
         let question = self.get(&address);
-        let (_, form) = question.split_once(r#"<form class="ask""#).unwrap();
+        let (_, form) = question.split_once(r#"<form class="ask"#).unwrap();
         let hidden = Regex::new(r#"type="hidden" name="([^"]*)" value="([^"]*)""#).unwrap();
         let mut fields = Vec::new();
         for field in hidden.captures_iter(form) {
