@@ -32,12 +32,12 @@ fn contact_with(world: &World, more: &[&str]) -> Done {
         ]
         .concat(),
     );
+
+    // The sender's number has the same digits, and a random ID or port can have them too.
+    let harmless = regex_lite::Regex::new(r"0212345678|ow-\w+|127\.0\.0\.1:\d+").unwrap();
+    let said = harmless.replace_all(&done.text(), "").into_owned();
     for private in [SECRET, "2345", "Onceward test", "Kim"] {
-        assert!(
-            !done.text().replace("0212345678", "").contains(private),
-            "{}",
-            done.text()
-        );
+        assert!(!said.contains(private), "{}", done.text());
     }
     done
 }
