@@ -294,7 +294,8 @@ fn the_advice_on_damage_begins_with_the_disk_and_restore_names_the_way_back() {
             let former = regex_lite::Regex::new(r"\.old-\w+")
                 .unwrap()
                 .replace(name, "");
-            fs::copy(folder.join(name), previous.join(&*former)).unwrap();
+            let bytes = fs::read(folder.join(name)).unwrap();
+            fs::write(previous.join(&*former), bytes).unwrap();
         }
     }
     fs::write(previous.join("inbox.db"), whole).unwrap();
