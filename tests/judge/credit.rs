@@ -120,8 +120,12 @@ fn lose_and_send_again(payload: &str) {
     agent.kill();
     world.skip(Duration::from_secs(86_400));
 
+    // After a day, the agent records an inferred loss. A form from before that resends nothing.
+    let wait_for_the_record = || wait_for_reports(&world, "UNDELIVERED", CUSTOMERS);
+
     world.faults(&[]);
     let agent = world.start();
+    wait_for_the_record();
     send_all_again(&world);
     wait_for_reports(&world, "DELIVERED", CUSTOMERS - 1);
     let copies = "SELECT message_id FROM inbox WHERE role = 'COPY' ORDER BY 1";
@@ -135,6 +139,7 @@ fn lose_and_send_again(payload: &str) {
     world.exits(0, &["restore", backup]);
     let agent = world.start();
     world.exits(0, &["adopt", "--yes"]);
+    wait_for_the_record();
     send_all_again(&world);
     wait("nothing is left to send", || {
         world.skip(Duration::from_secs(61));
