@@ -94,7 +94,15 @@ fn stray_words(names: &[String], look: &Look) -> Option<String> {
 
 /// The `B` in `A --note only B`: a name after a note of one word, although the first name precedes it.
 fn name_after_note(names: &[String]) -> Option<&String> {
-    let words = Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned()));
+    let mut words = Vec::new();
+    for word in std::env::args_os() {
+        let word = word.to_string_lossy();
+        match word.strip_prefix("--note=") {
+            Some(note) => words.extend(["--note".to_owned(), note.to_owned()]),
+            None => words.push(word.into_owned()),
+        }
+    }
+
     let (before, after) = words.split_at(words.iter().position(|word| word == "--note")?);
     let [_, note, next, ..] = after else {
         return None;

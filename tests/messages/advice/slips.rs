@@ -70,11 +70,10 @@ fn the_words_of_a_note_without_quotes_cause_a_question() {
 #[test]
 fn a_name_right_after_a_note_of_one_word_causes_a_question_too() {
     let world = two("ERROR");
-    assert!(asks(
-        &world,
-        &words("settle A --not-sent --note only B"),
-        || ""
-    ));
+    for note in ["--note only B", "--note=only B"] {
+        let line = format!("settle A --not-sent {note}");
+        assert!(asks(&world, &words(&line), || ""), "{line}");
+    }
     assert_eq!(world.count("ERROR"), 2);
 
     assert!(!asks(
