@@ -16,11 +16,11 @@ const RELEASE: &str = "0.10.0";
 const NOW_MS: i64 = 4_105_137_600_000;
 
 /// The agent in `rebuilt/`, with this machine's id and this world's vendor.
-fn rebuilt_world() -> World {
+pub fn rebuilt_world(release: &str) -> World {
     let world = World::new();
     fs::remove_dir_all(world.path("state")).unwrap();
 
-    let stored = folder(RELEASE).join("rebuilt");
+    let stored = folder(release).join("rebuilt");
     for file in manual::files_under(&stored) {
         let copy = world
             .folder
@@ -67,7 +67,7 @@ fn every_row_survives_and_only_the_waiting_messages_are_sent() {
 
 #[test]
 fn its_forgotten_source_stays_blocked_until_it_is_added_again() {
-    let world = rebuilt_world();
+    let world = rebuilt_world(RELEASE);
     let _agent = world.start();
     assert_eq!(critical(&world, "SOURCE_UNUSABLE"), ["clinic"]);
     world.exits(1, &["release", "called-off", "--yes"]);
@@ -83,7 +83,7 @@ fn its_forgotten_source_stays_blocked_until_it_is_added_again() {
 
 #[test]
 fn its_bulk_resent_copy_keeps_the_age_of_the_original() {
-    let world = rebuilt_world();
+    let world = rebuilt_world(RELEASE);
     let [named, bulk] = ["failed-named", "failed-bulk"].map(|key| {
         let sql = format!("SELECT message_id FROM inbox WHERE parent = '{key}'");
         world.rows("inbox", &sql)
@@ -100,12 +100,15 @@ fn its_bulk_resent_copy_keeps_the_age_of_the_original() {
 
 #[test]
 fn its_snapshot_is_still_ahead() {
-    assert_eq!(critical(&rebuilt_world(), "OFFSITE_FAILING"), ["revert"]);
+    assert_eq!(
+        critical(&rebuilt_world(RELEASE), "OFFSITE_FAILING"),
+        ["revert"]
+    );
 }
 
 #[test]
 fn its_inferred_loss_needs_attention_and_no_script_resends_it() {
-    let world = rebuilt_world();
+    let world = rebuilt_world(RELEASE);
     let _agent = world.start();
 
     world.exits(1, &["resend", "lost", "--yes"]);

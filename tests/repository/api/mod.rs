@@ -19,4 +19,5 @@ include!("release_0_10_0.rs");
 include!("release_0_11_0.rs");
 include!("release_0_12_0.rs");
 include!("release_0_13_0.rs");
+include!("release_0_14_0.rs");
 include!("unreleased.rs");
