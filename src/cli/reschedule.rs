@@ -10,7 +10,7 @@ pub(super) struct Args {
     /// Message ID or key
     #[arg(value_name = "ID_OR_KEY")]
     message: String,
-    /// The new send time, such as 2h, 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'
+    /// The new send time, such as 2h, 18:00, 'tomorrow 09:00' or '2099-12-01 18:00'
     #[arg(long, value_name = "TIME")]
     at: String,
     /// Source to use if the key exists in several outboxes

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::support::{Agent, World, ports, side_by_side, wait};
+use crate::support::{Agent, FAR_AHEAD_MS, World, ports, side_by_side, wait};
 
 const CUSTOMERS: usize = 4;
 const TEXT: &str = r#"'{"text": "Ready"}'"#;
@@ -281,12 +281,12 @@ fn the_old_text_of_an_updated_reminder_is_not_sent_again() {
         let world = branch();
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
         world.write("onceward.toml", &(settings + TEMPLATES));
-        world.set_now_ms(1_798_761_600_000); // 1 January 2027
+        world.set_now_ms(FAR_AHEAD_MS);
 
         let template = if payload == TEXT { "text" } else { "alimtalk" };
         let upload = |room: u32| {
             let rows = format!(
-                "Name,Phone,Time,Room\nKim,010-2000-1000,2027-01-04 14:00,{room}\nLee,010-2000-1001,2027-01-04 15:00,7\n"
+                "Name,Phone,Time,Room\nKim,010-2000-1000,2100-01-04 14:00,{room}\nLee,010-2000-1001,2100-01-04 15:00,7\n"
             );
             world.write("list.csv", &rows);
             let line = format!(

@@ -267,14 +267,14 @@ fn a_preview_names_the_zone_that_the_agent_uses() {
     let world = branch("");
     let _agent = world.start();
     set_place(&world, CHICAGO, "");
-    let said = preview(&world, &["2036-03-04"], &[]);
+    let said = preview(&world, &["2100-03-04"], &[]);
     assert!(
         said.contains("Asia/Seoul") && said.contains("at 14:30"),
         "{said}"
     );
 
     world.exits(0, &["reload"]);
-    assert!(preview(&world, &["2036-03-04"], &[]).contains("America/Chicago"));
+    assert!(preview(&world, &["2100-03-04"], &[]).contains("America/Chicago"));
 }
 
 #[test]

@@ -431,7 +431,7 @@ fn a_stale_message_yields_to_a_row_that_was_handed_back_with_a_hold_or_a_later_t
     let compared = shop.expect(&[
         ("reason = 'HOLD: wait'", WAITING, "PENDING HOLD"),
         (
-            "updated_at_ms = 1, not_before_ms = 1900000000000",
+            "updated_at_ms = 1, not_before_ms = 4102444800000",
             WAITING,
             "PENDING",
         ),
@@ -483,7 +483,7 @@ fn a_hand_back_frees_only_the_agents_own_rows_and_keeps_holds_and_times() {
     shop.expect(&[
         (
             MINE,
-            &format!("{HANDED_BACK}, not_before_ms = 1900000000000"),
+            &format!("{HANDED_BACK}, not_before_ms = 4102444800000"),
             "PENDING",
         ),
         (
@@ -504,7 +504,7 @@ fn a_hand_back_frees_only_the_agents_own_rows_and_keeps_holds_and_times() {
     assert_eq!(
         shop.server
             .sql("SELECT not_before_ms FROM onceward.outbox WHERE id = 1"),
-        "1900000000000"
+        "4102444800000"
     );
 }
 

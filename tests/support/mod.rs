@@ -36,6 +36,9 @@ use rusqlite::{Connection, OpenFlags, OptionalExtension};
 #[allow(unused_imports, reason = "each test uses its part of it")]
 pub use self::waiting::{SOON, wait, wait_limit};
 
+/// 1 January 2100, for a fixed clock that must not fall behind the real one.
+pub const FAR_AHEAD_MS: i64 = 4_102_444_800_000;
+
 /// Runs independent cases at once, so that a test with many does not keep its binary waiting.
 pub fn side_by_side<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T) + Sync) {
     std::thread::scope(|scope| {
@@ -285,6 +288,7 @@ impl World {
     /// query that fails, fails the test.
     #[track_caller]
     pub fn ask<T: FromSql>(&self, database: &str, sql: &str) -> Option<T> {
+        self.refuse_aging_view(sql);
         let connection = waiting::connection(&self.database(database), || self.open(database));
         match connection.query_row(sql, [], |row| row.get(0)).optional() {
             Ok(value) => value.flatten(),
@@ -295,11 +299,24 @@ impl World {
     /// All rows of a query, as [`rows_as_text`] formats them.
     #[track_caller]
     pub fn rows(&self, database: &str, sql: &str) -> String {
+        self.refuse_aging_view(sql);
         rows_as_text(
             &waiting::connection(&self.database(database), || self.open(database)),
             sql,
         )
         .expect(sql)
+    }
+
+    /// Fails today for a test that would fail, or prove nothing, once its fixed date has passed.
+    #[track_caller]
+    fn refuse_aging_view(&self, sql: &str) {
+        let has_fixed_clock = || self.number("built") != 0;
+        if sql.contains(" v_") && has_fixed_clock() {
+            assert!(
+                self.now_ms() >= FAR_AHEAD_MS,
+                "a view reads the real clock, so fix the agent's at FAR_AHEAD_MS or later: {sql}"
+            );
+        }
     }
 
     /// Opens `inbox` or `outbox`, as anybody could.
@@ -369,7 +386,8 @@ impl World {
         self.set_clock_off(self.clock_off() + (hour * HOUR_MS - in_seoul).rem_euclid(24 * HOUR_MS));
     }
 
-    /// Puts it to a fixed time. The program trusts that even if it was built later.
+    /// Puts it to a fixed time. The program trusts that even if it was built later. The views read
+    /// the real clock, so a test of them needs [`FAR_AHEAD_MS`] or later.
     pub fn set_now_ms(&self, now_ms: i64) {
         self.write("built", "1");
         self.set_clock_off(self.clock_off() + now_ms - self.now_ms());

@@ -73,7 +73,7 @@ pub struct Args {
     /// Priority from 0 (highest) to 9 [default: 5]
     #[arg(long, value_name = "N", requires = "key")]
     priority: Option<u8>,
-    /// Earliest send time: 2h (from now), 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'
+    /// Earliest send time: 2h (from now), 18:00, 'tomorrow 09:00' or '2099-12-01 18:00'
     #[arg(long, value_name = "TIME", requires = "key")]
     at: Option<String>,
     /// Deadline after which the message expires unsent; same formats as --at

@@ -386,9 +386,9 @@ fn a_message_whose_row_changed_while_the_triggers_were_gone_is_held() {
     let outbox = server.outbox();
     let changes = [
         "priority = priority",
-        "not_before_ms = 1900000000000",
+        "not_before_ms = 4102444800000",
         "destination = 'other'",
-        "expires_at_ms = 1900000000000",
+        "expires_at_ms = 4102444800000",
         "class = 'ADVERTISING'",
         "dedup_key = 'gone'",
         "payload = '{\"text\": \"other\"}'",

@@ -462,19 +462,19 @@ fn the_messages_of_a_bug() {
 fn the_first_example_of_scheduling_means_korean_time() {
     let mut blocks = Blocks::of("docs/developers/following.md", "Schedule");
     let mut shop = Shop::new();
-    shop.exits(0, &["pause"]); // the date will pass one day
-    let block = blocks.take();
-    let (first_insert, _) = block.split_once("\n\n").unwrap();
 
-    shell(&shop, 0, &format!("{first_insert}\nSQL"));
+    shell(&shop, 0, &blocks.take());
     shop.reaches("PICKUP:1842", "PENDING");
     assert_eq!(
         shop.rows(
             "inbox",
             "SELECT datetime(not_before_ms / 1000, 'unixepoch') FROM inbox"
         ),
-        "2030-01-03 00:00:00"
+        "2100-01-03 00:00:00"
     );
+
+    shell(&shop, 0, &blocks.take());
+    shop.reaches("PICKUP:1842", "CANCELLED");
 }
 
 #[test]
@@ -500,7 +500,7 @@ fn the_cookbook_counts_fallbacks() {
 #[test]
 fn deferred_advertising_names_the_last_time_at_which_it_starts() {
     let shop = Shop::new();
-    let at: jiff::Timestamp = "2035-01-03T20:45:00+09:00".parse().unwrap();
+    let at: jiff::Timestamp = "2100-01-03T20:45:00+09:00".parse().unwrap();
     let id = shop.insert_with(
         "offer",
         &[

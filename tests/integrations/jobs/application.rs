@@ -14,7 +14,7 @@ use crate::support::{manual, programs, wait};
 
 const PAGE: &str = include_str!("../../../docs/developers/mysql.md");
 /// After the last send time on the page, and before its deadline.
-const DUE_MS: i64 = 1_893_636_060_000;
+const DUE_MS: i64 = 4_102_624_860_000;
 
 fn blocks(language: &str) -> Vec<&'static str> {
     let fenced = PAGE.split("```").skip(1).step_by(2);
@@ -131,11 +131,11 @@ fn the_page_works_on(flavour: Flavour) {
     shop.world.skip(Duration::from_millis(wait_ms as u64));
 
     let expected = [
-        "ORDER_READY:1842:20300102093015=SENT",
-        "REMINDER:41:20300101110500:1=CANCELLED",
-        "REMINDER:41:20300101110500:2=CANCELLED",
-        "REMINDER:42:20300101110500:1=CANCELLED",
-        "REMINDER:42:20300101110500:2=SENT",
+        "ORDER_READY:1842:21000102093015=SENT",
+        "REMINDER:41:21000101110500:1=CANCELLED",
+        "REMINDER:41:21000101110500:2=CANCELLED",
+        "REMINDER:42:21000101110500:1=CANCELLED",
+        "REMINDER:42:21000101110500:2=SENT",
     ];
     shop.world.hurry("the application has each result", || {
         let events = events.lock().unwrap();
@@ -175,7 +175,9 @@ fn the_page_works_on_mysql_9() {
 fn established(flavour: Flavour) -> (Shop, MySql) {
     let shop = Shop::new(&flavour.client());
     let database = MySql::start(flavour);
+    database.sql("SET GLOBAL autocommit = 0");
     follow_the_page(&shop, &database, flavour, receive_events().0);
+    database.sql("SET GLOBAL autocommit = 1");
     wait("the first text is sent", || shop.world.count("SENT") == 1);
     (shop, database)
 }
@@ -191,8 +193,11 @@ fn the_page_has_no_trap_on(flavour: Flavour) {
     database.sql(&format!("XA START 'a'; {send} XA END 'a'; XA PREPARE 'a'"));
     assert!(shop.job(0, &["messages"]).contains("0 new"));
 
+    // From here on, a result would end after its first row.
+    database.sql("SET GLOBAL sql_select_limit = 1");
+
     database.sql(schedule);
-    database.sql("INSERT INTO onceward_message (dedup_key, action) VALUES ('REMINDER:41:20300101110500:1', 'CANCEL')");
+    database.sql("INSERT INTO onceward_message (dedup_key, action) VALUES ('REMINDER:41:21000101110500:1', 'CANCEL')");
     assert!(shop.job(0, &["messages"]).contains("1 message cancelled"));
 
     let zero = "SET sql_mode = ''; INSERT INTO onceward_message (inserted_at, dedup_key) VALUES ('0000-00-00', 'zero')";
@@ -235,7 +240,9 @@ fn leave_the_limit(shop: &Shop, database: &MySql, flavour: Flavour) {
 
     let steps = PAGE.split("```sh\n").skip(1);
     let steps = String::from_iter(steps.map(|step| step.split("   ```").next().unwrap()));
-    run_commands(shop, database, flavour, &steps.replace("\n   ", "\n"));
+    let with_safe_updates = "CLIENT_OPTIONS=--safe-updates\n".to_owned() + &steps;
+    let commands = with_safe_updates.replace("\n   ", "\n");
+    run_commands(shop, database, flavour, &commands);
     shop.job(0, &["messages"]);
 
     wait("the rest is sent", || shop.world.count("SENT") == 4);

@@ -11,7 +11,8 @@ sudo() {
   fi
 }
 
-mysql() { "$CLIENT" --no-defaults --user=root --socket="$SOCKET" "$@"; }
+# CLIENT_OPTIONS stands for an option file.
+mysql() { "$CLIENT" --no-defaults ${CLIENT_OPTIONS:+"$CLIENT_OPTIONS"} --user=root --socket="$SOCKET" "$@"; }
 editor() { sed --in-place "s/^port = 3306$/port = $PORT/" "$1"; }
 onceward() { "$PROGRAM" "$@" --config "$ROOT/onceward.toml"; }
 

@@ -6,7 +6,7 @@ use super::Page;
 use super::balance::{RESEND, fail};
 use super::desk::{korean, text};
 use super::korean_alerts::{TEXT, branch, edit_settings, queue};
-use crate::support::{World, wait};
+use crate::support::{FAR_AHEAD_MS, World, wait};
 
 const ALIMTALK: &str = r#"'{"alimtalk": {"template": "READY", "text": "Ready"}, "text": "Ready"}'"#;
 
@@ -43,7 +43,7 @@ fn upload(world: &World, rows: &str, flags: &str) -> String {
 fn on_new_years_day() -> Page {
     let page = branch();
     page.agent.stop();
-    page.world.set_now_ms(1_798_761_600_000);
+    page.world.set_now_ms(FAR_AHEAD_MS);
     Page {
         agent: page.world.start(),
         ..page
@@ -109,7 +109,7 @@ fn an_update_stops_the_old_text_once_even_if_that_is_its_only_change() {
     world.faults(&["recipient=0001,report=no"]);
     let rows = |room: u32| {
         format!(
-            "Kim,010-2000-0001,2027-01-02 14:00,{room}\nLee,010-2000-0002,2027-01-02 15:00,{room}\n"
+            "Kim,010-2000-0001,2100-01-02 14:00,{room}\nLee,010-2000-0002,2100-01-02 15:00,{room}\n"
         )
     };
     let job = "--job visits --overdue 1d --yes -- cat";
@@ -192,7 +192,7 @@ fn a_list_on_hold_says_that_its_lost_messages_can_still_go() {
     let world = &page.world;
     let browser = page.log_in(&[]);
     world.faults(&["report=9070"]);
-    let rows = "Kim,010-2000-0001,2027-01-02 14:00,1\nLee,010-2000-0002,2027-01-20 15:00,1\n";
+    let rows = "Kim,010-2000-0001,2100-01-02 14:00,1\nLee,010-2000-0002,2100-01-20 15:00,1\n";
     upload(world, rows, "--yes");
     wait_for_problems(world, 1);
 
@@ -220,7 +220,7 @@ fn nobody_is_told_to_upload_a_jobs_list() {
         let page = on_new_years_day();
         let world = &page.world;
         let browser = page.log_in(&["--send-lists"]);
-        upload(world, "Kim,010-2000-0410,2027-01-02 14:00,1\n", flags);
+        upload(world, "Kim,010-2000-0410,2100-01-02 14:00,1\n", flags);
         wait_for_problems(world, 1);
 
         let id = id_of(world, "TRUE");

@@ -2,7 +2,7 @@
 
 #[derive(Clone, Copy, Debug, PartialEq, thiserror::Error)]
 pub(crate) enum TimeError {
-    #[error("is not a time. Use a form like 2h, 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'")]
+    #[error("is not a time. Use a form like 2h, 18:00, 'tomorrow 09:00' or '2099-12-01 18:00'")]
     Unrecognized,
     #[error(
         "is not a date or time. Write it as 2027-01-05 14:30, or as 14:30 in a column of times"

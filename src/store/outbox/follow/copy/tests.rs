@@ -438,7 +438,7 @@ fn a_row_that_may_be_a_cancellation_holds_its_message() {
 #[test]
 fn a_row_is_held_if_a_renamed_column_would_have_decided_about_it() {
     for (column, value) in [
-        ("not_before_ms", "1900000000000"),
+        ("not_before_ms", "4102444800000"),
         ("class", "'ADVERTISING'"),
         ("destination", "'d'"),
     ] {

@@ -88,7 +88,7 @@ fn only_the_cancellations_that_found_their_message_are_replayed() {
     run(
         &outbox.file,
         "INSERT INTO outbox_request (dedup_key, action) VALUES ('APPLIED', 'cancel'), ('TOO_LATE', 'cancel'), ('UNKNOWN_KEY', 'cancel');
-         INSERT INTO outbox_request (dedup_key, action, not_before_ms) VALUES ('APPLIED', 'reschedule', 1900000000000);
+         INSERT INTO outbox_request (dedup_key, action, not_before_ms) VALUES ('APPLIED', 'reschedule', 4102444800000);
          UPDATE outbox_request SET result = dedup_key, answered_at_ms = 1",
     );
 
@@ -157,9 +157,9 @@ fn a_rescue_adds_what_was_waiting_and_undoes_no_later_request() {
         &lost.file,
         "INSERT INTO suppress (recipient) VALUES ('01000000009')",
     );
-    request(&lost.file, "PENDING", "reschedule", "1900000000000");
+    request(&lost.file, "PENDING", "reschedule", "4102444800000");
     request(&lost.file, "PENDING", "cancel", "NULL");
-    request(&outbox.file, "PENDING", "reschedule", "1900000000001");
+    request(&outbox.file, "PENDING", "reschedule", "4102444800001");
     let rescued = guard::rescued_path(&outbox.path);
     lost.file
         .execute("VACUUM INTO ?1", [rescued.to_str()])
@@ -175,7 +175,7 @@ fn a_rescue_adds_what_was_waiting_and_undoes_no_later_request() {
         ("SELECT recipient FROM suppress", "01000000009"),
         (
             "SELECT message_id, action, not_before_ms FROM outbox_request",
-            "PENDING reschedule 1900000000001, PENDING cancel",
+            "PENDING reschedule 4102444800001, PENDING cancel",
         ),
     ] {
         assert_eq!(select(&outbox.file, sql), expected);
