@@ -1,5 +1,5 @@
 //! The options of each database's own client. They override its option files, and the server's time
-//! zone and character set.
+//! zone, character set and limit of rows.
 
 use std::fs::File;
 use std::io::{self, Seek, Write};
@@ -92,9 +92,10 @@ pub(super) fn mysql(file: &JobFile, collation: Collation) -> Result<Command, Ref
         "--default-character-set=utf8mb4",
         "--connect-timeout=30",
     ]);
-    // GROUP_CONCAT would cut a text after 1,024 bytes.
+    // GROUP_CONCAT would cut a text after 1,024 bytes, and the server's limit would cut the result.
     command.arg(format!(
-        "--init-command=SET {}, time_zone = '{}', group_concat_max_len = 1048576",
+        "--init-command=SET {}, time_zone = '{}', group_concat_max_len = 1048576, \
+         sql_select_limit = 18446744073709551615",
         collation.assignments(),
         zone_of(file)
     ));
