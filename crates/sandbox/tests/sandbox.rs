@@ -21,9 +21,16 @@ fn sandbox(faults: &[&str]) -> Sandbox {
     .unwrap()
 }
 
+/// A client that ignores a proxy in the environment.
+fn client() -> ureq::Agent {
+    let config = ureq::Agent::config_builder().proxy(None);
+    config.build().new_agent()
+}
+
 /// Status and body.
 fn post(vendor: &Sandbox, path: &str, login: &str, body: &Value) -> (u16, Value) {
     let agent = ureq::Agent::config_builder()
+        .proxy(None)
         .http_status_as_error(false)
         .max_redirects(0)
         .build()
@@ -294,10 +301,16 @@ fn it_refuses_and_comes_back_on_the_same_port() {
 fn it_can_be_watched_and_steered_from_outside() {
     let vendor = sandbox(&[]);
     let url = |path: &str| format!("http://{}{path}", vendor.address());
-    ureq::put(url("/sandbox/faults"))
+    client()
+        .put(url("/sandbox/faults"))
         .send("id=m,code=5002,first=1\n\nstatus=500\n")
         .unwrap();
-    assert!(ureq::put(url("/sandbox/faults")).send("nonsense").is_err());
+    assert!(
+        client()
+            .put(url("/sandbox/faults"))
+            .send("nonsense")
+            .is_err()
+    );
     for status in [429, 500] {
         assert_eq!(
             post(
@@ -310,7 +323,8 @@ fn it_can_be_watched_and_steered_from_outside() {
             status
         );
     }
-    let arrivals = ureq::get(url("/sandbox/arrivals"))
+    let arrivals = client()
+        .get(url("/sandbox/arrivals"))
         .call()
         .unwrap()
         .body_mut()
@@ -322,7 +336,7 @@ fn it_can_be_watched_and_steered_from_outside() {
         json!({"arrived": 2, "refused": 1, "accepted": 0})
     );
     assert!(
-        ureq::get(url("/messages/m")).call().is_err(),
+        client().get(url("/messages/m")).call().is_err(),
         "not accepted"
     );
     vendor.set_faults(vec![]);
@@ -330,7 +344,7 @@ fn it_can_be_watched_and_steered_from_outside() {
         post(&vendor, "/send", "", &json!({"message_id": "m"})).0,
         200
     );
-    assert!(ureq::get(url("/messages/m")).call().is_ok());
+    assert!(client().get(url("/messages/m")).call().is_ok());
     let begin = Instant::now();
     assert!(!vendor.ledger().wait_for(4, Duration::from_millis(20)) && begin.elapsed() < SOON);
 }
