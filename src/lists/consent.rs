@@ -9,11 +9,13 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::remark_code;
 use crate::spreadsheet::list::mailing::{is_refusal, says_no};
 
-/// A row that a consent column leaves out, although another row with its number goes.
-pub(super) struct Contradiction {
-    column: u32,
-    pub(super) left_out: u32,
-    going: Vec<u32>,
+/// The numbers that say yes in one row, and no in another.
+#[derive(Default)]
+pub(super) struct Contradictions {
+    /// The rows that a consent column leaves out.
+    pub(super) left_out: BTreeSet<u32>,
+    /// The rows with their numbers that go, by that column.
+    going: BTreeMap<u32, BTreeSet<u32>>,
 }
 
 impl Plan<'_> {
@@ -67,17 +69,17 @@ impl Plan<'_> {
         warnings
     }
 
-    /// Finds the numbers that say yes in one row, and no in another.
-    pub(super) fn find_contradictions(&self) -> Vec<Contradiction> {
+    /// Thousands of rows can share a placeholder number, so this groups the rows by their numbers,
+    /// and never pairs them.
+    pub(super) fn find_contradictions(&self) -> Contradictions {
         let mailing = &self.composer.mailing;
+        let mut found = Contradictions::default();
         if mailing.filter.columns().next().is_none() {
-            return Vec::new();
+            return found;
         }
 
         let secret = self.calendar.batch.digest_key();
-        let consenting = self.consenting_rows();
-
-        let mut all = Vec::new();
+        let mut withheld = BTreeMap::<(u32, RowKey), Vec<u32>>::new();
         for row in mailing.rows() {
             let Some(column) = mailing.withheld_consent(&row) else {
                 continue;
@@ -87,36 +89,33 @@ impl Plan<'_> {
             };
 
             let key = RowKey::new(&secret, number.e164(), &[]);
+            withheld.entry((column, key)).or_default().push(row.number);
+        }
+
+        let consenting = self.consenting_rows();
+        for ((column, key), left_out) in withheld {
             let siblings = self.in_file.range(key.siblings()).map(|(_, one)| one.row);
             let going = Vec::from_iter(siblings.filter(|row| consenting.contains(row)));
             if !going.is_empty() {
-                all.push(Contradiction {
-                    column,
-                    left_out: row.number,
-                    going,
-                });
+                found.left_out.extend(left_out);
+                found.going.entry(column).or_default().extend(going);
             }
         }
-        all
+        found
     }
 
-    /// Names the rows that go in a [`Contradiction`]. They still go, because relatives can share a
-    /// number.
-    pub(super) fn contradicted_rows(&self, all: &[Contradiction]) -> Vec<Remark> {
-        let mut by_column = BTreeMap::<u32, BTreeSet<u32>>::new();
-        for one in all {
-            by_column.entry(one.column).or_default().extend(&one.going);
-        }
-
+    /// Names the rows that go in spite of [`Contradictions`]. They still go, because relatives can
+    /// share a number.
+    pub(super) fn contradicted_rows(&self, found: &Contradictions) -> Vec<Remark> {
         let mut warnings = Vec::new();
-        for (column, rows) in by_column {
-            let name = self.composer.mailing.describe(column);
+        for (column, rows) in &found.going {
+            let name = self.composer.mailing.describe(*column);
             let remark = remark!(
                 remark_code::CONSENT_DIFFERS,
                 "these rows are sent, although another row with the same number has no consent in column {name}. Check which answer applies",
                 "같은 번호의 다른 행은 {name} 열에 동의가 없지만 발송합니다. 어느 쪽이 맞는지 확인해 주세요"
             );
-            warnings.extend(self.about_rows(&Vec::from_iter(rows), &remark));
+            warnings.extend(self.about_rows(&Vec::from_iter(rows.iter().copied()), &remark));
         }
         warnings
     }

@@ -179,7 +179,7 @@ impl ListOptions {
         // Add the forecast and the warnings.
         let excess = plan.forecast(&*operator.read()?).map_err(Refusal::from)?;
         let contradictions = plan.find_contradictions();
-        plan.report.contradicted = contradictions.iter().map(|one| one.left_out).collect();
+        plan.report.contradicted = contradictions.left_out.clone();
         let others = plan
             .warnings(&*operator.read()?, &excess, &contradictions)
             .map_err(Refusal::from)?;

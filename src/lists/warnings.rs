@@ -2,7 +2,7 @@
 
 use rusqlite::Connection;
 
-use super::consent::Contradiction;
+use super::consent::Contradictions;
 use super::forecast::Excess;
 use super::plan::{Checked, Plan};
 use super::{members, schedule};
@@ -25,7 +25,7 @@ impl Plan<'_> {
         &self,
         inbox: &Connection,
         excess: &Excess,
-        contradictions: &[Contradiction],
+        contradictions: &Contradictions,
     ) -> rusqlite::Result<Vec<Remark>> {
         let mailing = &self.composer.mailing;
         let mut all = Vec::new();

@@ -161,16 +161,23 @@ pub(crate) fn is_void(text: &str) -> bool {
         )
 }
 
-/// Like [`is_void`], and also for a yes under a heading such as `Canceled`.
+/// Like [`is_void`], and also for a yes under a heading such as `Canceled` or `취소여부`.
 pub(crate) fn is_void_under(title: &str, text: &str) -> bool {
-    let says_yes = is_match!("(?i)^([yto1○✓✔☑예네]|yes|true)$", text);
+    let says_yes = is_match!("(?i)^([yto1○✓✔☑예네유]|yes|true)$", text);
     let is_negated = || {
         is_match!(
             r"(?i)\b(not|non|un|never|free)[ _-]*cancel|(미|비|무료) ?취소",
             title
         )
     };
-    is_void(text) || says_yes && is_void(title) && !is_negated()
+    is_void(text) || says_yes && is_void(&without_whether(title)) && !is_negated()
+}
+
+/// A heading without a final `여부` or `유무`, which only say that its column has a yes or a no.
+fn without_whether(title: &str) -> String {
+    let title = comparable(title);
+    let subject = title.strip_suffix("여부").or(title.strip_suffix("유무"));
+    subject.unwrap_or(&title).to_owned()
 }
 
 /// Whether a cell is a word for "booked". It only decides what the page proposes.

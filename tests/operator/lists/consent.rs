@@ -175,6 +175,58 @@ fn a_yes_under_a_negated_heading_is_no_cancelled_row() {
 }
 
 #[test]
+fn a_korean_heading_may_end_with_its_word_for_yes_or_no() {
+    let world = clinic("");
+    for (heading, values, warns) in [
+        ("취소여부", ["N", "Y"], true),
+        ("예약 취소 여부", ["X", "O"], true),
+        ("취소유무", ["무", "유"], true),
+        ("취소여부", ["N", "N"], false),
+        ("취소가능여부", ["N", "Y"], false),
+        ("미취소여부", ["N", "Y"], false),
+        ("보험유무", ["무", "유"], false),
+    ] {
+        let done = upload(&world, &list(heading, values), &["--dry-run", "--json"]);
+
+        let report = json(&done);
+        let is_warned = done.out.contains("MARKED_VOID");
+        assert_eq!(is_warned, warns, "{heading}: {report}");
+        assert_eq!(report["new"], 2, "{heading}");
+    }
+}
+
+/// The agent's peak memory in KiB after a preview of 10,000 rows, of which every other has no
+/// consent, and that preview.
+fn preview_mixed_consent(phone: fn(u32) -> u32) -> (u64, Value) {
+    let mut csv = "Id,Name,Phone,SMS consent\n".to_owned();
+    for row in 0..10_000 {
+        let consent = ["Yes", "No"][row as usize % 2];
+        csv += &format!("{row},A,010-2000-{:04},{consent}\n", phone(row));
+    }
+
+    let world = clinic("");
+    let agent = world.start();
+    let flags = ["--key-column=Id", "--where=SMS consent=Yes"];
+    world.write("mixed.csv", &csv);
+    let report = preview(&world, world.path("mixed.csv").to_str().unwrap(), &flags);
+
+    let status = std::fs::read_to_string(format!("/proc/{}/status", agent.pid())).unwrap();
+    let (_, peak) = status.split_once("VmHWM:").unwrap();
+    let peak_kib = peak.split_whitespace().next().unwrap().parse().unwrap();
+    (peak_kib, report)
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_placeholder_number_takes_no_more_memory_than_distinct_numbers() {
+    let (usual_kib, _) = preview_mixed_consent(|row| row);
+    let (peak_kib, report) = preview_mixed_consent(|_| 1);
+
+    assert!(warning(&report, "CONSENT_DIFFERS").contains("rows 2, 4"));
+    assert!(peak_kib < usual_kib * 3 / 2, "{peak_kib} {usual_kib}");
+}
+
+#[test]
 fn a_note_to_the_courier_is_no_refusal() {
     let report = preview(
         &clinic(""),

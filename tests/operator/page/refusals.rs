@@ -59,6 +59,20 @@ fn a_status_that_refuses_is_asked_about() {
 
 #[test]
 #[ignore = "needs Chromium and chromedriver"]
+fn a_yes_under_a_korean_heading_for_cancelled_is_not_ticked() {
+    let page = clinic(&[]);
+    let browser = page.browser();
+
+    let csv = "Name,Phone,취소여부\nA,010-2000-0001,Y\nB,010-2000-0002,N\nC,010-2000-0003,Y\n";
+    choose(&page, &browser, "/send", csv);
+    assert_eq!(
+        values(&browser, "[name=sends]:checked"),
+        json!(["취소여부=N"])
+    );
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
 fn an_earlier_answer_stays_so_that_an_update_cancels_nothing() {
     let page = clinic(&[]);
     let (world, browser) = (&page.world, page.browser());
