@@ -44,7 +44,7 @@ pub use self::matching::Match;
 pub(crate) use self::registration::TYPE;
 pub(crate) use self::rules::is_from_proxy;
 pub(crate) use self::session::is_quiet_denial;
-use self::session::{Session, TokenInUse};
+use self::session::{Renewal, Session, TokenInUse};
 pub use self::settings::HttpSettings;
 use self::template::ENCODED;
 pub(crate) use self::template::url::origin;
@@ -143,10 +143,15 @@ impl Http {
     /// Logs in, if the destination has a login. With `force`, it does so even if the token is
     /// fresh.
     fn log_in(&self, force: bool) -> Result<(), Box<Reply>> {
-        match &self.session {
-            Some(session) => session.renew(&self.client, force),
-            None => Ok(()),
+        let Some(session) = &self.session else {
+            return Ok(());
+        };
+
+        // A login also tests the link. A gateway that limits logins would refuse a second one.
+        if session.renew(&self.client, force)? == Renewal::LoggedIn {
+            self.link.set_suspect(false);
         }
+        Ok(())
     }
 
     /// Replaces a token that may be stale. A failure closes nothing, because the token may be valid.
@@ -158,7 +163,7 @@ impl Http {
         match session.take_precaution(&self.client) {
             None => {}
             // That has also tested the link.
-            Some(Ok(())) => self.link.set_suspect(false),
+            Some(Ok(_)) => self.link.set_suspect(false),
             Some(Err(reply)) => log::warn!(
                 "destination {} keeps its access token: {}",
                 self.name,
@@ -243,7 +248,8 @@ impl Http {
         };
 
         let failed = |reason| NoReports { reason, wait: None };
-        self.ready()
+        self.take_precaution();
+        self.log_in(false)
             .map_err(|reply| failed(login_failure(reply.outcome)))?;
 
         let in_use = self.token_for_lookup();
@@ -276,7 +282,10 @@ impl Vendor for Http {
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
-        self.take_precaution();
+        // The probe of a suspect link logs in anyway.
+        if !self.link.is_suspect() {
+            self.take_precaution();
+        }
         self.log_in(false)
     }
 

@@ -211,6 +211,13 @@ pub(super) struct Session {
     record: Mutex<TokenRecord>,
 }
 
+/// What [`Session::renew`] has done.
+#[derive(PartialEq, Eq)]
+pub(super) enum Renewal {
+    KeptToken,
+    LoggedIn,
+}
+
 /// The token of one request. A login that replaces it waits until this is dropped.
 pub(super) struct TokenInUse<'a> {
     session: &'a Session,
@@ -233,7 +240,7 @@ impl Session {
     }
 
     /// Logs in unless the token is fresh. With `force`, it does so anyway.
-    pub(super) fn renew(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
+    pub(super) fn renew(&self, client: &Client, force: bool) -> Result<Renewal, Box<Reply>> {
         self.tokens.wait_until_resumed();
 
         let is_due = force || !self.tokens.is_fresh();
@@ -243,12 +250,15 @@ impl Session {
         self.log_in(client, force)
     }
 
-    fn log_in(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
+    fn log_in(&self, client: &Client, force: bool) -> Result<Renewal, Box<Reply>> {
+        let mut renewal = Renewal::KeptToken;
         self.tokens.renew_or_force(force, || {
             let issued = self.grant.log_in(client)?;
             self.record().note_login(&issued.token);
+            renewal = Renewal::LoggedIn;
             Ok(issued)
-        })
+        })?;
+        Ok(renewal)
     }
 
     /// Records a new token that a command's login has got.
@@ -263,7 +273,7 @@ impl Session {
 
     /// Makes a precautionary login if one is due, and returns its result. After a failure, the old
     /// token stays in use.
-    pub(super) fn take_precaution(&self, client: &Client) -> Option<Result<(), Box<Reply>>> {
+    pub(super) fn take_precaution(&self, client: &Client) -> Option<Result<Renewal, Box<Reply>>> {
         if !self.needs_precaution() {
             return None;
         }

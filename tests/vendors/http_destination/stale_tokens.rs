@@ -83,6 +83,9 @@ impl Gateway {
         }
 
         let payload: serde_json::Value = serde_json::from_str(body).unwrap_or_default();
+        if payload["portal"] == true {
+            return Answer::new(503, "text/html", "<html>Sign in</html>");
+        }
         match payload["status"].as_u64() {
             Some(status) => Answer::json(status as u16, r#"{"code": "NO"}"#),
             None => Answer::json(200, r#"{"code": "OK"}"#),
@@ -269,6 +272,46 @@ fn the_renewal_of_an_expiring_token_waits_for_a_request_in_flight() {
 
     gateway.release_request();
     wait_for_status(&world, &slow, "SENT");
+}
+
+#[test]
+fn a_probe_of_a_suspect_link_logs_in_once_whether_or_not_the_token_has_expired() {
+    let (gateway, world) = Gateway::start(400, &format!("{LOGIN}\ntimeout = '2m'"));
+    gateway.state().lifetime = r#""expiresIn": 1,"#;
+    let _agent = world.start();
+    let payload = serde_json::json!({"slow": true, "portal": true});
+    let unknown = super::insert_json(&world, "slow", &payload);
+    wait("it is in flight", || gateway.state().holds_request);
+
+    let begun = Instant::now();
+    gateway.state().lifetime = "";
+    let logins = gateway.logins();
+    wait("the token has expired", || begun.elapsed().as_secs() >= 1);
+    gateway.release_request();
+    wait_for_status(&world, &unknown, "ERROR");
+
+    send(&world, "after an expired token");
+    assert_eq!(gateway.logins(), logins + 1);
+
+    let unknown = super::insert_json(&world, "portal", &serde_json::json!({"portal": true}));
+    wait_for_status(&world, &unknown, "ERROR");
+    send(&world, "after a fresh token");
+    assert_eq!(gateway.logins(), logins + 2);
+}
+
+#[test]
+fn a_probe_of_a_suspect_link_adds_no_login_to_a_refused_precaution() {
+    let (gateway, world) = Gateway::start(400, LOGIN);
+    let _agent = world.start();
+    reject(&world, 0..2);
+
+    gateway.state().refuses_logins = true;
+    let unknown = super::insert_json(&world, "portal", &serde_json::json!({"portal": true}));
+    wait_for_status(&world, &unknown, "ERROR");
+    world.insert("next");
+
+    wait_until_denied(&world);
+    assert_eq!(gateway.logins(), 2);
 }
 
 #[test]
