@@ -3,9 +3,11 @@
 //! `Embedded` is the crate's documented interface: rustdoc shows it and the types that its methods
 //! use, and hides the other public paths.
 
+use std::panic::resume_unwind;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::{fmt, thread};
 
 use crate::base::current::Current;
 use crate::base::user;
@@ -51,9 +53,19 @@ impl Embedded {
         require_owner(&settings.agent.state_dir)?;
 
         let settings = Arc::new(settings);
-        Self::start_with(&settings).map_err(|mut refusal| {
+        Self::start_on_own_thread(&settings).map_err(|mut refusal| {
             loss::explain(&mut refusal.text, &settings);
             refusal
+        })
+    }
+
+    /// The PostgreSQL client has a runtime of its own, which would panic on a thread of the caller's
+    /// runtime.
+    fn start_on_own_thread(settings: &Arc<Settings>) -> Result<Self, Refusal> {
+        thread::scope(|scope| {
+            let builder = thread::Builder::new().name("start".into());
+            let start = builder.spawn_scoped(scope, || Self::start_with(settings))?;
+            start.join().unwrap_or_else(|cause| resume_unwind(cause))
         })
     }
 
@@ -118,12 +130,21 @@ impl Embedded {
     }
 }
 
+impl fmt::Debug for Embedded {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("Embedded")
+            .field("settings_file", &self.operator.get().settings.file)
+            .finish_non_exhaustive()
+    }
+}
+
 impl Drop for Embedded {
     fn drop(&mut self) {
         let Some((agent, server)) = self.running.take() else {
             return;
         };
-        let has_crashed = agent.has_died() || std::thread::panicking();
+        let has_crashed = agent.has_died() || thread::panicking();
 
         self.operator
             .get()

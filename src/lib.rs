@@ -41,11 +41,15 @@
 //!
 //! - The agent listens on the socket of its settings, so `onceward --config FILE status` and the
 //!   other commands work.
+//! - Its methods block. In async code, call them through `spawn_blocking`.
 //! - It installs no logger or signal handler, and changes no user. It logs through the `log` crate.
 //! - If the program exits without [`Embedded::stop`], the requests in flight have an unknown
 //!   outcome.
 //! - Open the state's files and the sources only through `rusqlite`. Closing one in any other way
 //!   releases this process's locks on it.
+//! - To follow your program's own file, run `onceward source add NAME FILE --follow` once.
+//! - This crate enables rustls's `ring`, so a program that uses another provider must first call that
+//!   provider's `install_default`.
 //!
 //! # Reading results
 //!

@@ -1,5 +1,7 @@
 //! A message from `enqueue`, the API or a bridge, before it is in an outbox.
 
+use std::fmt;
+
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -18,7 +20,7 @@ use crate::model::recipient::Region;
 use crate::policy::{fitness, number};
 
 /// A message as programs write it: the columns of `outbox`.
-#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("examples" = [
     {"dedup_key": "ORDER_READY:7", "kind": "ORDER_READY", "recipient": "010-0000-0001", "payload": {"text": "Your order is ready."}},
@@ -65,6 +67,17 @@ pub struct NewMessage {
     /// W3C trace context.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<String>,
+}
+
+/// Omits the phone number and the text, which do not belong in logs.
+impl fmt::Debug for NewMessage {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("NewMessage")
+            .field("dedup_key", &self.dedup_key)
+            .field("kind", &self.kind)
+            .finish_non_exhaustive()
+    }
 }
 
 /// Deserializes a whole number in any notation, such as `1798642800000.000000`, which is how

@@ -101,3 +101,30 @@ fn the_front_page_shows_the_code_of_the_example() {
         .unwrap();
     assert!(example.contains(&code.replace("//! ", "").replace("//!", "")));
 }
+
+#[test]
+#[cfg(feature = "postgres")]
+fn it_starts_in_async_code_with_a_shared_outbox() {
+    let closed = crate::support::ports::reserve();
+    let world = World::with(&format!(
+        "[[source]]\nname = 'shop'\nurl = 'postgres://agent@{closed}/shop'"
+    ));
+    let runtime = tokio::runtime::Builder::new_current_thread().build();
+
+    runtime.unwrap().block_on(async {
+        let agent = once_unlocked(|| Embedded::start(world.path("onceward.toml")));
+        assert!(agent.is_alive());
+        agent.stop();
+    });
+}
+
+#[test]
+fn debug_output_has_no_number_and_no_text() {
+    let world = World::new();
+    let agent = once_unlocked(|| Embedded::start(world.path("onceward.toml")));
+    let message = NewMessage::new("order:7", "K", "01020005678", &json!({"text": "Hello"}));
+
+    let shown = format!("{message:?} {agent:?} {:?}", onceward_client::Outbox);
+    assert!(shown.contains("order:7") && shown.contains("Embedded"));
+    assert!(!shown.contains("20005678") && !shown.contains("Hello"));
+}

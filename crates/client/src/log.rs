@@ -12,6 +12,7 @@ use crate::outbox::{Class, DEFAULT_PRIORITY, Message, milliseconds};
 ///
 /// The agent validates each row after the commit: a repeated key sends nothing, and an invalid
 /// message is PARKED.
+#[derive(Debug)]
 #[non_exhaustive]
 pub struct Log;
 

@@ -11,6 +11,7 @@ use crate::table::{TableName, prepare};
 pub(crate) const DEFAULT_PRIORITY: u8 = 5;
 
 /// The outbox in an application's own database.
+#[derive(Debug)]
 pub struct Outbox;
 
 impl Outbox {
