@@ -141,4 +141,5 @@ fn a_foreign_key_gets_a_warning_unless_it_sets_null() {
     let found = ["visit", "bill", "harmless"]
         .map(|table| warns(&world, &format!("{table} has a foreign key")));
     assert_eq!(found, [true, true, false]);
+    assert!(!warns(&world, "SET NULL"), "it fails on a NOT NULL column");
 }

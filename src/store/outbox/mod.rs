@@ -244,6 +244,6 @@ pub(crate) const SET_REPLICA_IDENTITY: &str = "ALTER TABLE onceward.server REPLI
 pub(crate) fn foreign_key_warning(table: &str) -> String {
     format!(
         "the table {table} has a foreign key to the outbox. The agent deletes old outbox rows, which then fails, or deletes rows of that table too. \
-         Store the dedup_key without a foreign key, or use ON DELETE SET NULL"
+         Store the dedup_key without a foreign key"
     )
 }
