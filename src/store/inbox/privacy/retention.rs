@@ -12,16 +12,19 @@
 //! | Forget | `keys` minus `bodies` ago | Deletes the messages that ended `keys` ago. It waits at a younger one that was wiped on schedule, and passes the other younger ones |
 //! | Sweep | `keys` ago | Deletes what the second walk has passed, such as a message that was settled after its wipe |
 //!
+//! A change is dated by the next counted day, because a walk goes up to the start of a day. So after a
+//! stop, the texts of the last day before it stay for another `bodies`.
+//!
 //! # Marks in `meta`
 //!
-//! | Key | Meaning |
-//! |---|---|
-//! | `wiped SOURCE` | The change number that the first walk has reached |
-//! | `forgotten SOURCE` | The same for the second walk |
-//! | `swept SOURCE` | The same for the sweep |
-//! | `outbox rows kept from` | The relays delete finished outbox rows from before this time |
-//! | `deleted until` | The time of the newest deleted message. A report says so if its period reaches back that far |
-//! | `keys deleted until` | The same, but never later than the cutoff of `keys`. A job is held if it prints a key that was known by then |
+//! | Name | Key | Meaning |
+//! |---|---|---|
+//! | `Meta::WipedUpTo` | `wiped SOURCE` | The change number that the first walk has reached |
+//! | `Meta::ForgottenUpTo` | `forgotten SOURCE` | The same for the second walk |
+//! | `Meta::SweptUpTo` | `swept SOURCE` | The same for the sweep |
+//! | `Meta::ForgottenBefore` | `outbox rows kept from` | The relays delete finished outbox rows from before this time |
+//! | `Meta::DeletedUntil` | `deleted until` | The time of the newest deleted message. A report says so if its period reaches back that far |
+//! | `Meta::KeysDeletedUntil` | `keys deleted until` | The same, but never later than the cutoff of `keys`. A job is held if it prints a key that was known by then |
 //!
 //! # Branches for data from before 0.13.0
 //!
