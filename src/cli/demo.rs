@@ -11,6 +11,7 @@ use onceward_sandbox::{Options, Sandbox, magic_faults};
 use super::init;
 use super::print::{self, outln};
 use crate::base::clock;
+use crate::base::text::shell;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
@@ -85,7 +86,7 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
     } else if done.is_ok() {
         outln!(
             "\nTo inspect the messages: onceward --config {} queue",
-            folder.join("onceward.toml").display()
+            shell::path(&folder.join("onceward.toml"))
         );
     }
     if done.is_ok() {

@@ -92,10 +92,11 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     }
     for secret in &initialised.unowned_secrets {
         outln!(
-            "\n{0} keeps its owner, because it is outside {1} or is a link. To let the agent read it: sudo chown --reference='{2}' '{0}'",
+            "\n{} keeps its owner, because it is outside {} or is a link. To let the agent read it: sudo chown --reference={} {}",
             secret.display(),
             folder.display(),
-            state_dir.display()
+            shell::path(state_dir),
+            shell::path(secret)
         );
     }
 
@@ -106,7 +107,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     }
 
     let start = if config != Path::new(DEFAULT_PATH) {
-        format!("onceward --config {} run", config.display())
+        format!("onceward --config {} run", shell::path(&config))
     } else if storage::is_in_container() {
         "onceward run".to_owned()
     } else {
@@ -165,9 +166,7 @@ fn is_used(state_dir: &Path) -> bool {
 
 /// The samples go first, so that no off-site run stores them as the newest snapshot.
 fn warn_of_lost_settings(config: &Path, state_dir: &Path, samples: &[PathBuf]) {
-    let samples = samples
-        .iter()
-        .map(|path| shell::quoted(&path.to_string_lossy()));
+    let samples = samples.iter().map(|path| shell::path(path));
     errln!(
         "\nWarning: the databases in {} have been used, but the new settings are only a sample. Jobs that are \
          written again with other keys would repeat their messages.\n\

@@ -21,7 +21,7 @@ use toml::de::DeValue;
 
 use crate::base::text::lines::read_file;
 use crate::base::text::pattern::is_match;
-use crate::base::text::{invisible, limits};
+use crate::base::text::{invisible, limits, shell};
 use crate::base::user;
 
 /// A value that is redacted in debug output. Empty if the settings were loaded without secrets.
@@ -212,15 +212,13 @@ impl Secrets<'_> {
             .state_dir
             .and_then(|folder| std::fs::metadata(folder).ok())
             .map(|folder| folder.uid());
-        let chmod = format!("chmod 600 '{}'", path.display());
+        let word = shell::path(path);
+        let chmod = format!("chmod 600 {word}");
         // Root can read the file whoever owns it.
         let other_user = agent.filter(|agent| ![0, file.uid()].contains(agent));
         let remedy = other_user.map(|agent| {
             let agent = user::name(agent).unwrap_or_else(|| agent.to_string());
-            format!(
-                "does not belong to the agent's user; run: sudo chown {agent} '{}' && sudo {chmod}",
-                path.display()
-            )
+            format!("does not belong to the agent's user; run: sudo chown {agent} {word} && sudo {chmod}")
         });
 
         if file.mode() & 0o077 != 0 {

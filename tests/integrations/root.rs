@@ -85,6 +85,18 @@ END
 
 #[test]
 #[ignore = "needs root and mount namespaces"]
+fn the_chown_that_init_suggests_names_the_whole_path() {
+    namespace::run(
+        r#"onceward init
+           install -D -m 600 /dev/null "/etc/other/shop's key"
+           sed -i "s|file:bizppurio.password|file:/etc/other/shop's key|" /etc/onceward/onceward.toml
+           onceward init | sed -n 's/.*read it: sudo //p' | sh
+           test "$(stat -c %U "/etc/other/shop's key")" = onceward"#,
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
 fn the_audit_log_names_the_caller() {
     let backup = tempfile::tempdir().unwrap();
     namespace::run(&format!(

@@ -1,5 +1,7 @@
 //! Quotes values for commands that a person will paste.
 
+use std::path::Path;
+
 /// One word of a POSIX shell.
 pub(crate) fn quoted(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-:./+".contains(c);
@@ -7,4 +9,9 @@ pub(crate) fn quoted(text: &str) -> String {
         return text.to_owned();
     }
     format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+/// A path as one word.
+pub(crate) fn path(path: &Path) -> String {
+    quoted(&path.to_string_lossy())
 }

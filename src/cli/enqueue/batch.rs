@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::ORIGIN;
+use crate::base::text::shell;
 use crate::cli::print::{self, errln, outln};
 use crate::cli::reach::Context;
 use crate::cli::unused::Unused;
@@ -202,10 +203,10 @@ pub(super) fn put(
             }
             Put::OtherContent { message_id } => {
                 tally.other += 1;
-                let key = &message.dedup_key;
+                let key = shell::quoted(&message.dedup_key);
                 let text = format!(
                     "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
-                     '{key}'`. If it corrects a message that has not reached the customer, `onceward release --replace '{key}'` sends it instead. \
+                     {key}`. If it corrects a message that has not reached the customer, `onceward release --replace {key}` sends it instead. \
                      If several versions are held, name its id"
                 );
                 print_at_line(line, Refusal::new(Kind::No, text));
@@ -251,6 +252,7 @@ pub(super) fn print_at_line(line: Option<u64>, refusal: Refusal) {
 fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> String {
     let advice = match status {
         Some(Status::Pending) if message.not_before_ms.is_some() => {
+            let id = shell::quoted(id);
             format!(" To move it, run `onceward reschedule {id} --at TIME`.")
         }
         Some(Status::Cancelled | Status::Expired | Status::Skipped | Status::Failed) => {

@@ -17,6 +17,7 @@ use jiff::tz::TimeZone;
 use super::print::{self, errln};
 use super::reach::Context;
 use crate::base::clock;
+use crate::base::text::shell;
 use crate::base::user;
 use crate::operations::{Kind, Refusal};
 use crate::store::db::whole_file;
@@ -47,7 +48,7 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         let text = format!(
             "this user may not read inbox.db. Use sudo, or let the group read it, including full phone numbers and texts: \
              sudo -u {owner} chmod -R g+rX {} && sudo onceward status",
-            folder.display()
+            shell::path(&folder)
         );
         return Err(Refusal::new(Kind::NotPermitted, text));
     }

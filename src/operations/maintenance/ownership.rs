@@ -101,7 +101,7 @@ impl ServiceUser {
         // With the slash, chown follows a link to another disk.
         let folders = [state_dir.clone(), inbox::witness_dir(state_dir)];
         let folders = folders.iter().filter(|folder| folder.exists());
-        let folders = Vec::from_iter(folders.map(|folder| format!("{}/", folder.display())));
+        let folders = Vec::from_iter(folders.map(|folder| format!("{}/", shell::path(folder))));
         let folders = folders.join(" ");
 
         let group = shell::quoted(&self.group);
@@ -117,7 +117,7 @@ impl ServiceUser {
                     .metadata()
                     .is_ok_and(|file| [former_uid, 0].contains(&file.uid()))
             {
-                secrets.insert(shell::quoted(&path.to_string_lossy()));
+                secrets.insert(shell::path(&path));
             }
         }
         if !secrets.is_empty() {

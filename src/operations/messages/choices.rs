@@ -7,6 +7,7 @@ use super::replace;
 use super::sendable::hours_begin_ms;
 use super::story::Telling;
 use crate::base::clock;
+use crate::base::text::shell;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::policy::Policy;
@@ -35,7 +36,7 @@ impl Choice {
     pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
         Self {
             text: text.into(),
-            command: format!("onceward {action} {id}{flags}"),
+            command: format!("onceward {action} {}{flags}", shell::quoted(id.as_str())),
             action: action.into(),
         }
     }

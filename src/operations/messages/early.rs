@@ -5,6 +5,7 @@ use std::cell::{Cell, OnceCell};
 
 use super::batch::Changed;
 use crate::base::clock;
+use crate::base::text::shell;
 use crate::operations::Operator;
 use crate::store::inbox::Record;
 use crate::store::inbox::lists::batches::PREFIX;
@@ -75,7 +76,8 @@ impl EarlyReminders {
             ),
         };
         changed.text += &format!(
-            " Check the text for words such as \"tomorrow\" with `onceward show {id} --reveal`."
+            " Check the text for words such as \"tomorrow\" with `onceward show {} --reveal`.",
+            shell::quoted(id.as_str())
         );
     }
 }

@@ -3,6 +3,7 @@
 use rusqlite::Connection;
 
 use crate::base::kill;
+use crate::base::text::shell;
 use crate::model::message::Message;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
@@ -107,6 +108,7 @@ impl Operator {
         );
         let conflict = self.find_event(reader, other.as_str(), None)?;
         if super::replace::is_possible(reader, &conflict) {
+            let other = shell::quoted(other.as_str());
             text += &format!(". `onceward release --replace {other}` sends that one instead");
         }
         Err(Refusal::new(Kind::Conflict, text))

@@ -20,6 +20,7 @@ use super::skips::Bulk;
 use super::vendor_check::VendorCheck;
 use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
+use crate::base::text::shell;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
@@ -254,7 +255,7 @@ fn needs_a_person(
     Ok(disputed.map(|other| {
         format!(
             "its row may not have been intended as a message. See `onceward show {}`",
-            other.message.message_id
+            shell::quoted(other.message.message_id.as_str())
         )
     }))
 }
@@ -302,11 +303,14 @@ pub(super) fn check(
             "another version, {id}, was sent, so it is too late to replace it. {PLAIN_RELEASE}",
             "같은 키의 다른 메시지가 이미 발송되어 대신 보낼 수 없습니다"
         )),
-        Some(Obstacle::MayHaveArrived(id)) => Err(remark!(
-            "VERSION_IN_DOUBT",
-            "another version, {id}, may have reached the customer: see `onceward show {id}`. {PLAIN_RELEASE}",
-            "같은 키의 다른 메시지가 이미 발송되었을 수 있어 대신 보낼 수 없습니다"
-        )),
+        Some(Obstacle::MayHaveArrived(id)) => {
+            let id = shell::quoted(id.as_str());
+            Err(remark!(
+                "VERSION_IN_DOUBT",
+                "another version, {id}, may have reached the customer: see `onceward show {id}`. {PLAIN_RELEASE}",
+                "같은 키의 다른 메시지가 이미 발송되었을 수 있어 대신 보낼 수 없습니다"
+            ))
+        }
         Some(Obstacle::UnknownOriginal) => Err(remark!(
             "VERSION_IN_DOUBT",
             "its original is not in this inbox, and may have been sent. {PLAIN_RELEASE}",
@@ -363,7 +367,8 @@ fn require_all_here(record: &Record, key: &str, operator: &Operator) -> Result<(
                 )
             }
             None => format!(
-                "another version, {id}, is still in the shared outbox. Run `onceward hold {id}` here first"
+                "another version, {id}, is still in the shared outbox. Run `onceward hold {}` here first",
+                shell::quoted(id.as_str())
             ),
         };
         return Err(remark!(

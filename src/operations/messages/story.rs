@@ -11,6 +11,7 @@ use super::sendable::can_go;
 use super::summary::{Summary, batch_of};
 use super::{replace, resend};
 use crate::base::clock;
+use crate::base::text::shell;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::reports::Delivery;
@@ -169,7 +170,8 @@ impl Telling<'_> {
             self.reader,
         ) {
             text += &format!(
-                " To send it again, use the page, or run `onceward resend {id}` on a terminal and confirm."
+                " To send it again, use the page, or run `onceward resend {}` on a terminal and confirm.",
+                shell::quoted(id.as_str())
             );
         }
         Ok(text)
@@ -203,7 +205,7 @@ impl Telling<'_> {
             }
         }
         if let Some(sent) = versions::correction_gone(reader, record)? {
-            let id = &sent.message.message_id;
+            let id = shell::quoted(sent.message.message_id.as_str());
             text += &format!(
                 " Another message with the same key is {}: `onceward show {id}`.",
                 sent.status
@@ -218,7 +220,7 @@ impl Telling<'_> {
             return Ok(text);
         };
 
-        let id = &newest.message.message_id;
+        let id = shell::quoted(newest.message.message_id.as_str());
         text += &format!(" Another message has the same key and is HELD: `onceward show {id}`.");
         if printed::is_withdrawn(reader, newest)? {
             text += " Its job no longer prints it.";

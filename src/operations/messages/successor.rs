@@ -5,6 +5,7 @@ use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
 use super::summary::Summary;
+use crate::base::text::shell;
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::store::inbox::Record;
@@ -90,7 +91,7 @@ impl Successor {
         } else {
             "resent copy"
         };
-        let id = &self.message.message_id;
+        let id = shell::quoted(self.message.message_id.as_str());
         format!("A {role} {result}: see `onceward show {id}`. As for this message: {happened}")
     }
 }

@@ -25,6 +25,7 @@ pub(crate) use self::moved::AdoptMoved;
 use self::outboxes::take_all;
 pub(super) use self::preparation::STEPS_BEFORE_ADOPT;
 pub(crate) use self::preparation::StepsBeforeAdopt;
+use crate::base::text::shell;
 use crate::engine::dispatcher::Event;
 use crate::lists::with_two_secrets;
 use crate::operations::health::adopt_review::Review;
@@ -129,8 +130,9 @@ impl Request for Adopt {
             for source in &operator.settings.sources {
                 adopted.text += &format!(
                     "\nThe messages of the shared outbox {0} stay with the agent that was restored or copied. If that one no longer runs, wait a \
-  minute and take them over: `onceward source reassign {0} --from {former_agent}`",
-                    source.name
+  minute and take them over: `onceward source reassign {0} --from {1}`",
+                    source.name,
+                    shell::quoted(&former_agent)
                 );
             }
         }

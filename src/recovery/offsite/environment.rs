@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use crate::base::text::lines;
+use crate::base::text::{lines, shell};
 use crate::base::user;
 use crate::operations::{Kind, Refusal};
 pub(super) use crate::service::offsite::ENVIRONMENT_FILE as FILE;
@@ -194,10 +194,11 @@ fn require_own(file: &Path) -> Result<(), Refusal> {
         };
         if owner != caller && owner != 0 {
             let text = format!(
-                "{0} belongs to {1}, who could make restic run any program. Check its contents, then run `sudo chown {option}{2} {0}`",
+                "{} belongs to {}, who could make restic run any program. Check its contents, then run `sudo chown {option}{} {}`",
                 file.display(),
                 name(owner),
-                name(caller)
+                name(caller),
+                shell::path(file)
             );
             return Err(Refusal::new(Kind::Settings, text));
         }
@@ -218,7 +219,7 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     if std::fs::metadata(file).map_err(unreadable)?.mode() & 0o077 != 0 {
         return Err(invalid(&format!(
             " is accessible to other users. Run `sudo chmod 600 {}`",
-            file.display()
+            shell::path(file)
         )));
     }
 

@@ -9,6 +9,7 @@ use super::environment::Environment;
 use super::restic::{Cache, Locking, Restic};
 use super::snapshots::{Snapshot, Snapshots};
 use super::{ahead, samples, state, store};
+use crate::base::text::shell;
 use crate::base::{clock, user};
 use crate::config::{Preset, Settings, SettingsError};
 use crate::operations::maintenance::init;
@@ -153,7 +154,8 @@ impl Repository {
         say(restored.in_words(&settings.agent.timezone));
         if let Some(name) = record.namesakes.first() {
             say(format!(
-                "This branch was started without the opt-outs and keys of {name}. Before `adopt`, also run `sudo onceward restore --offsite {name}`."
+                "This branch was started without the opt-outs and keys of {name}. Before `adopt`, also run `sudo onceward restore --offsite {}`.",
+                shell::quoted(name)
             ));
         }
 

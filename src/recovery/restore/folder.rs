@@ -48,7 +48,7 @@ fn require_backup(folder: &Path, settings_file: &Path) -> Result<(), Refusal> {
         folder.display()
     );
     for backup in dated.iter().rev().take(SHOWN) {
-        let arguments = format!("restore {}", shell::quoted(&backup.to_string_lossy()));
+        let arguments = format!("restore {}", shell::path(backup));
         text += &format!("\n  {}", loss::command(settings_file, &arguments));
     }
     Err(Refusal::not_found(text))

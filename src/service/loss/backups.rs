@@ -163,6 +163,6 @@ pub(crate) fn command(settings_file: &Path, arguments: &str) -> String {
         return format!("{sudo}onceward {arguments}");
     }
 
-    let file = shell::quoted(&settings_file.to_string_lossy());
+    let file = shell::path(settings_file);
     format!("onceward {arguments} --config {file}")
 }

@@ -41,7 +41,7 @@ impl Commands {
         let backups = Backups::of(settings);
 
         let witness = inbox::witness_dir(state_dir).join("witness");
-        let witness = shell::quoted(&witness.to_string_lossy());
+        let witness = shell::path(&witness);
         let restore = match &ahead.argument {
             Some(argument) => format!("restore --offsite {argument}"),
             None => "restore --offsite".to_owned(),

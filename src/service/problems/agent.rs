@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::{Survey, add};
 use crate::base::disk;
+use crate::base::text::shell;
 use crate::config::{DEFAULT_PATH, Settings};
 use crate::engine::dispatcher::{Suspension, ToDispatcher};
 use crate::model::problem::Problem;
@@ -124,7 +125,7 @@ impl Survey<'_> {
             file if file == Path::new(DEFAULT_PATH) => {
                 "sudo systemctl enable --now onceward".to_owned()
             }
-            file => format!("onceward --config {} run", file.display()),
+            file => format!("onceward --config {} run", shell::path(file)),
         };
         let is_retired = Retirement::exists(self.inbox)?;
         let (why, action) = if is_retired {

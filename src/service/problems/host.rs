@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::Survey;
 use crate::base::disk;
-use crate::base::text::format;
+use crate::base::text::{format, shell};
 use crate::config::DEFAULT_PATH;
 use crate::model::problem::ProblemKind::{
     BackupMissing, DiskLow, ErasureIncomplete, OffsiteFailing, WalBlocked,
@@ -82,7 +82,7 @@ impl Survey<'_> {
         if file != Path::new(DEFAULT_PATH) {
             let command = format!(
                 "onceward --config {} backup --keep 7 FOLDER",
-                file.display()
+                shell::path(&file)
             );
             problem
                 .advise(format!("Run `{command}` daily"))

@@ -41,14 +41,14 @@ pub(crate) fn sharing_warnings(path: &Path) -> Vec<String> {
 fn folder_warning(path: &Path, file: &Metadata) -> Option<String> {
     let parent = path.parent()?;
     let folder = fs::metadata(parent).ok()?;
-    let name = word(parent);
+    let name = shell::path(parent);
     let chmod = format!("sudo chmod g+s {name}");
 
     let remedy = if folder.gid() != file.gid() {
         format!(
             "If others use that folder, move the database to a folder of its own, because its present group would lose access. \
              Otherwise, run `sudo chgrp --reference={} {name} && {chmod}`",
-            word(path)
+            shell::path(path)
         )
     } else if folder.mode() & SET_GROUP_ID == 0 {
         format!("Run `{chmod}`")
@@ -100,8 +100,8 @@ fn leftover_warning(path: &Path, suffix: &str) -> Option<String> {
         return None;
     };
 
-    let name = word(&side_path);
-    let arguments = format!("--reference={} {name}", word(&path));
+    let name = shell::path(&side_path);
+    let arguments = format!("--reference={} {name}", shell::path(&path));
     Some(format!(
         "has {name} beside it, which the database's {who} cannot write, so the application's writes can fail. \
          Never delete it, because that can lose commits. Run `sudo chown {arguments} && sudo chmod {arguments}`"
@@ -131,8 +131,4 @@ fn members_can_write(groups: &[u32], side: &Metadata) -> bool {
         OTHERS_WRITE
     };
     side.mode() & permission != 0
-}
-
-fn word(path: &Path) -> String {
-    shell::quoted(&path.to_string_lossy())
 }

@@ -11,6 +11,7 @@ mod notified;
 mod page;
 mod payments;
 mod questions;
+mod quoting;
 mod slips;
 mod versions;
 

@@ -7,6 +7,7 @@ use rusqlite::Connection;
 
 use super::{SourceStore, Unreadable};
 use crate::base::clock;
+use crate::base::text::shell;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::operations::sources::follow::NO_AUTOINCREMENT;
@@ -106,6 +107,7 @@ impl<'a> FileSource<'a> {
             .ok()
             .and_then(|inbox| FollowedPath::read(&inbox, name).ok()?);
         if let Some(FollowedPath { named, target }) = path.filter(FollowedPath::has_lost_its_link) {
+            let target = shell::quoted(&target);
             let text = format!(
                 "{named} is gone, so the agent reads the file that it pointed to. If that is right, run `onceward source add {name} {target} --follow`"
             );

@@ -22,6 +22,7 @@ use super::handled::is_result_handled;
 use super::resend::{Proof, forbidding_bulk_resend, has_invalid_number, is_advisable};
 use super::{age, event_group, printed, versions};
 use crate::base::clock::{self, Now};
+use crate::base::text::shell;
 use crate::config::Settings;
 use crate::model::first;
 use crate::model::message::MessageId;
@@ -210,6 +211,7 @@ impl fmt::Display for Skip {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NewerVersion(id) => {
+                let id = shell::quoted(id.as_str());
                 return write!(f, "a newer version is waiting. See `onceward show {id}`");
             }
             Self::NoBulkResend(name) => {

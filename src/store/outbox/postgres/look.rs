@@ -6,6 +6,7 @@ use tokio_postgres::types::Type;
 
 use super::{PostgresOutbox, opt_outs};
 use crate::base::clock;
+use crate::base::text::shell;
 use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::{Look, Permission};
@@ -67,13 +68,15 @@ impl PostgresOutbox {
         let held = row.get::<_, Option<String>>("must_compare").map(|agent| {
             ReasonCode::SourceReconciling.with(format_args!(
                 "the database may have lost commits in a failover or restore. Sending from it is suspended until the agent \
-                 {agent} has reconciled. If that agent is permanently lost, run `onceward source reassign {name} --from {agent}`"
+                 {agent} has reconciled. If that agent is permanently lost, run `onceward source reassign {name} --from {}`",
+                shell::quoted(&agent)
             ))
         });
         let missing = row.get::<_, Option<String>>("missing").map(|host| {
             ReasonCode::AgentMissing.with(format_args!(
                 "the agent on {host} has not been seen for over a minute, and owns messages from this outbox. Start it. If \
-                 it is permanently lost, run `onceward source reassign {name} --from {host}`"
+                 it is permanently lost, run `onceward source reassign {name} --from {}`",
+                shell::quoted(&host)
             ))
         });
         let notice = if row.get("is_new") {
