@@ -90,7 +90,7 @@ drills! {
     the_applications_database: new, delete_application, [Section("Restore an application's database")] => WANTED;
 
     #[ignore = "a slow drill"]
-    a_move: new, nothing, [Block(MOVE, 0), Do(change_disk), Block(MOVE, 1)] => WANTED;
+    a_move: new, nothing, [Block(MOVE, 0), Do(change_disk), Block(MOVE, 1), Block(MOVE, 2)] => WANTED;
     #[ignore = "a slow drill"]
     a_move_that_is_called_off: new, nothing, [Block(MOVE, 0), Section("Call a move off")] => WANTED;
     #[ignore = "a slow drill"]

@@ -97,7 +97,7 @@ procedures! {
     correct_a_text: "docs/developers/messages.md", "onceward hold --all";
     cancel_one: "docs/developers/sending.md", "onceward cancel";
     lift_holds_over_the_api: "docs/developers/api.md", "/v1/holds/release";
-    hold_and_cancel: OPERATING, "onceward hold --all";
+    hold_and_cancel: OPERATING, "onceward cancel GRADE_RENEWAL";
     settle_each: OPERATING, "--not-sent";
     preview_a_history: OPERATING, "history.xlsx --dry-run";
     settle_in_bulk: OPERATING, "history.xlsx\n";
@@ -107,7 +107,7 @@ procedures! {
     cancel_repeats: OPERATING, "cancel --over-limit";
     release_a_campaign: OPERATING, "release --over-limit";
     look_at_a_list: "docs/operators/lists.md", "onceward resend --batch";
-    stop_a_list: "docs/operators/lists.md", "onceward hold --batch";
+    stop_a_list: "docs/operators/lists.md", "onceward cancel --batch";
     release_a_first_run: JOBS, "onceward release --job";
     release_after_a_restore: "docs/administrators/backup.md", "release --restored";
     preview_a_backlog: "docs/operators/offline.md", "--older-than";
@@ -213,6 +213,28 @@ fn no_block_lists_something_and_then_changes_it() {
     }
 }
 
+#[test]
+fn no_block_lets_messages_go_that_it_has_stopped_or_only_previewed() {
+    let undone = [
+        r"onceward pause[\s\S]*onceward resume",
+        r"onceward hold[\s\S]*onceward release",
+        r"--dry-run[\s\S]*systemctl (enable|start)",
+    ];
+    let undone = Regex::new(&undone.join("|")).unwrap();
+    let under_a_pause = block("docs/developers/messages.md", "onceward hold --all");
+
+    for page in manual::pages() {
+        for block in blocks(page.to_str().unwrap()) {
+            let is_help = block.contains("Usage: onceward");
+            assert!(
+                is_help || block == under_a_pause || !undone.is_match(&block),
+                "{}: a pasted block runs whole:\n{block}",
+                page.display()
+            );
+        }
+    }
+}
+
 /// The words of a block, without the comments and notes that a translation changes.
 fn without_prose(block: &str) -> String {
     let prose = Regex::new(r#"#.*|(--note |--operator-hold=)("[^"]*"|'[^']*')"#).unwrap();
@@ -222,9 +244,13 @@ fn without_prose(block: &str) -> String {
 fn correct_a_text(block: &str) {
     let branch = Branch::busy("GRADE_RENEWAL");
     let intended = branch.schedule("GRADE_RENEWAL:17", 120);
-    branch.edit_settings("Old text", "New text");
+    let page = "docs/developers/messages.md";
 
+    follow(&branch, &self::block(page, "onceward pause"));
+    branch.edit_settings("Old text", "New text");
+    follow(&branch, &self::block(page, "onceward reload"));
     follow(&branch, block);
+    follow(&branch, &inline(page, "resume"));
     assert_has(
         &branch.run("onceward show GRADE_RENEWAL:17 --reveal"),
         &["New text"],
@@ -260,6 +286,7 @@ fn hold_and_cancel(block: &str) {
     let [_, early, rest] =
         [17, 18, 19].map(|number| branch.schedule(&format!("GRADE_RENEWAL:{number}"), 120));
 
+    follow(&branch, &self::block(OPERATING, "onceward hold --all"));
     follow(&branch, block);
     branch.reaches(&early, "DELIVERED");
     branch.sends(&[&early, &rest]);
@@ -387,6 +414,8 @@ fn look_at_a_list(block: &str) {
 fn stop_a_list(block: &str) {
     let branch = Branch::busy("LIST");
 
+    let hold = self::block("docs/operators/lists.md", "onceward hold --batch");
+    follow(&branch, &hold);
     follow(&branch, block);
     branch.sends_only(&[&branch.row("Ann")]);
 }
