@@ -27,8 +27,8 @@ pub struct BackupArgs {
     /// to the settings file
     #[arg(long, conflicts_with_all = ["folder", "keep", "is_final"])]
     offsite: bool,
-    /// Store nothing, but suspend sending if a snapshot shows that this machine was reverted; run
-    /// it before the agent starts
+    /// Store nothing, but suspend sending if a snapshot shows that this machine was reverted or
+    /// replaced; run it before the agent starts
     #[arg(long, requires = "offsite", conflicts_with_all = ["folder", "keep", "is_final"])]
     compare: bool,
     /// Create a dated backup inside the directory, and keep only the newest N of them

@@ -197,7 +197,7 @@ pub struct Problem {
     /// The end of the certificate, for the page's own wording of CERTIFICATE_EXPIRING.
     #[serde(skip)]
     pub(crate) expires_ms: Option<i64>,
-    /// The administrator's way back from a loss, for a Korean alert.
+    /// The administrator's steps, such as the way back from a loss, for a Korean alert.
     #[serde(skip)]
     pub(crate) korean_steps: Option<String>,
 }

@@ -33,7 +33,6 @@ use crate::operations::sources::forgotten::unblock;
 use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::loss::{WRITTEN_OUTBOXES, revert};
-use crate::service::offsite::Record;
 use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::{self, By, Did, OWN};
 use crate::store::outbox::sqlite::{adopt, own_path};
@@ -121,8 +120,7 @@ impl Request for Adopt {
         }
         adopted.text += &outcome;
 
-        let record = Record::read(&operator.settings.agent.state_dir);
-        if let Some(ahead) = record.and_then(|record| record.ahead) {
+        if let Some(ahead) = revert::finding(&operator.settings) {
             adopted.text += &format!("\n{}", revert::in_lines(&ahead, &operator.settings));
         }
 

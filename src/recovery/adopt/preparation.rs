@@ -41,10 +41,17 @@ impl Request for StepsBeforeAdopt {
         if period.from_ms.is_none() {
             lines.push(UNKNOWN_START.into());
         }
+
+        let is_unrestored = inbox::restore_token(&reader)?.is_none();
         if let Some(ahead) = revert::suspending(&operator.settings) {
             lines.push(revert::in_lines(&ahead, &operator.settings));
+            if ahead.continued_branch.is_some() {
+                lines.push("Never continue while that server is in use.".into());
+            }
             lines.push("Do not continue before you have done one of those.".into());
-        } else if inbox::restore_token(&reader)?.is_none() {
+        } else if is_unrestored && inbox::Witness::is_revoked(&operator.settings.agent.state_dir) {
+            lines.push(format!("{}.", revert::FIND_AGAIN));
+        } else if is_unrestored {
             let backups = Backups::of(&operator.settings);
             lines.push(format!(
                 "If a backup is newer than these databases, as after a revert, do not continue. Instead, {}. {}.",

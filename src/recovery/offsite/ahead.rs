@@ -48,6 +48,7 @@ pub(super) fn find(
         snapshot: snapshot.id.clone(),
         location: location.to_owned(),
         argument: (!is_default).then(|| best.short_id().to_owned()),
+        continued_branch: None,
     }))
 }
 
@@ -63,7 +64,7 @@ pub(super) fn is_same_repository(ahead: &Ahead, snapshots: &Snapshots, location:
 pub(super) fn may_be_reverted_copy(record: &Record, state_dir: &Path) -> Result<bool, Refusal> {
     let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
     Ok(record.continues(state_dir).is_some()
-        && inbox::needs_adopt(&inbox)?.is_some()
+        && state::awaits_adopt(&inbox, state_dir)?
         && inbox::restore_token(&inbox)?.is_none())
 }
 

@@ -1,4 +1,5 @@
-//! `backup --offsite --compare`: suspends a reverted machine before its agent can repeat anything.
+//! `backup --offsite --compare`: suspends a reverted or replaced machine before its agent can repeat
+//! anything.
 //!
 //! `onceward-compare.service` runs it once in each boot, and the agent's unit waits for it. It only
 //! lists the snapshots, without a lock in the repository. It writes nothing to `inbox.db`, because
@@ -6,8 +7,8 @@
 //!
 //! # Invariants
 //!
-//! - **Only a snapshot that is newly found ahead suspends the agent.** After any other result, the
-//!   state is unchanged.
+//! - **Only a snapshot that is newly found ahead, or a branch that is newly found continued, suspends
+//!   the agent.** After any other result, the state is unchanged.
 //! - **The suspension is durable before the finding is recorded.** A known finding suspends nothing,
 //!   so the other order could lose the suspension in a reboot.
 //! - **Only another thread touches the repository,** so a hanging mount cannot extend the limit.
@@ -22,13 +23,13 @@ use super::environment::Environment;
 use super::restic::{Failure, Restic};
 use super::restic_output::Reach;
 use super::snapshots::Snapshots;
-use super::{ahead, state, store};
+use super::{ahead, continued, state, store};
 use crate::base::{kill, user};
 use crate::config::Settings;
 use crate::operations::maintenance::init::cannot;
 use crate::operations::{Kind, Refusal};
 use crate::service::loss::revert;
-use crate::service::offsite::Record;
+use crate::service::offsite::{Ahead, Record};
 use crate::store::db;
 use crate::store::inbox::{self, Witness};
 use crate::store::lock::{Lock, LockError};
@@ -39,12 +40,14 @@ const MARGIN: Duration = Duration::from_millis(300);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 const LOCK_POLL: Duration = Duration::from_millis(50);
 
+const KNOWN: &str = "a snapshot is already known to be ahead. See `onceward status`";
+
 struct Listing {
     snapshots: Snapshots,
     location: String,
 }
 
-/// Compares the inbox with this agent's snapshots. A snapshot that is ahead is an error.
+/// Compares the inbox with the snapshots. A snapshot that is newly found ahead is an error.
 pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
     let deadline = Instant::now() + LIMIT;
     let state_dir = &settings.agent.state_dir;
@@ -59,18 +62,28 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
     }
 
     let record = super::read_record(state_dir)?;
-    let listing = list(&settings.file, record, deadline).map_err(|refusal| {
-        Refusal::unavailable(format!(
-            "nothing was compared, so the agent starts as usual: {}",
-            refusal.text
-        ))
-    })?;
+    let has_finding = record.ahead.is_some();
+    let listing = match list(&settings.file, record, deadline) {
+        Ok(listing) => listing,
+        Err(_) if has_finding => {
+            say(format!("Nothing was compared, but {KNOWN}."));
+            return Ok(());
+        }
+        Err(refusal) => {
+            return Err(Refusal::unavailable(format!(
+                "nothing was compared, so the agent starts as usual: {}",
+                refusal.text
+            )));
+        }
+    };
 
     user::as_owner_of(state_dir, || {
         suspend_if_behind(settings, &listing, deadline)
     })?;
 
-    if listing.snapshots.unreadable.is_empty() {
+    if has_finding {
+        say(format!("Nothing new was found, but {KNOWN}."));
+    } else if listing.snapshots.unreadable.is_empty() {
         say("No off-site snapshot is ahead of inbox.db.".into());
     } else {
         say("Some off-site snapshots cannot be read. No other is ahead of inbox.db.".into());
@@ -96,10 +109,9 @@ fn reason_to_skip(settings: &Settings) -> Result<Option<&'static str>, Refusal> 
             "this server is retired, or is waiting for `onceward adopt`",
         ));
     }
-    if Record::read(state_dir).is_some_and(|record| record.ahead.is_some()) {
-        return Ok(Some(
-            "a snapshot is already known to be ahead. See `onceward status`",
-        ));
+    // A server with any other finding can still be replaced.
+    if revert::finding(settings).is_some_and(|found| found.continued_branch.is_some()) {
+        return Ok(Some(KNOWN));
     }
     Ok(None)
 }
@@ -174,7 +186,7 @@ fn suspend_if_behind(
     deadline: Instant,
 ) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
-    let Some(found) = ahead::find(&listing.snapshots, &listing.location, state_dir)? else {
+    let Some(found) = find_new(listing, state_dir)? else {
         return Ok(());
     };
 
@@ -190,6 +202,22 @@ fn suspend_if_behind(
         log::error!("the finding cannot be recorded, so a later off-site run reports it: {error}");
     }
     Err(Refusal::new(Kind::Conflict, text))
+}
+
+/// A replaced server can also have been reverted. The continued branch comes first, because the
+/// steps for a revert would make a second live server.
+fn find_new(listing: &Listing, state_dir: &Path) -> Result<Option<Ahead>, Refusal> {
+    let Listing {
+        snapshots,
+        location,
+    } = listing;
+    let record = Record::read_or_begin(state_dir);
+
+    let continued = continued::find(&record, snapshots, location, state_dir)?;
+    if continued.is_some() || record.ahead.is_some() {
+        return Ok(continued);
+    }
+    ahead::find(snapshots, location, state_dir)
 }
 
 /// Waits for a command that writes while the agent is stopped, such as a script's `enqueue`.

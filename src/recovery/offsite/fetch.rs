@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use super::environment::Environment;
 use super::restic::{Cache, Locking, Restic};
 use super::snapshots::{Snapshot, Snapshots};
-use super::{ahead, samples, state, store};
+use super::{ahead, continued, samples, state, store};
 use crate::base::text::shell;
 use crate::base::{clock, user};
 use crate::config::{Preset, Settings, SettingsError};
@@ -149,6 +149,7 @@ impl Repository {
             store::location(&self.restic),
             state_dir,
         );
+        continued::note_agents(&mut record, &self.snapshots, newest);
         super::write_record(&record, state_dir)?;
 
         say(restored.in_words(&settings.agent.timezone));

@@ -4,7 +4,8 @@
 //! Each run of `backup --offsite` (`store.rs`) uploads a snapshot if the state has changed. When
 //! they are due, it also reads the newest snapshot back, which is called a *proof*, and expires old
 //! ones. `restore --offsite` (`fetch.rs`) reads a snapshot back in the same way, and restores it.
-//! `backup --offsite --compare` (`compare.rs`) looks for a revert before the agent starts.
+//! `backup --offsite --compare` (`compare.rs`) looks for a revert or a replacement before the agent
+//! starts.
 //!
 //! The repository says which snapshots exist and what they contain. `offsite.json`
 //! (`src/service/offsite/`) records only what this server has done. Only these commands write
@@ -19,12 +20,14 @@
 //! - **An off-site copy counts only once it was read back.** The proven snapshot never expires.
 //! - **A server expires a branch's snapshots only if no other server has continued that branch.**
 //!   Otherwise it begins a branch of its own (`Snapshots::branch_for`).
-//! - **Nothing is stored or expired once a snapshot was ahead of its inbox** (`ahead.rs`).
+//! - **Nothing is stored or expired once a snapshot was ahead of its inbox** (`ahead.rs` and
+//!   `continued.rs`).
 //! - **A change that `progress::summary` does not see is not uploaded** (`state.rs`), so extend the
 //!   inbox's and the outbox's summary for new kinds of data.
 
 mod ahead;
 pub(crate) mod compare;
+mod continued;
 mod drop_ins;
 mod environment;
 pub(crate) mod fetch;

@@ -12,13 +12,13 @@
 use std::fs::File;
 use std::path::Path;
 
-use super::ahead;
 use super::environment::Environment;
 use super::restic::{Cache, Locking, Restic};
 use super::setup::Setup;
 use super::snapshots::{Label, Snapshot, Snapshots};
 use super::state::{self, State};
 use super::workspace::Workspace;
+use super::{ahead, continued};
 use crate::base::text::shell;
 use crate::base::{clock, kill, user};
 use crate::config::Settings;
@@ -28,11 +28,10 @@ use crate::operations::{Kind, Refusal};
 use crate::recovery::backup;
 use crate::recovery::original::Original;
 use crate::service::loss::{self, own_files, revert};
-use crate::service::offsite::{
-    NOT_RESTORED, Record, RunningTime, SAMPLE_PASSWORD, Step, TWO_SERVERS,
-};
+use crate::service::offsite::other_server::{self, NOT_RESTORED, TWO_SERVERS};
+use crate::service::offsite::{Record, RunningTime, SAMPLE_PASSWORD, Step};
 use crate::store::db;
-use crate::store::inbox;
+use crate::store::inbox::{self, Witness};
 
 struct Run<'a> {
     settings: &'a Settings,
@@ -145,14 +144,9 @@ impl Run<'_> {
         self.record.unreadable.clone_from(&snapshots.unreadable);
 
         let location = location(&restic);
-        if let Some(found) = &self.record.ahead
-            && !ahead::is_same_repository(found, &snapshots, &location)
-        {
-            self.record.catch_up();
-        }
-
         let is_in_service = objection.is_none_or(|why| why == state::FRESH);
         user::as_owner_of(self.state_dir, || {
+            self.end_outdated_finding(&snapshots, &location)?;
             if is_in_service || ahead::may_be_reverted_copy(&self.record, self.state_dir)? {
                 self.refuse_if_behind(&snapshots, &location)?;
             }
@@ -221,6 +215,7 @@ impl Run<'_> {
 
         self.record
             .continue_from(&newest.id, &branch, location, self.state_dir);
+        continued::note_agents(&mut self.record, &snapshots, &newest);
         self.record.is_on_local_disk = restic.is_on_local_disk(self.state_dir);
         if self.record.is_on_local_disk {
             (self.say)(
@@ -230,11 +225,35 @@ impl Run<'_> {
         Ok(Some((restic, snapshots, newest)))
     }
 
+    fn end_outdated_finding(
+        &mut self,
+        snapshots: &Snapshots,
+        location: &str,
+    ) -> Result<(), Refusal> {
+        let Some(found) = &self.record.ahead else {
+            return Ok(());
+        };
+
+        if !ahead::is_same_repository(found, snapshots, location)
+            || continued::has_branch_back(found, snapshots, self.state_dir)?
+        {
+            self.record.catch_up();
+        }
+        Ok(())
+    }
+
     /// Fails if a snapshot is or was ahead of the inbox. It may have the only copy of some opt-outs.
     fn refuse_if_behind(&mut self, snapshots: &Snapshots, location: &str) -> Result<(), Refusal> {
         if self.record.ahead.is_none() {
             self.record.ahead = ahead::find(snapshots, location, self.state_dir)?;
         }
+
+        // A continued branch only explains a finding, or a suspension whose finding was not recorded.
+        if self.record.ahead.is_some() || Witness::is_revoked(self.state_dir) {
+            let continued = continued::find(&self.record, snapshots, location, self.state_dir)?;
+            self.record.ahead = continued.or(self.record.ahead.take());
+        }
+
         let Some(found) = &self.record.ahead else {
             return Ok(());
         };
@@ -263,8 +282,8 @@ impl Run<'_> {
                 .retain(|name| namesakes.contains(name) && *name != branch);
         }
 
-        if let Some(advice) = self.record.advice_on_namesakes() {
-            (self.say)(format!("{NOT_RESTORED}.\n{advice}."));
+        if let Some(advice) = other_server::beside_namesakes(&self.record.namesakes) {
+            (self.say)(format!("{NOT_RESTORED}.\n{}.", advice.english));
         }
         Ok(())
     }

@@ -1,29 +1,59 @@
 //! What to do about an off-site snapshot that is ahead of its inbox.
 //!
 //! A running clone gives the healthy original the same evidence as a revert, so a person decides
-//! between the two causes. Sending is suspended only if the snapshot was found before the agent's
+//! between the two causes. If another agent has stored the snapshot, a replacement is a third cause,
+//! which comes first. Sending is suspended only if the snapshot was found before the agent's
 //! start (`recovery/offsite/compare.rs`), which revokes the witness.
 
 use super::Backups;
+use crate::base::text::language::Language;
 use crate::base::text::shell;
 use crate::config::Settings;
+use crate::service::offsite::other_server::{
+    IF_ALONE, KOREAN_IF_ALONE, KOREAN_OLD_MACHINE, OLD_MACHINE,
+};
 use crate::service::offsite::{Ahead, Record};
 use crate::store::inbox::{self, Witness};
 
-pub(crate) const HEADLINE: &str = "This machine was reverted, or a clone of it has run";
-pub(crate) const KOREAN_HEADLINE: &str =
-    "이 서버가 이전 시점으로 되돌려졌거나 복제본이 실행되었습니다";
 /// The subject of the problem.
 pub(crate) const SUBJECT: &str = "revert";
 /// Otherwise new customers get the keys of old ones, and cancel their messages.
 const ADVANCE_NUMBERS: &str =
     "If an application's database was in the image, advance its order numbers before you start it";
 
+/// For a suspension whose finding a full disk or a reboot has kept from being recorded.
+pub(crate) const FIND_AGAIN: &str = "First run `sudo onceward backup --offsite`. If a snapshot is still ahead, it has the steps for a replaced server, a revert and a clone";
+
+pub(crate) fn finding(settings: &Settings) -> Option<Ahead> {
+    Record::read(&settings.agent.state_dir)?.ahead
+}
+
 /// The finding that has suspended sending, until a restore, another repository or `adopt`.
 pub(crate) fn suspending(settings: &Settings) -> Option<Ahead> {
-    let state_dir = &settings.agent.state_dir;
-    let ahead = Record::read(state_dir)?.ahead?;
-    Witness::is_revoked(state_dir).then_some(ahead)
+    finding(settings).filter(|_| Witness::is_revoked(&settings.agent.state_dir))
+}
+
+pub(crate) fn headline(ahead: &Ahead, language: Language) -> &'static str {
+    if ahead.continued_branch.is_some() {
+        language.say(
+            "Another server has continued this one's off-site copy",
+            "다른 서버가 이 서버의 외부 백업을 이어받았습니다",
+        )
+    } else {
+        language.say(
+            "This machine was reverted, or a clone of it has run",
+            "이 서버가 이전 시점으로 되돌려졌거나 복제본이 실행되었습니다",
+        )
+    }
+}
+
+/// How to learn which cause applies.
+pub(crate) fn question(ahead: &Ahead) -> &'static str {
+    if ahead.continued_branch.is_some() {
+        "Ask your colleagues at once whether another server has replaced this one"
+    } else {
+        "Ask at once whether your hosting company has restored an image, or a colleague has started a copy of this machine"
+    }
 }
 
 /// The commands of both remedies.
@@ -43,7 +73,7 @@ impl Commands {
         let witness = inbox::witness_dir(state_dir).join("witness");
         let witness = shell::path(&witness);
         let restore = match &ahead.argument {
-            Some(argument) => format!("restore --offsite {argument}"),
+            Some(argument) => format!("restore --offsite {}", shell::quoted(argument)),
             None => "restore --offsite".to_owned(),
         };
 
@@ -57,8 +87,17 @@ impl Commands {
     }
 }
 
-/// The evidence and both remedies, as sentences without their final full stops.
-pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
+/// The evidence and the remedies, as sentences without their final full stops.
+pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> Vec<String> {
+    let mut sentences = Vec::from(evidence_and_both_remedies(ahead, settings));
+    if ahead.continued_branch.is_some() {
+        let condition = format!("{IF_ALONE}, take the steps for one of the next two cases");
+        sentences.splice(1..1, [OLD_MACHINE.to_owned(), condition]);
+    }
+    sentences
+}
+
+fn evidence_and_both_remedies(ahead: &Ahead, settings: &Settings) -> [String; 3] {
     let Commands {
         delete_witness,
         restore,
@@ -67,11 +106,21 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
     } = Commands::of(ahead, settings);
     let stop = Backups::of(settings).how_to_stop();
 
-    let evidence = format!(
-        "the off-site snapshot {:.8} has commits that inbox.db lacks, so no snapshot is stored or pruned",
-        ahead.snapshot
+    let (newer, with_clone) = match &ahead.continued_branch {
+        Some(branch) => (
+            format!("the branch {branch}"),
+            "With a clone, as after a drill that went as far as `adopt`",
+        ),
+        None => (
+            format!("the off-site snapshot {:.8}", ahead.snapshot),
+            "With a clone",
+        ),
+    };
+    let evidence =
+        format!("{newer} has commits that inbox.db lacks, so no snapshot is stored or pruned");
+    let clone = format!(
+        "{with_clone}, turn the clone off, and never restore its snapshot. Then name a new repository in the original's restic.env"
     );
-    let clone = "With a clone, turn the clone off, and never restore its snapshot. Then name a new repository in the original's restic.env";
 
     match delete_witness {
         None => [
@@ -93,7 +142,7 @@ pub(crate) fn explain(ahead: &Ahead, settings: &Settings) -> [String; 3] {
     }
 }
 
-/// The consequence and both remedies in Korean, as whole sentences.
+/// The consequence and the remedies in Korean, as whole sentences.
 pub(crate) fn korean(ahead: &Ahead, settings: &Settings) -> String {
     let Commands {
         delete_witness,
@@ -115,14 +164,23 @@ pub(crate) fn korean(ahead: &Ahead, settings: &Settings) -> String {
         ),
     };
 
+    let (replaced, clone) = match ahead.continued_branch {
+        Some(_) => (
+            format!("{KOREAN_OLD_MACHINE} {KOREAN_IF_ALONE} "),
+            "복원 연습에서 `adopt`까지 실행한 경우처럼 복제본",
+        ),
+        None => (String::new(), "복제본"),
+    };
+
     format!(
-        "{consequence} 서버 담당자용 안내: 서버가 되돌려졌다면 애플리케이션과 에이전트를 중지한 뒤 다음을 실행하고, 출력되는 절차를 따르세요: {after_revert}. \
+        "{consequence} 서버 담당자용 안내: {replaced}서버가 되돌려졌다면 애플리케이션과 에이전트를 중지한 뒤 다음을 실행하고, 출력되는 절차를 따르세요: {after_revert}. \
          애플리케이션의 데이터베이스도 함께 되돌려졌다면, 애플리케이션을 시작하기 전에 주문 번호를 잃어버린 번호보다 크게 올리세요. \
-         복제본이 있다면 복제본을 끄고, 복제본의 스냅숏은 절대 복원하지 마세요. 그런 다음 원본 서버의 restic.env에 새 저장소를 지정하고 다음을 실행하세요: {with_clone}."
+         {clone}이 있다면 복제본을 끄고, 복제본의 스냅숏은 절대 복원하지 마세요. 그런 다음 원본 서버의 restic.env에 새 저장소를 지정하고 다음을 실행하세요: {with_clone}."
     )
 }
 
 /// The English text with its headline, for a command's output.
 pub(crate) fn in_lines(ahead: &Ahead, settings: &Settings) -> String {
-    format!("{HEADLINE}: {}.", explain(ahead, settings).join(".\n"))
+    let headline = headline(ahead, Language::En);
+    format!("{headline}: {}.", explain(ahead, settings).join(".\n"))
 }

@@ -5,9 +5,10 @@
 //! - **Only `backup --offsite` and `restore --offsite` write the file.** The agent reads it for its
 //!   problems and metrics.
 
+pub(crate) mod other_server;
 mod running_time;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
@@ -23,9 +24,6 @@ pub(crate) const FILE: &str = "offsite.json";
 pub(crate) const ENVIRONMENT_FILE: &str = "restic.env";
 /// Snapshots expire at this age.
 pub(crate) const KEPT_DAYS: i64 = 14;
-pub(crate) const TWO_SERVERS: &str = "If both are in use, they may send the same messages";
-pub(crate) const NOT_RESTORED: &str =
-    "The off-site repository has another server's data under this server's name";
 pub(crate) const SAMPLE_PASSWORD: &str = "the repository's password is the one from the manual, so anyone with a copy \
     can read it. Set your own password and a new repository in restic.env, and delete the old repository";
 
@@ -71,6 +69,8 @@ pub(crate) struct Record {
     /// The newest snapshot of this server's branch, as of its last run or restore.
     newest: Option<String>,
     pub(crate) branch: Option<String>,
+    /// A digest of each agent that has stored `newest`, or an earlier snapshot of this server's branch.
+    pub(crate) known_agents: BTreeSet<String>,
     /// The machine and the state directory. A copy of either has this file too.
     home: String,
     pub(crate) time: RunningTime,
@@ -94,8 +94,8 @@ pub(crate) struct Record {
     pub(crate) ahead: Option<Ahead>,
 }
 
-/// A snapshot of this agent that had a later turn than its inbox. Either the machine was reverted,
-/// or a clone of it has run.
+/// A snapshot with commits that the inbox lacks. Either the machine was reverted, or a clone of it
+/// has run, or another server has replaced it.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Ahead {
     pub(crate) snapshot: String,
@@ -103,6 +103,8 @@ pub(crate) struct Ahead {
     pub(crate) location: String,
     /// The argument with which `restore --offsite` chooses it, if it needs one.
     pub(crate) argument: Option<String>,
+    /// This server's branch, if another agent has continued it.
+    pub(crate) continued_branch: Option<String>,
 }
 
 impl Record {
@@ -161,7 +163,7 @@ impl Record {
 
     /// Whether a missing repository in this place may be one that this server has used.
     pub(crate) fn may_have_used(&self, location: &str) -> bool {
-        self.has_lost_location || self.location.as_deref() == Some(location)
+        self.has_lost_location || self.is_about(location)
     }
 
     /// Records the newest snapshot of this server's branch, and where both the repository and the
@@ -196,6 +198,11 @@ impl Record {
         (self.home == home(state_dir)).then_some(newest)
     }
 
+    /// Whether the branch and its newest snapshot were recorded for the repository in this place.
+    pub(crate) fn is_about(&self, location: &str) -> bool {
+        self.location.as_deref() == Some(location)
+    }
+
     pub(crate) fn fork_from(&mut self, branch: &str) {
         self.fork = Some((branch.to_owned(), clock::wall_ms()));
     }
@@ -206,19 +213,6 @@ impl Record {
             .as_ref()
             .filter(|(_, ms)| distance_ms(*ms) < 7 * 24 * HOUR_MS)
             .map(|(branch, _)| branch.as_str())
-    }
-
-    pub(crate) fn advice_on_namesakes(&self) -> Option<String> {
-        let argument = match &self.namesakes[..] {
-            [] => return None,
-            [only] => format!(" {only}"),
-            _ => String::new(), // the command lists them
-        };
-
-        Some(format!(
-            "If this server replaces that one, run `sudo systemctl stop onceward` and `sudo onceward restore --offsite{argument}`. \
-             If it is a new branch, name a repository of its own in restic.env, and run `sudo onceward backup --offsite`"
-        ))
     }
 
     pub(crate) fn has_snapshots(&self) -> bool {

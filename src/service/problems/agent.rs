@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::{Survey, add};
 use crate::base::disk;
+use crate::base::text::language::Language::{En, Ko};
 use crate::base::text::shell;
 use crate::config::{DEFAULT_PATH, Settings};
 use crate::engine::dispatcher::{Suspension, ToDispatcher};
@@ -15,6 +16,9 @@ use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_crash::Crash;
 use crate::service::last_start::Failure;
 use crate::service::loss::{own_files, revert};
+use crate::service::offsite::other_server::{
+    IF_ALONE, KOREAN_IF_ALONE, KOREAN_OLD_MACHINE, OLD_MACHINE,
+};
 use crate::store::db;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, EventWebhookStatus};
@@ -43,22 +47,7 @@ impl Survey<'_> {
         }
 
         if let Some(why) = inbox::needs_adopt(self.inbox)? {
-            // A full disk or a reboot can keep the comparison from recording its finding.
-            let is_unexplained = inbox::Witness::is_revoked(&self.settings.agent.state_dir)
-                && inbox::restore_token(self.inbox)?.is_none();
-
-            let advice = if revert::suspending(self.settings).is_some() {
-                "Do not run `onceward adopt` yet. This machine was reverted, or a clone of it has run, and `onceward check` has the steps for each case"
-            } else if is_unexplained {
-                "First run `sudo onceward backup --offsite`. If a snapshot is still ahead, it has the steps for a revert and for a clone. Otherwise run `onceward adopt`, and follow its steps"
-            } else if FinalMark::read(self.inbox)?.is_some() {
-                "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
-            } else {
-                "First make sure that the old server stays off, and add the opt-outs since the backup. Then run `onceward adopt`, which on a terminal lists the steps under \"Before adopt\" in docs/administrators/backup.md, and asks"
-            };
-            self.add(NeedsAdopt, Critical, "", "Sending is suspended")
-                .because(why)
-                .advise(advice);
+            self.needs_adopt(&why)?;
         }
 
         let folder = &self.settings.agent.state_dir;
@@ -71,6 +60,38 @@ impl Survey<'_> {
                 ))
                 .advise("Free up disk space, and sending resumes");
         }
+        Ok(())
+    }
+
+    fn needs_adopt(&mut self, why: &str) -> rusqlite::Result<()> {
+        let is_unrestored_suspension = inbox::Witness::is_revoked(&self.settings.agent.state_dir)
+            && inbox::restore_token(self.inbox)?.is_none();
+        let mut korean = None;
+
+        let advice = match revert::suspending(self.settings) {
+            Some(found) if found.continued_branch.is_some() => {
+                korean = Some(format!(
+                    "{}. {KOREAN_OLD_MACHINE} {KOREAN_IF_ALONE} 절차는 `onceward check`로 확인할 수 있습니다.",
+                    revert::headline(&found, Ko)
+                ));
+                format!(
+                    "Do not run `onceward adopt`. {}. {OLD_MACHINE}. {IF_ALONE}, follow the steps of `onceward check`",
+                    revert::headline(&found, En)
+                )
+            }
+            Some(_) => "Do not run `onceward adopt` yet. This machine was reverted, or a clone of it has run, and `onceward check` has the steps for each case".into(),
+            None if is_unrestored_suspension => format!(
+                "{}. Otherwise run `onceward adopt`, and follow its steps",
+                revert::FIND_AGAIN
+            ),
+            None if FinalMark::read(self.inbox)?.is_some() => "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`".into(),
+            None => "First make sure that the old server stays off, and add the opt-outs since the backup. Then run `onceward adopt`, which on a terminal lists the steps under \"Before adopt\" in docs/administrators/backup.md, and asks".into(),
+        };
+
+        self.add(NeedsAdopt, Critical, "", "Sending is suspended")
+            .because(why)
+            .advise(advice)
+            .korean_steps = korean;
         Ok(())
     }
 

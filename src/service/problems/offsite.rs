@@ -2,10 +2,12 @@
 
 use super::Survey;
 use crate::base::text::format;
+use crate::base::text::language::Language::{En, Ko};
 use crate::model::problem::ProblemKind::{OffsiteFailing, OffsiteOverdue};
 use crate::model::problem::Severity::{Critical, Warning};
 use crate::service::loss::{own_files, revert};
-use crate::service::offsite::{NOT_RESTORED, Record, Step, TWO_SERVERS};
+use crate::service::offsite::other_server::{self, NOT_RESTORED, TWO_SERVERS};
+use crate::service::offsite::{Record, Step};
 use crate::store::inbox;
 use crate::store::inbox::recovery::moving::Retirement;
 
@@ -24,32 +26,41 @@ impl Survey<'_> {
         if let Some(ahead) = &record.ahead {
             let explanation = revert::explain(ahead, self.settings).join(". ");
             let korean = revert::korean(ahead, self.settings);
-            self.add(OffsiteFailing, Critical, revert::SUBJECT, revert::HEADLINE)
-                .because(explanation)
-                .advise("Ask at once whether your hosting company has restored an image, or a colleague has started a copy of this machine")
-                .run("onceward check")
-                .korean_steps = Some(format!("{}. {korean}", revert::KOREAN_HEADLINE));
+            self.add(
+                OffsiteFailing,
+                Critical,
+                revert::SUBJECT,
+                revert::headline(ahead, En),
+            )
+            .because(explanation)
+            .advise(revert::question(ahead))
+            .run("onceward check")
+            .korean_steps = Some(format!("{}. {korean}", revert::headline(ahead, Ko)));
             return Ok(());
         }
         if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {
             return Ok(());
         }
 
-        if let Some(advice) = record.advice_on_namesakes() {
+        if let Some(advice) = other_server::beside_namesakes(&record.namesakes) {
             self.add(OffsiteFailing, Critical, "restore", NOT_RESTORED)
                 .because("this server sends without the opt-outs and keys of that branch")
-                .advise(&advice)
-                .run("onceward check");
+                .advise(&advice.english)
+                .run("onceward check")
+                .korean_steps = Some(advice.korean);
         }
 
         if let Some(branch) = record.recent_fork() {
             let headline = "Another server was restored from this one's off-site copy";
+            let advice = other_server::after_fork(branch);
             self.add(OffsiteFailing, Warning, "branch", headline)
                 .because(format!(
-                    "it has continued the branch {branch}. {TWO_SERVERS}. If instead this machine was reverted, that branch has its lost opt-outs: stop the agent, and run `sudo onceward restore --offsite {branch}`"
+                    "it has continued the branch {branch}. {}",
+                    advice.english
                 ))
-                .advise("Stop one of them. This is shown for a week")
-                .run("onceward check");
+                .advise(format!("{TWO_SERVERS}. This is shown for a week"))
+                .run("onceward check")
+                .korean_steps = Some(advice.korean);
         }
 
         if let Some(id) = record.unreadable.first() {

@@ -9,7 +9,6 @@ use crate::base::text::language::Language;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::Refusal;
 use crate::service::loss::revert;
-use crate::service::offsite::Record;
 use crate::store::inbox::problems::outages::Summary;
 use crate::wording::problems::{self, Explanation};
 use crate::wording::{messages, outages};
@@ -85,11 +84,10 @@ impl Visit<'_> {
         Ok(Some(card))
     }
 
-    /// Names both causes and their remedies, because this card may be all that anybody reads.
+    /// Names all causes and their remedies, because this card may be all that anybody reads.
     fn explain_revert(&self, card: &mut Card) {
         let settings = &self.operator.settings;
-        let record = Record::read(&settings.agent.state_dir);
-        let Some(ahead) = record.and_then(|record| record.ahead) else {
+        let Some(ahead) = revert::finding(settings) else {
             return;
         };
 
@@ -102,9 +100,7 @@ impl Visit<'_> {
             Language::Ko => revert::korean(&ahead, settings),
         };
 
-        card.title = language
-            .say(revert::HEADLINE, revert::KOREAN_HEADLINE)
-            .into();
+        card.title = revert::headline(&ahead, language).into();
         card.advice = format!("{} {steps}", problems::tell_administrator(language));
     }
 }

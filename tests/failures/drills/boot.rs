@@ -11,8 +11,8 @@ use super::{has, lacks};
 use crate::support::restic::Repository;
 use crate::support::{ports, programs, wait};
 
-const COMPARE: [&str; 3] = ["backup", "--offsite", "--compare"];
-const SUSPENDED: &str = "Sending is suspended";
+pub const COMPARE: [&str; 3] = ["backup", "--offsite", "--compare"];
+pub const SUSPENDED: &str = "Sending is suspended";
 const WAYS_OUT: [&str; 5] = [
     PROBLEM,
     "onceward restore --offsite",
@@ -45,7 +45,7 @@ fn reverted() -> Shop {
 
 /// Boots the machine, and returns what the comparison has said.
 #[track_caller]
-fn boot(shop: &mut Shop, code: i32) -> String {
+pub fn boot(shop: &mut Shop, code: i32) -> String {
     shop.stop_agent();
     let said = shop.exits(code, &COMPARE);
     shop.start_agent();
@@ -67,7 +67,7 @@ fn restore_and_resume(shop: &mut Shop) {
 }
 
 /// Runs `adopt` on a terminal, and answers no.
-fn decline_to_adopt(shop: &Shop) -> String {
+pub fn decline_to_adopt(shop: &Shop) -> String {
     shop.write("answer", "n\n");
     let done = programs::command(programs::find("script"))
         .args(["-qec", r#""$PROGRAM" adopt"#, "/dev/null"])
@@ -81,7 +81,13 @@ fn decline_to_adopt(shop: &Shop) -> String {
     String::from_utf8(done.stdout).unwrap()
 }
 
-fn home_page(shop: &Shop, language: &str) -> String {
+pub fn serve_the_page(shop: &Shop) {
+    let settings = fs::read_to_string(shop.path("onceward.toml")).unwrap();
+    let listen = format!("[listen]\nhttp = '{}'", ports::reserve());
+    shop.write("onceward.toml", &settings.replace("[listen]", &listen));
+}
+
+pub fn home_page(shop: &Shop, language: &str) -> String {
     let link = shop.command(&["page"]).out;
     let (site, _) = link.split_once("/login/").unwrap();
 
@@ -101,14 +107,7 @@ fn home_page(shop: &Shop, language: &str) -> String {
 #[ignore = "needs restic and script"]
 fn a_reverted_machine_repeats_nothing_and_says_how_to_go_on() {
     let mut shop = reverted();
-    let settings = fs::read_to_string(shop.path("onceward.toml")).unwrap();
-    shop.write(
-        "onceward.toml",
-        &settings.replace(
-            "[listen]",
-            &format!("[listen]\nhttp = '{}'", ports::reserve()),
-        ),
-    );
+    serve_the_page(&shop);
 
     let said = boot(&mut shop, 1);
     shop.hurry("the alert", || shop.alerts().contains(WAYS_OUT[2]));
@@ -202,6 +201,11 @@ fn a_known_finding_and_a_running_agent_are_not_suspended() {
     );
 
     has(&boot(&mut shop, 0), &["already known"]);
+    let wrong_password = "export RESTIC_PASSWORD=forgotten";
+    shop.stop_agent();
+    assert_eq!(compare_through(&shop, wrong_password), (Some(0), 1));
+
+    shop.start_agent();
     shop.sell("second");
 }
 

@@ -3,10 +3,12 @@
 
 mod advice;
 mod boot;
+mod healthy_boots;
 mod history;
 mod lost_settings;
 mod procedures;
 mod rebuilt;
+mod replaced;
 mod reverted;
 mod routine;
 mod shop;

@@ -114,6 +114,11 @@ impl Shop {
                 | ["systemctl", "disable", "--now", "onceward"] => self.stop_agent(),
                 ["systemctl", "start", "onceward"]
                 | ["systemctl", "enable", "--now", "onceward"] => self.start_agent(),
+                ["systemctl", "start", "onceward-offsite"] => {
+                    if self.path("restic.env").exists() {
+                        self.run("onceward backup --offsite");
+                    }
+                }
                 ["onceward" | "cp" | "install" | "mv" | "rm", ..] => {
                     let done = self.answer(line, "y\ny");
                     done.exited(0);
@@ -276,6 +281,19 @@ impl Shop {
         self.stop_agent();
         self.run("cp -a /var/lib/onceward /var/lib/onceward-witness /srv/shop .");
         self.start_agent();
+    }
+
+    /// Turns the machine off, and keeps its disk under this name. Another machine takes its place.
+    pub fn put_aside(&mut self, name: &str) {
+        self.stop_agent();
+        self.run(&format!(
+            "install -d {name}\nmv /var/lib/onceward /var/lib/onceward-witness {name}"
+        ));
+    }
+
+    /// Undoes [`Self::put_aside`], and leaves the machine off.
+    pub fn bring_back(&mut self, name: &str) {
+        self.run(&format!("mv {name}/state {name}/state-witness .."));
     }
 
     /// Reverts the agent's files to the image, and leaves the machine off.

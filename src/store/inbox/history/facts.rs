@@ -93,6 +93,13 @@ impl Fact {
         .collect()
     }
 
+    /// Everything of which this fact is true. It reads the whole table.
+    pub(crate) fn subjects(self, inbox: &Connection) -> Result<Vec<String>> {
+        formats::prepare(inbox, "SELECT subject FROM fact WHERE kind = ?1")?
+            .query_map([self.as_str()], |row| row.lossy(0))?
+            .collect()
+    }
+
     pub(crate) fn is_true_of(self, inbox: &Connection, subject: &str) -> Result<bool> {
         Ok(!self.values(inbox, subject)?.is_empty())
     }

@@ -1,0 +1,74 @@
+//! Notices that another agent has continued this server's branch.
+//!
+//! A replacement gets a new id from `adopt`, and stores its snapshots in the branch that it was
+//! restored from. The old server may return after all of its own snapshots have expired, so only the
+//! branch's newest snapshot counts. A machine that was reverted to before an `adopt` finds the same.
+//!
+//! # Invariants
+//!
+//! - **An agent that came before this one is never taken for its replacement.** Its snapshot can be
+//!   the newest because it has stored once more, because the repository has gone back, or because
+//!   the later ones cannot be read. The inbox knows its former agents. A rebuilt inbox does not, so
+//!   the record also knows those that it has seen in the branch.
+//! - **A running server makes no such finding by itself.** It begins a branch of its own
+//!   (`Snapshots::branch_for`), because a drill that went as far as `adopt` gives the same evidence.
+
+use std::path::Path;
+
+use super::snapshots::{Snapshot, Snapshots};
+use super::state;
+use crate::operations::Refusal;
+use crate::service::offsite::{Ahead, Record};
+
+/// Compares the record with the newest snapshot of its branch. Call it as the owner of the state.
+pub(super) fn find(
+    record: &Record,
+    snapshots: &Snapshots,
+    location: &str,
+    state_dir: &Path,
+) -> Result<Option<Ahead>, Refusal> {
+    let (Some(recorded), Some(branch)) = (record.continues(state_dir), &record.branch) else {
+        return Ok(None);
+    };
+    let Some(newest) = snapshots.of(branch).first() else {
+        return Ok(None);
+    };
+
+    let agent = &newest.label.agent;
+    if !record.is_about(location)
+        || newest.id == recorded
+        || record.known_agents.contains(agent)
+        || state::is_or_was(state_dir, agent)?
+    {
+        return Ok(None);
+    }
+
+    Ok(Some(Ahead {
+        snapshot: newest.id.clone(),
+        location: location.to_owned(),
+        // A snapshot's id would be out of date, because the other server may go on storing.
+        argument: Some(branch.clone()),
+        continued_branch: Some(branch.clone()),
+    }))
+}
+
+/// Whether this inbox has since taken over the continued branch, as by a planned move. Call it as
+/// the owner of the state.
+pub(super) fn has_branch_back(
+    found: &Ahead,
+    snapshots: &Snapshots,
+    state_dir: &Path,
+) -> Result<bool, Refusal> {
+    let branch = found.continued_branch.as_ref();
+    match branch.and_then(|branch| snapshots.of(branch).first()) {
+        Some(newest) => state::is_or_was(state_dir, &newest.label.agent),
+        None => Ok(false),
+    }
+}
+
+/// Records the agents of a snapshot that this server continues, and of the earlier ones.
+pub(super) fn note_agents(record: &mut Record, snapshots: &Snapshots, newest: &Snapshot) {
+    for snapshot in snapshots.before(newest).chain([newest]) {
+        record.known_agents.insert(snapshot.label.agent.clone());
+    }
+}
