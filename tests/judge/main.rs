@@ -7,7 +7,7 @@
 //! again and again. Then the faults cease, and all must end.
 //! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and
 //! erases, `gateway.rs` a vendor with a login, signatures and a firewall, `credit.rs` an empty
-//! balance, and `cancelling_job.rs` a job that sends and cancels.
+//! balance, `cancelling_job.rs` a job that sends and cancels, and `replaced.rs` a server that returns.
 //!
 //! `JUDGE_MINUTES=60 cargo test --test judge -- --include-ignored --nocapture` goes on for an hour,
 //! with new numbers in each round. `JUDGE_SEED=N` makes the choices of one round again; its timing
@@ -24,6 +24,7 @@ mod one_token;
 #[path = "../support/one_token_vendor.rs"]
 mod one_token_vendor;
 mod proxy;
+mod replaced;
 mod retention;
 mod slips;
 #[path = "../support/mod.rs"]
