@@ -173,11 +173,13 @@ pub(crate) fn is_void_under(title: &str, text: &str) -> bool {
     is_void(text) || says_yes && is_void(&without_whether(title)) && !is_negated()
 }
 
-/// A heading without a final `여부` or `유무`, which only say that its column has a yes or a no.
+/// A heading without a final `여부`, `유무` or `(Y/N)`, which only say that its column has a yes or
+/// a no.
 fn without_whether(title: &str) -> String {
     let title = comparable(title);
+    let title = title.strip_suffix("yn").unwrap_or(&title);
     let subject = title.strip_suffix("여부").or(title.strip_suffix("유무"));
-    subject.unwrap_or(&title).to_owned()
+    subject.unwrap_or(title).to_owned()
 }
 
 /// Whether a cell is a word for "booked". It only decides what the page proposes.

@@ -180,6 +180,7 @@ fn a_korean_heading_may_end_with_its_word_for_yes_or_no() {
     for (heading, values, warns) in [
         ("취소여부", ["N", "Y"], true),
         ("예약 취소 여부", ["X", "O"], true),
+        ("취소여부(Y/N)", ["N", "Y"], true),
         ("취소유무", ["무", "유"], true),
         ("취소여부", ["N", "N"], false),
         ("취소가능여부", ["N", "Y"], false),
