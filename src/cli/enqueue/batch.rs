@@ -203,12 +203,7 @@ pub(super) fn put(
             }
             Put::OtherContent { message_id } => {
                 tally.other += 1;
-                let key = shell::quoted(&message.dedup_key);
-                let text = format!(
-                    "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
-                     {key}`. If it corrects a message that has not reached the customer, `onceward release --replace {key}` sends it instead. \
-                     If several versions are held, name its id"
-                );
+                let text = key_conflict(&message.dedup_key, &message_id);
                 print_at_line(line, Refusal::new(Kind::No, text));
             }
             Put::Bad { field, why } => {
@@ -247,6 +242,22 @@ pub(in crate::cli) fn print_preview(key: &str, preview: &Preview) {
 
 pub(super) fn print_at_line(line: Option<u64>, refusal: Refusal) {
     errln!("{}", Refusal { line, ..refusal });
+}
+
+fn key_conflict(key: &str, original_id: &str) -> String {
+    // Such a key would be read as a flag.
+    let (after_flag, before_name) = if key.starts_with('-') {
+        ("=", "-- ")
+    } else {
+        (" ", "")
+    };
+    let key = shell::quoted(key);
+
+    format!(
+        "message {original_id} already has this key, with different content. The new message is HELD: see `onceward queue \
+         --key{after_flag}{key}`. If it corrects a message that has not reached the customer, `onceward release --replace \
+         {before_name}{key}` sends it instead. If several versions are held, name its id"
+    )
 }
 
 fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> String {

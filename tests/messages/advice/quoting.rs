@@ -19,10 +19,11 @@ fn the_commands_after_a_key_conflict_name_the_whole_key() {
     world.exits(0, &["pause"]);
     let _agent = world.start();
 
-    for key in ["o'brien", "a'; touch ran; echo '"] {
+    for key in ["o'brien", "a'; touch ran; echo '", "--all"] {
+        let key = format!("--key={key}");
         let enqueue = |code, payload| {
             let flags = ["--kind=K", "--to=01020000001", "--payload", payload];
-            world.exits(code, &[&["enqueue", "--key", key], &flags[..]].concat())
+            world.exits(code, &[&["enqueue", &key], &flags[..]].concat())
         };
         enqueue(0, "{}");
         let said = enqueue(1, r#"{"text": "Corrected"}"#);
