@@ -248,7 +248,7 @@ fn correct_a_text(block: &str) {
 
     follow(&branch, &self::block(page, "onceward pause"));
     branch.edit_settings("Old text", "New text");
-    follow(&branch, &self::block(page, "onceward reload"));
+    follow(&branch, &self::block(page, "   sudo onceward reload"));
     follow(&branch, block);
     follow(&branch, &inline(page, "resume"));
     assert_has(
