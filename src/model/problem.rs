@@ -197,6 +197,10 @@ pub struct Problem {
     /// The end of the certificate, for the page's own wording of CERTIFICATE_EXPIRING.
     #[serde(skip)]
     pub(crate) expires_ms: Option<i64>,
+    /// Whether another server has continued the off-site copy, for the page's own wording of
+    /// NEEDS_ADOPT.
+    #[serde(skip)]
+    pub(crate) may_be_replaced: bool,
     /// The administrator's steps, such as the way back from a loss, for a Korean alert.
     #[serde(skip)]
     pub(crate) korean_steps: Option<String>,

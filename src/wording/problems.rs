@@ -49,6 +49,11 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Onceward is shutting down",
             "발송 프로그램이 종료되는 중입니다"
         )),
+        NeedsAdopt if problem.may_be_replaced => ask_admin(say!(
+            language,
+            "Another server may have replaced this one",
+            "다른 서버가 이 서버를 대체한 것으로 보입니다"
+        )),
         NeedsAdopt => (
             say!(
                 language,
@@ -579,6 +584,7 @@ mod tests {
             fallback: Some("1".into()),
             difference_minutes: Some(540),
             expires_ms: Some(0),
+            may_be_replaced: false,
             korean_steps: None,
         }
     }

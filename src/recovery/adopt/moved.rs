@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{Adopted, Hold, source_names, take_all};
 use crate::lists::witness;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::service::loss::{self, revert};
 use crate::store::inbox::recovery::moving::FinalMark;
 use crate::store::inbox::{self, By, Did, Witness};
 use crate::store::outbox::Source;
@@ -52,6 +53,12 @@ impl Request for AdoptMoved {
 
         adopted.held = inbox::on_hold(&*operator.read()?)?;
         adopted.text = adopted.in_words(operator, "The move is complete. Queued messages")?;
+        if revert::finding(&operator.settings).is_some() {
+            let store = loss::command(&operator.settings.file, "backup --offsite");
+            adopted.text += &format!(
+                "\nRun `{store}`, to see whether this move has ended the problem of the off-site copy."
+            );
+        }
         Ok(adopted)
     }
 }

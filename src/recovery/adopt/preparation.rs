@@ -45,10 +45,10 @@ impl Request for StepsBeforeAdopt {
         let is_unrestored = inbox::restore_token(&reader)?.is_none();
         if let Some(ahead) = revert::suspending(&operator.settings) {
             lines.push(revert::in_lines(&ahead, &operator.settings));
-            if ahead.continued_branch.is_some() {
-                lines.push("Never continue while that server is in use.".into());
-            }
             lines.push("Do not continue before you have done one of those.".into());
+            if ahead.continued_branch.is_some() {
+                lines.push("Never continue while another server is in use.".into());
+            }
         } else if is_unrestored && inbox::Witness::is_revoked(&operator.settings.agent.state_dir) {
             lines.push(format!("{}.", revert::FIND_AGAIN));
         } else if is_unrestored {

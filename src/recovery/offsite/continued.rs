@@ -19,6 +19,7 @@ use super::snapshots::{Snapshot, Snapshots};
 use super::state;
 use crate::operations::Refusal;
 use crate::service::offsite::{Ahead, Record};
+use crate::store::inbox::Witness;
 
 /// Compares the record with the newest snapshot of its branch. Call it as the owner of the state.
 pub(super) fn find(
@@ -59,6 +60,11 @@ pub(super) fn has_branch_back(
     snapshots: &Snapshots,
     state_dir: &Path,
 ) -> Result<bool, Refusal> {
+    // The other server's snapshots may only be unreadable.
+    if !snapshots.unreadable.is_empty() && Witness::is_revoked(state_dir) {
+        return Ok(false);
+    }
+
     let branch = found.continued_branch.as_ref();
     match branch.and_then(|branch| snapshots.of(branch).first()) {
         Some(newest) => state::is_or_was(state_dir, &newest.label.agent),

@@ -92,8 +92,10 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
                 mirrors::merge(mirror, new, &mut report)?;
             }
 
-            // Only a plain `adopt` reads the statuses of these rows.
-            if report.outbox_rows > 0 && !is_complete {
+            // Only a plain `adopt` reads the statuses of these rows, and holds the waiting ones.
+            if report.outbox_rows > 0
+                && (!is_complete || has_input_from_suspension(state_dir, old_outbox.as_ref()))
+            {
                 FinalMark::remove(&db::open(new_inbox, Use::Application)?)?;
                 report.is_final = false;
             }
@@ -121,6 +123,19 @@ fn merge_and_replace(state_dir: &Path, folder: &Path) -> Result<Restored, Refusa
         let _ = kill::point("restore-one-in-place");
     }
     Ok(report)
+}
+
+/// Whether messages were entered on a machine that the comparison has suspended. Staff are told to
+/// enter those again on its replacement, so a move back must not send them.
+fn has_input_from_suspension(state_dir: &Path, outbox: Option<&Replaced>) -> bool {
+    let has_waiting_row = |outbox: &Replaced| {
+        let found = outbox
+            .open()
+            .ok()
+            .and_then(|open| sqlite::progress::has_waiting_row(&open).ok());
+        found.unwrap_or(true)
+    };
+    inbox::Witness::is_revoked(state_dir) && outbox.is_some_and(has_waiting_row)
 }
 
 /// What a backup has besides `inbox.db`.

@@ -32,13 +32,8 @@ fn explain(problem: &Problem) -> Explanation {
         explanation.advice +=
             " 조치를 마친 뒤 홈 화면을 열어 주세요. 언제 다시 발송을 시도하는지 볼 수 있습니다.";
     }
-    match &problem.korean_steps {
-        // The usual advice is to finish the restore, which a replaced server must not do.
-        Some(steps) if problem.kind == ProblemKind::NeedsAdopt => {
-            explanation.advice = steps.clone()
-        }
-        Some(steps) => explanation.advice += &format!(" {steps}"),
-        None => {}
+    if let Some(steps) = &problem.korean_steps {
+        explanation.advice += &format!(" {steps}");
     }
     explanation
 }

@@ -47,10 +47,10 @@ pub(crate) fn headline(ahead: &Ahead, language: Language) -> &'static str {
     }
 }
 
-/// How to learn which cause applies.
-pub(crate) fn question(ahead: &Ahead) -> &'static str {
+/// How to learn which case applies.
+pub(crate) fn how_to_tell(ahead: &Ahead) -> &'static str {
     if ahead.continued_branch.is_some() {
-        "Ask your colleagues at once whether another server has replaced this one"
+        "Both servers can have the same host name. The old machine is the one whose status shows this problem"
     } else {
         "Ask at once whether your hosting company has restored an image, or a colleague has started a copy of this machine"
     }
@@ -175,7 +175,7 @@ pub(crate) fn korean(ahead: &Ahead, settings: &Settings) -> String {
     format!(
         "{consequence} 서버 담당자용 안내: {replaced}서버가 되돌려졌다면 애플리케이션과 에이전트를 중지한 뒤 다음을 실행하고, 출력되는 절차를 따르세요: {after_revert}. \
          애플리케이션의 데이터베이스도 함께 되돌려졌다면, 애플리케이션을 시작하기 전에 주문 번호를 잃어버린 번호보다 크게 올리세요. \
-         {clone}이 있다면 복제본을 끄고, 복제본의 스냅숏은 절대 복원하지 마세요. 그런 다음 원본 서버의 restic.env에 새 저장소를 지정하고 다음을 실행하세요: {with_clone}."
+         {clone}이 있다면 복제본을 끄고, 복제본의 스냅숏은 절대 복원하지 마세요. 그런 다음 원본 서버의 restic.env에 새 저장소를 지정하고 다음을 실행한 뒤, 출력되는 절차를 따르세요: {with_clone}."
     )
 }
 

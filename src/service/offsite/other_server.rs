@@ -8,8 +8,12 @@ use crate::base::text::shell;
 
 pub(crate) const OLD_MACHINE: &str = "If that server is in use, this is the old machine: turn it off, with its applications and bridges. \
     What they have entered since its return must be entered again on the new server, opt-outs first";
-pub(crate) const KOREAN_OLD_MACHINE: &str = "그 서버를 사용 중이라면 이 서버는 이전 서버입니다. 애플리케이션, 브리지와 함께 이 서버를 끄세요. \
+pub(crate) const KOREAN_OLD_MACHINE: &str = "그 서버를 사용 중이라면 이 서버는 예전 서버입니다. 이 서버와 여기에 연결된 애플리케이션, 브리지를 모두 끄세요. \
     이 서버가 다시 켜진 뒤 여기에 입력된 내용은 새 서버에 수신 거부부터 다시 입력해야 합니다.";
+
+/// A replacement whose old server still stores snapshots gets the same evidence as that server.
+const UNLESS_NEW: &str = "But if this server is the replacement, turn that one off instead";
+const KOREAN_UNLESS_NEW: &str = "반대로 이 서버가 새 서버라면 그 서버를 끄세요.";
 
 pub(crate) const IF_ALONE: &str = "Only if no other server is in use";
 pub(crate) const KOREAN_IF_ALONE: &str = "사용 중인 다른 서버가 없을 때만 다음 안내를 따르세요.";
@@ -30,10 +34,12 @@ pub(crate) fn after_fork(branch: &str) -> Advice {
 
     Advice {
         english: format!(
-            "{OLD_MACHINE}. {IF_ALONE}, and this machine was reverted: that branch has its lost opt-outs, so stop the agent, and run `{restore}`"
+            "{OLD_MACHINE}. {UNLESS_NEW}. This server is still sending. \
+             {IF_ALONE}, and this machine was reverted: that branch has its lost opt-outs, so stop the agent, and run `{restore}`"
         ),
         korean: format!(
-            "다른 서버가 이 서버의 외부 백업을 이어받았습니다. {KOREAN_OLD_MACHINE} {KOREAN_IF_ALONE} \
+            "다른 서버가 이 서버의 외부 백업을 이어받았습니다. {KOREAN_OLD_MACHINE} {KOREAN_UNLESS_NEW} \
+             이 서버는 지금도 발송 중입니다. {KOREAN_IF_ALONE} \
              이 서버가 이전 시점으로 되돌려졌다면 잃어버린 수신 거부가 그 백업에 있으니, 에이전트를 중지한 뒤 다음을 실행하세요: `{restore}`."
         ),
     }
@@ -51,12 +57,12 @@ pub(crate) fn beside_namesakes(namesakes: &[String]) -> Option<Advice> {
 
     Some(Advice {
         english: format!(
-            "{OLD_MACHINE}. That does not apply to a new branch that only has the same name. \
+            "{OLD_MACHINE}. {UNLESS_NEW}. Neither applies to a new branch that only has the same name. \
              For such a branch, name a repository of its own in restic.env, and run `{store}`. \
              {IF_ALONE}, and this server replaces that one: run `{stop}` and `{restore}`"
         ),
         korean: format!(
-            "외부 백업 저장소에 이 서버와 이름이 같은 다른 서버의 데이터가 있습니다. {KOREAN_OLD_MACHINE} \
+            "외부 백업 저장소에 이 서버와 이름이 같은 다른 서버의 데이터가 있습니다. {KOREAN_OLD_MACHINE} {KOREAN_UNLESS_NEW} \
              다만 이름만 같은 새 지점이라면 restic.env에 별도의 저장소를 지정하고 다음을 실행하세요: `{store}`. \
              {KOREAN_IF_ALONE} 이 서버가 그 서버를 대체한다면 다음을 실행하세요: `{stop}`, `{restore}`."
         ),

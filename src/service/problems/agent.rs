@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::{Survey, add};
 use crate::base::disk;
-use crate::base::text::language::Language::{En, Ko};
+use crate::base::text::language::Language::En;
 use crate::base::text::shell;
 use crate::config::{DEFAULT_PATH, Settings};
 use crate::engine::dispatcher::{Suspension, ToDispatcher};
@@ -66,17 +66,16 @@ impl Survey<'_> {
     fn needs_adopt(&mut self, why: &str) -> rusqlite::Result<()> {
         let is_unrestored_suspension = inbox::Witness::is_revoked(&self.settings.agent.state_dir)
             && inbox::restore_token(self.inbox)?.is_none();
-        let mut korean = None;
+        let finding = revert::suspending(self.settings);
+        let may_be_replaced = finding
+            .as_ref()
+            .is_some_and(|found| found.continued_branch.is_some());
 
-        let advice = match revert::suspending(self.settings) {
-            Some(found) if found.continued_branch.is_some() => {
-                korean = Some(format!(
-                    "{}. {KOREAN_OLD_MACHINE} {KOREAN_IF_ALONE} 절차는 `onceward check`로 확인할 수 있습니다.",
-                    revert::headline(&found, Ko)
-                ));
+        let advice = match &finding {
+            Some(found) if may_be_replaced => {
                 format!(
                     "Do not run `onceward adopt`. {}. {OLD_MACHINE}. {IF_ALONE}, follow the steps of `onceward check`",
-                    revert::headline(&found, En)
+                    revert::headline(found, En)
                 )
             }
             Some(_) => "Do not run `onceward adopt` yet. This machine was reverted, or a clone of it has run, and `onceward check` has the steps for each case".into(),
@@ -88,10 +87,15 @@ impl Survey<'_> {
             None => "First make sure that the old server stays off, and add the opt-outs since the backup. Then run `onceward adopt`, which on a terminal lists the steps under \"Before adopt\" in docs/administrators/backup.md, and asks".into(),
         };
 
-        self.add(NeedsAdopt, Critical, "", "Sending is suspended")
-            .because(why)
-            .advise(advice)
-            .korean_steps = korean;
+        let problem = self.add(NeedsAdopt, Critical, "", "Sending is suspended");
+        problem.because(why).advise(advice);
+        if may_be_replaced {
+            problem.may_be_replaced = true;
+            problem.korean_steps = Some(format!(
+                "{KOREAN_OLD_MACHINE} 두 서버의 이름이 같을 수 있으니, `onceward status`에 이 경고가 나오는 서버만 끄세요. \
+                 {KOREAN_IF_ALONE} 절차는 `onceward check`로 확인할 수 있습니다."
+            ));
+        }
         Ok(())
     }
 

@@ -165,6 +165,7 @@ fn add<'a>(
         fallback: None,
         difference_minutes: None,
         expires_ms: None,
+        may_be_replaced: false,
         korean_steps: None,
     })
 }

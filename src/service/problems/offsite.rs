@@ -33,7 +33,7 @@ impl Survey<'_> {
                 revert::headline(ahead, En),
             )
             .because(explanation)
-            .advise(revert::question(ahead))
+            .advise(revert::how_to_tell(ahead))
             .run("onceward check")
             .korean_steps = Some(format!("{}. {korean}", revert::headline(ahead, Ko)));
             return Ok(());

@@ -8,6 +8,7 @@ use super::boot::{COMPARE, SUSPENDED, boot, decline_to_adopt, home_page, serve_t
 use super::reverted::{PROBLEM as REVERTED, STORE, add_turns};
 use super::shop::{CUSTOMER, Shop};
 use super::{has, lacks};
+use crate::support::manual;
 use crate::support::restic::Repository;
 
 const CONTINUED: &str = "Another server has continued this one";
@@ -17,7 +18,7 @@ const OLD_MACHINE: [&str; 3] = [
     "Only if no other server is in use",
 ];
 const KOREAN_OLD_MACHINE: [&str; 3] = [
-    "그 서버를 사용 중이라면 이 서버는 이전 서버입니다",
+    "그 서버를 사용 중이라면 이 서버는 예전 서버입니다",
     "수신 거부부터 다시 입력",
     "사용 중인 다른 서버가 없을 때만",
 ];
@@ -102,7 +103,7 @@ fn a_replaced_server_sends_nothing_and_is_told_to_stay_off() {
     let korean = home_page(&shop, "ko");
     begins_with_the_condition(&korean, &KOREAN_OLD_MACHINE);
     has(&korean, &[&restore_command(), "복원 연습"]);
-    lacks(&korean, "복원 절차를 마쳐야");
+    lacks(&korean, "복원되었거나");
 
     // A later boot needs no repository.
     let repository = shop.repository().path();
@@ -129,6 +130,7 @@ fn the_korean_alerts_of_a_replaced_server_do_not_ask_to_finish_a_restore() {
         shop.alerts().matches(KOREAN_OLD_MACHINE[0]).count() == 2
     });
     begins_with_the_condition(&shop.alerts(), &KOREAN_OLD_MACHINE);
+    lacks(&shop.alerts(), "복원되었거나");
     lacks(&shop.alerts(), "복원 절차를 마쳐야");
 }
 
@@ -240,7 +242,7 @@ fn the_repaired_machine_gets_the_branch_back_by_a_planned_move() {
 
     shop.bring_back("old");
     shop.run("onceward restore /var/backups/move\nsystemctl start onceward");
-    shop.run("onceward adopt --moved");
+    has(&shop.run("onceward adopt --moved"), &[STORE]);
     has(&shop.run(STORE), &["Stored snapshot"]);
     lacks(&shop.exits(0, &["status"]), CONTINUED);
     assert_eq!(shop.repository().branches(), [3]);
@@ -248,6 +250,52 @@ fn the_repaired_machine_gets_the_branch_back_by_a_planned_move() {
     has(&boot(&mut shop, 0), &["No off-site snapshot is ahead"]);
     shop.run("onceward release --restored");
     shop.ends_with(&["reminder"]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_move_back_holds_what_was_entered_on_the_old_machine() {
+    let mut shop = replaced();
+    boot(&mut shop, 1);
+    let entered = shop.insert("entered again under another key");
+    shop.put_aside("old");
+
+    shop.bring_back("new");
+    shop.run("onceward backup --final /var/backups/move");
+    shop.put_aside("new");
+
+    shop.bring_back("old");
+    lacks(&shop.run("onceward restore /var/backups/move"), "--moved");
+    shop.exits(1, &["adopt", "--moved"]);
+    shop.run(STORE);
+    lacks(
+        &shop.run("systemctl start onceward\nonceward adopt"),
+        CONTINUED,
+    );
+
+    shop.ends(&entered, "HELD", 0);
+    shop.run(STORE);
+    assert_eq!(shop.repository().branches(), [3]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn the_finding_stays_while_the_replacements_snapshot_cannot_be_read() {
+    let mut shop = lost();
+    let snapshots = shop.repository().path().join("snapshots");
+    let own = manual::files_under(&snapshots);
+    take_over(&mut shop);
+    shop.bring_back("old");
+    boot(&mut shop, 1);
+
+    for file in manual::files_under(&snapshots) {
+        if !own.contains(&file) {
+            fs::remove_file(&file).unwrap();
+            fs::write(&file, [0; 300]).unwrap();
+        }
+    }
+    fs::remove_dir_all(shop.repository().path().with_file_name("cache")).unwrap();
+    has(&shop.exits(1, &["backup", "--offsite"]), &OLD_MACHINE);
 }
 
 #[test]
@@ -265,6 +313,7 @@ fn a_running_server_begins_its_own_branch_and_its_alert_has_the_same_condition()
 
         shop.hurry("the alert", || shop.alerts().contains(OLD_MACHINE[0]));
         begins_with_the_condition(&shop.alerts(), &OLD_MACHINE[..2]);
+        has(&shop.alerts(), &["if this server is the replacement"]);
         let check = shop.command(&["check"]).text();
         begins_with_the_condition(&check, &OLD_MACHINE);
         has(&check, &[&restore_command()]);

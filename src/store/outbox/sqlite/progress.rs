@@ -12,6 +12,13 @@ pub(crate) fn is_fresh(outbox: &Connection) -> Result<bool> {
     )
 }
 
+/// Whether it has a message that the agent has not ingested.
+pub(crate) fn has_waiting_row(outbox: &Connection) -> Result<bool> {
+    outbox
+        .prepare("SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'")?
+        .exists([])
+}
+
 /// A text that changes with every row, request and opt-out, also while the agent is stopped.
 /// `outbox_meta` has the counter of the opt-outs, the batches, and the cursors of the write-back
 /// and of a mirror. A change that this does not see is not uploaded off site, so extend it for new
