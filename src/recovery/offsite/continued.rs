@@ -53,23 +53,23 @@ pub(super) fn find(
     }))
 }
 
-/// Whether this inbox has since taken over the continued branch, as by a planned move. Call it as
-/// the owner of the state.
-pub(super) fn has_branch_back(
+/// The newest snapshot of the continued branch, if this inbox has since taken that branch over, as by
+/// a planned move. Call it as the owner of the state.
+pub(super) fn taken_back<'a>(
     found: &Ahead,
-    snapshots: &Snapshots,
+    snapshots: &'a Snapshots,
     state_dir: &Path,
-) -> Result<bool, Refusal> {
+) -> Result<Option<&'a Snapshot>, Refusal> {
+    let branch = found.continued_branch.as_ref();
+    let Some(newest) = branch.and_then(|branch| snapshots.of(branch).first()) else {
+        return Ok(None);
+    };
+
     // The other server's snapshots may only be unreadable.
     if !snapshots.unreadable.is_empty() && Witness::is_revoked(state_dir) {
-        return Ok(false);
+        return Ok(None);
     }
-
-    let branch = found.continued_branch.as_ref();
-    match branch.and_then(|branch| snapshots.of(branch).first()) {
-        Some(newest) => state::is_or_was(state_dir, &newest.label.agent),
-        None => Ok(false),
-    }
+    Ok(state::is_or_was(state_dir, &newest.label.agent)?.then_some(newest))
 }
 
 /// Records the agents of a snapshot that this server continues, and of the earlier ones.

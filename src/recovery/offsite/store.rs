@@ -234,10 +234,14 @@ impl Run<'_> {
             return Ok(());
         };
 
-        if !ahead::is_same_repository(found, snapshots, location)
-            || continued::has_branch_back(found, snapshots, self.state_dir)?
-        {
+        if !ahead::is_same_repository(found, snapshots, location) {
             self.record.catch_up();
+        } else if let Some(newest) = continued::taken_back(found, snapshots, self.state_dir)? {
+            self.record.catch_up();
+            // After a plain `adopt`, the agent has a new id, and would begin another branch.
+            let location = location.to_owned();
+            self.record
+                .continue_from(&newest.id, &newest.branch, location, self.state_dir);
         }
         Ok(())
     }
