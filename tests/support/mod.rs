@@ -386,8 +386,8 @@ impl World {
         self.set_clock_off(self.clock_off() + (hour * HOUR_MS - in_seoul).rem_euclid(24 * HOUR_MS));
     }
 
-    /// Puts it to a fixed time. The program trusts that even if it was built later. The views read
-    /// the real clock, so a test of them needs [`FAR_AHEAD_MS`] or later.
+    /// Puts it to a fixed time. An agent that starts afterwards trusts that even if it was built later.
+    /// The views read the real clock, so a test of them needs [`FAR_AHEAD_MS`] or later.
     pub fn set_now_ms(&self, now_ms: i64) {
         self.write("built", "1");
         self.set_clock_off(self.clock_off() + now_ms - self.now_ms());

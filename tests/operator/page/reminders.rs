@@ -37,9 +37,14 @@ impl Clerk {
     /// On Wednesday 26 December, after Thursday's reminders have gone.
     fn new(language: &'static str) -> Self {
         let (page, browser) = on_a_phone();
-        let world = &page.world;
         let morning: jiff::Timestamp = "2035-12-26T09:00+09:00".parse().expect("a time");
-        world.set_now_ms(morning.as_millisecond());
+        page.agent.stop();
+        page.world.set_now_ms(morning.as_millisecond());
+        let page = Page {
+            agent: page.world.start(),
+            ..page
+        };
+
         let link = page.link(&["--send-lists"]);
         let clerk = Self {
             page,
