@@ -248,9 +248,9 @@ fn correct_a_text(block: &str) {
 
     follow(&branch, &self::block(page, "onceward pause"));
     branch.edit_settings("Old text", "New text");
-    follow(&branch, &self::block(page, "   sudo onceward reload"));
+    follow(&branch, &self::block(page, "must succeed"));
     follow(&branch, block);
-    follow(&branch, &inline(page, "resume"));
+    follow(&branch, &self::block(page, "onceward resume"));
     assert_has(
         &branch.run("onceward show GRADE_RENEWAL:17 --reveal"),
         &["New text"],
