@@ -83,6 +83,9 @@ struct Stop {
     accepted_before: u32,
 }
 
+/// The events of accepted requests, by whether their vendor has faults, and by their id.
+type Acceptances = BTreeMap<(bool, String), Vec<String>>;
+
 #[derive(Default)]
 pub struct Books {
     pub scene: u32,
@@ -92,6 +95,8 @@ pub struct Books {
     /// For each text: how often the operator has released it after a warning.
     excused: BTreeMap<String, u32>,
     noted: BTreeSet<String>,
+    /// As of the start of this scene.
+    earlier: Acceptances,
 }
 
 /// How often the vendors have accepted a text, and how often it has reached the customer.
@@ -101,52 +106,65 @@ struct Count {
     delivered: u32,
 }
 
-fn count(world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
-    let mut texts = BTreeMap::<String, Count>::new();
-    for (vendor, has_faults) in [(&world.vendor, true), (fallback, false)] {
-        for (id, requests) in vendor
-            .ledger()
-            .all()
-            .into_iter()
-            .filter(|(_, requests)| requests.accepted > 0)
-        {
-            let text = match id.strip_prefix("unverifiable-") {
-                Some(number) => format!("event:{number}"),
-                None => {
-                    let fields = vendor.last_request(&id).expect("a request").fields();
-                    let of_charge = fields["text"].as_str();
-                    let text = of_charge.or(fields["messages"][0]["text"].as_str());
-                    text.expect("a text").to_owned()
-                }
-            };
-            // All versions of a reminder are one event.
-            let count = texts
-                .entry(text.split(": version").next().expect("a text").to_owned())
-                .or_default();
-            count.accepted += requests.accepted;
-            count.delivered += if has_faults && id.starts_with("undelivered") {
-                0
-            } else {
-                requests.accepted
-            };
-        }
+/// The event in the last request that a vendor has accepted with this id.
+fn last_event(vendor: &Sandbox, id: &str) -> String {
+    if let Some(number) = id.strip_prefix("unverifiable-") {
+        return format!("event:{number}");
     }
-    texts
-}
 
-pub fn accepted(world: &World, fallback: &Sandbox, text: &str) -> u32 {
-    count(world, fallback)
-        .get(text)
-        .map_or(0, |count| count.accepted)
-}
-
-pub fn delivered(world: &World, fallback: &Sandbox, text: &str) -> u32 {
-    count(world, fallback)
-        .get(text)
-        .map_or(0, |count| count.delivered)
+    let fields = vendor.last_request(id).expect("a request").fields();
+    let of_charge = fields["text"].as_str();
+    let text = of_charge.or(fields["messages"][0]["text"].as_str());
+    // All versions of a reminder are one event.
+    let mut parts = text.expect("a text").split(": version");
+    parts.next().expect("a text").to_owned()
 }
 
 impl Books {
+    /// The event of each request that the vendors have accepted.
+    fn acceptances(&self, world: &World, fallback: &Sandbox) -> Acceptances {
+        let mut all = self.earlier.clone();
+        for (vendor, has_faults) in [(&world.vendor, true), (fallback, false)] {
+            for (id, requests) in vendor.ledger().all() {
+                if requests.accepted > 0 {
+                    let event = last_event(vendor, &id);
+                    let events = all.entry((has_faults, id)).or_default();
+                    events.resize(requests.accepted as usize, event);
+                }
+            }
+        }
+        all
+    }
+
+    /// A vendor shows only the last text of an id. After a dead disk, a list can give the id of a lost
+    /// reminder to a relative with the same slot, so call this before each scene.
+    pub fn note_acceptances(&mut self, world: &World, fallback: &Sandbox) {
+        self.earlier = self.acceptances(world, fallback);
+    }
+
+    fn count(&self, world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
+        let mut texts = BTreeMap::<String, Count>::new();
+        for ((has_faults, id), events) in self.acceptances(world, fallback) {
+            let is_lost = has_faults && id.starts_with("undelivered");
+            for event in events {
+                let count = texts.entry(event).or_default();
+                count.accepted += 1;
+                count.delivered += u32::from(!is_lost);
+            }
+        }
+        texts
+    }
+
+    pub fn accepted(&self, world: &World, fallback: &Sandbox, text: &str) -> u32 {
+        let texts = self.count(world, fallback);
+        texts.get(text).map_or(0, |count| count.accepted)
+    }
+
+    pub fn delivered(&self, world: &World, fallback: &Sandbox, text: &str) -> u32 {
+        let texts = self.count(world, fallback);
+        texts.get(text).map_or(0, |count| count.delivered)
+    }
+
     pub fn note(&mut self, violations: Vec<String>) {
         self.noted.extend(violations);
     }
@@ -176,7 +194,7 @@ impl Books {
         fallback: &Sandbox,
     ) {
         let text = event.text(version);
-        let accepted_before = accepted(world, fallback, &text);
+        let accepted_before = self.accepted(world, fallback, &text);
         self.stops.push(Stop {
             scene: self.scene,
             text,
@@ -213,7 +231,7 @@ impl Books {
 
     pub fn violations(&self, world: &World, fallback: &Sandbox) -> Vec<String> {
         let (texts, mut found) = (
-            count(world, fallback),
+            self.count(world, fallback),
             Vec::from_iter(self.noted.iter().cloned()),
         );
         for (text, count) in &texts {

@@ -2,7 +2,7 @@
 //! has become of its original.
 
 use super::Branch;
-use super::books::{self, Fate, Version};
+use super::books::{Fate, Version};
 
 impl Branch {
     /// A backup in between has both versions waiting, so a later restore must not bring the
@@ -36,7 +36,11 @@ impl Branch {
                 }
 
                 self.stopped(event, Version::Original, "replaced");
-                if books::delivered(&self.world, &self.fallback, &event.key()) > 0 {
+                if self
+                    .books
+                    .delivered(&self.world, &self.fallback, &event.key())
+                    > 0
+                {
                     self.books.note(vec![format!(
                         "{} was replaced although it had arrived",
                         event.key()

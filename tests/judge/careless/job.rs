@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Branch, books};
+use super::Branch;
 
 fn key(order: u32) -> String {
     format!("shipped:{order}")
@@ -113,7 +113,7 @@ impl Branch {
                 "inbox",
                 &format!("SELECT status FROM inbox WHERE dedup_key = '{key}'"),
             );
-            let is_at_vendor = books::accepted(&self.world, &self.fallback, &key) > 0;
+            let is_at_vendor = self.books.accepted(&self.world, &self.fallback, &key) > 0;
             assert!(
                 is_at_vendor || ["HELD", "ERROR", "CANCELLED"].contains(&status.as_str()),
                 "{key} is {status:?}, and no vendor has it"

@@ -114,6 +114,9 @@ fn play(mut branch: Branch) {
         branch.books.scene += 1;
         println!("scene {}: {name}", branch.books.scene);
         branch.pause();
+        branch
+            .books
+            .note_acceptances(&branch.world, &branch.fallback);
         views::agree(&branch.world);
         branch.insert_events();
         branch.run_job();

@@ -195,7 +195,8 @@ impl Branch {
     }
 
     fn accepted(&self, patient: &Patient) -> u32 {
-        super::books::accepted(&self.world, &self.fallback, &patient.event())
+        self.books
+            .accepted(&self.world, &self.fallback, &patient.event())
     }
 
     fn reminders(&self, column: &str, condition: &str) -> BTreeSet<String> {
