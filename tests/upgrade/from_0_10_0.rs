@@ -15,12 +15,16 @@ const RELEASE: &str = "0.10.0";
 /// 2100-02-01 04:00 UTC, seven hours after the first messages of the agent in `rebuilt/`.
 const NOW_MS: i64 = 4_105_137_600_000;
 
-/// The agent in `rebuilt/`, with this machine's id and this world's vendor.
 pub fn rebuilt_world(release: &str) -> World {
+    stored_world(release, "rebuilt")
+}
+
+/// The agent in a subfolder of the fixtures, with this machine's id and this world's vendor.
+pub fn stored_world(release: &str, subfolder: &str) -> World {
     let world = World::new();
     fs::remove_dir_all(world.path("state")).unwrap();
 
-    let stored = folder(release).join("rebuilt");
+    let stored = folder(release).join(subfolder);
     for file in manual::files_under(&stored) {
         let copy = world
             .folder

@@ -20,4 +20,5 @@ include!("release_0_11_0.rs");
 include!("release_0_12_0.rs");
 include!("release_0_13_0.rs");
 include!("release_0_14_0.rs");
+include!("release_0_15_0.rs");
 include!("unreleased.rs");
