@@ -15,6 +15,22 @@
 //! folder is on the file system of the state directory, `/` or `/run`. Both cases look like an
 //! unmounted disk. An administrator can still create it with `restic init`.
 //!
+//! # The witness and the finding
+//!
+//! A snapshot that is ahead, or a continued branch, leaves two independent marks. Revoking the
+//! witness (`Witness::revoke`) suspends sending, and only the comparison at boot does that. The
+//! *finding* (`Record::ahead`) stops storing, and chooses the advice.
+//!
+//! | Witness | Finding | State |
+//! |---|---|---|
+//! | Intact | None | The agent sends, and snapshots are stored. |
+//! | Intact | Set | An off-site run has made the finding, or it has outlasted an `adopt`. The agent sends, and nothing is stored. A boot suspends it only for a branch that is newly found continued. |
+//! | Revoked | Set | A boot has suspended the agent. With `continued_branch`, another server may be in use. |
+//! | Revoked | None | The agent is still suspended. The finding was not recorded, or has ended. |
+//!
+//! `adopt` ends the suspension. A restore, another repository or `continued::taken_back` ends the
+//! finding.
+//!
 //! # Invariants
 //!
 //! - **An off-site copy counts only once it was read back.** The proven snapshot never expires.
@@ -38,6 +54,8 @@ mod setup;
 mod snapshots;
 mod state;
 pub(crate) mod store;
+#[cfg(test)]
+mod tests;
 mod watch;
 mod workspace;
 
