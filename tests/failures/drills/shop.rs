@@ -103,11 +103,12 @@ impl Shop {
         self.agent.take().unwrap().kill();
     }
 
-    /// Types commands as the manual prints them, and agrees to each question. All must succeed.
+    /// Types commands as the manual prints them, and agrees to each question. All must succeed,
+    /// so `&&` only separates them.
     #[track_caller]
     pub fn run(&mut self, lines: &str) -> String {
         let mut shown = String::new();
-        for line in lines.lines() {
+        for line in lines.lines().flat_map(|line| line.split(" && ")) {
             match words(line)[..] {
                 [] | ["apt", "install", _] | ["systemctl", .., "onceward-backup.timer"] => {}
                 ["systemctl", "stop", "onceward"]

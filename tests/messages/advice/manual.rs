@@ -104,6 +104,7 @@ procedures! {
     replace: OPERATING, "onceward release --replace";
     preview_a_resend: OPERATING, "--from today --dry-run";
     resend: OPERATING, "--from today\n";
+    import_old_orders: OPERATING, "--kind ORDER_READY --dry-run";
     cancel_repeats: OPERATING, "cancel --over-limit";
     release_a_campaign: OPERATING, "release --over-limit";
     look_at_a_list: "docs/operators/lists.md", "onceward resend --batch";
@@ -233,6 +234,33 @@ fn no_block_lets_messages_go_that_it_has_stopped_or_only_previewed() {
             );
         }
     }
+}
+
+/// An agent that starts after a failed restore can be empty or reverted, and would send.
+#[test]
+fn no_block_starts_the_agent_unless_its_restore_has_succeeded() {
+    let starts = Regex::new(r"systemctl (enable|start|restart)|compose up").unwrap();
+    let mut guarded = 0;
+
+    for page in manual::pages() {
+        for block in blocks(page.to_str().unwrap()) {
+            let Some((_, rest)) = block.split_once("onceward restore") else {
+                continue;
+            };
+            let Some(start) = starts.find(rest) else {
+                continue;
+            };
+
+            let between = &rest[..start.start()];
+            assert!(
+                between.contains(" && ") && !between.contains('\n'),
+                "{}: a pasted block runs whole:\n{block}",
+                page.display()
+            );
+            guarded += 1;
+        }
+    }
+    assert!(guarded > 0, "no block restores and starts");
 }
 
 /// The words of a block, without the comments and notes that a translation changes.
@@ -385,6 +413,25 @@ fn preview_a_resend(block: &str) {
 
     follow(&branch, block);
     branch.sends(&[]);
+}
+
+fn import_old_orders(preview: &str) {
+    let branch = Branch::quiet("ORDER_READY");
+    let order = |key: &str| branch.order(key, &branch.customer(""), "Ready");
+
+    follow(&branch, &inline(OPERATING, "pause"));
+    let imported = ["ORDER_READY:old:1", "ORDER_READY:old:2"].map(order);
+    let real = order("ORDER_READY:1842");
+    branch.reaches(&real, "PENDING");
+    assert_has(&follow(&branch, preview), &["3 messages"]);
+
+    let narrowed = "--key 'ORDER_READY:old:*' --yes";
+    follow(&branch, &preview.replace("--dry-run", narrowed));
+    follow(&branch, &inline(OPERATING, "resume"));
+    for id in &imported {
+        assert_eq!(branch.world.status(id), "CANCELLED");
+    }
+    branch.sends(&[&real]);
 }
 
 fn cancel_repeats(block: &str) {
