@@ -21,7 +21,9 @@ SELECT JSON_OBJECT(
   -- This makes an object of the text, and removes the line breaks of indented JSON. No payload can spoil a cancellation.
   'payload', JSON_EXTRACT(IF(LOWER(action) = 'cancel', NULL, payload), '$'),
   'not_before_ms', not_before_ms,
-  'expires_at_ms', expires_at_ms)
+  'expires_at_ms', expires_at_ms,
+  -- Empty text would make the row invalid, and so would lower case.
+  'class', NULLIF(UPPER(class), ''))
 FROM onceward_message
 -- Select by the time of the insert. A cancellation has no send time, and the agent keeps a message until it is due.
 WHERE inserted_at > UTC_TIMESTAMP() - INTERVAL 7 DAY

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::mysql::{Flavour, MySql};
-use super::shop::Shop;
+use super::shop::{Shop, account, job_file, upgrade_note};
 use crate::support::{manual, programs, wait};
 
 const PAGE: &str = include_str!("../../../docs/developers/mysql.md");
@@ -103,7 +103,7 @@ fn the_page_works_on(flavour: Flavour) {
     follow_the_page(&shop, &database, flavour, webhook_port);
     wait("the first text is sent", || shop.world.count("SENT") == 1);
 
-    let [send, schedule, reschedule, cancel, delete] = blocks("sql")[..] else {
+    let [send, schedule, reschedule, cancel, _, delete] = blocks("sql")[..] else {
         panic!("the page has other SQL")
     };
     let commit = |sql: &str| {
@@ -182,6 +182,79 @@ fn established(flavour: Flavour) -> (Shop, MySql) {
     (shop, database)
 }
 
+fn refuse_advertising(shop: &Shop, number: &str) {
+    shop.world
+        .exits(0, &["suppress", "add", number, "--class", "ADVERTISING"]);
+}
+
+/// Sends the page's advertisement and its order to a customer who has refused advertising.
+fn only_the_order_reaches_a_refuser(shop: &Shop, database: &MySql) {
+    let [order, .., advertisement, _] = blocks("sql")[..] else {
+        panic!("the page has other SQL")
+    };
+    refuse_advertising(shop, "010-1234-5678");
+
+    database.sql(advertisement);
+    database.sql(&advertisement.replace(":17", ":18").to_lowercase());
+    database.sql(order);
+    database.sql("UPDATE onceward_message SET class = '' WHERE kind = 'ORDER_READY'");
+    assert!(shop.job(0, &["messages"]).contains("3 new"));
+
+    wait("the order's text is sent", || shop.world.count("SENT") == 2);
+    wait("both are skipped", || shop.world.count("SKIPPED") == 2);
+    assert_eq!(shop.texts(), ["Hello from MySQL", "Order 1842 is ready."]);
+}
+
+fn the_page_marks_advertising_on(flavour: Flavour) {
+    let (shop, database) = established(flavour);
+    only_the_order_reaches_a_refuser(&shop, &database);
+}
+
+#[test]
+#[ignore = "needs MariaDB"]
+fn the_page_marks_advertising_on_mariadb() {
+    the_page_marks_advertising_on(Flavour::MariaDb);
+}
+
+#[test]
+#[ignore = "needs MySQL 8"]
+fn the_page_marks_advertising_on_mysql_8() {
+    the_page_marks_advertising_on(Flavour::MySql8);
+}
+
+#[test]
+#[ignore = "needs MySQL 9"]
+fn the_page_marks_advertising_on_mysql_9() {
+    the_page_marks_advertising_on(Flavour::MySql9);
+}
+
+#[test]
+#[ignore = "needs MariaDB"]
+fn a_job_without_the_class_gets_it_by_the_upgrade_note() {
+    let (shop, database) = established(Flavour::MariaDb);
+    let file = std::fs::read_to_string(shop.world.path("jobs/messages.sql")).unwrap();
+    let field = upgrade_note("'class', ");
+    let repeats_nothing = || {
+        let said = shop.job(0, &["messages"]);
+        assert!(said.contains("0 new, 2 already known"), "{said}");
+    };
+
+    assert!(file.contains(field));
+    let former = file.replace(field, "'priority', NULL");
+    shop.world.write("jobs/messages.sql", &former);
+    database.sql("ALTER TABLE onceward_message DROP class");
+    database.sql(blocks("sql")[1]);
+    shop.job(0, &["messages"]);
+
+    database.sql(upgrade_note("ALTER TABLE onceward_message"));
+    repeats_nothing();
+    shop.world.write("jobs/messages.sql", &file);
+    repeats_nothing();
+
+    only_the_order_reaches_a_refuser(&shop, &database);
+    assert_eq!(shop.messages("HELD"), "");
+}
+
 fn the_page_has_no_trap_on(flavour: Flavour) {
     let (shop, database) = established(flavour);
     let [send, schedule, ..] = blocks("sql")[..] else {
@@ -209,6 +282,12 @@ fn the_page_has_no_trap_on(flavour: Flavour) {
     );
     database.sql("XA ROLLBACK 'a'");
 
+    // The other page's account exists by now, and must still get its grant.
+    database.sql(super::SCHEMA);
+    database.sql(account("1."));
+    shop.add_job("shipped", job_file("2."), &database);
+    shop.job(0, &["shipped", "--dry-run"]);
+
     leave_the_limit(&shop, &database, flavour);
 }
 
@@ -226,6 +305,10 @@ fn leave_the_limit(shop: &Shop, database: &MySql, flavour: Flavour) {
     // Two keys differ only in case. Rows that are far too long take little work.
     notice("waiting", 2);
     notice("WAITING", 3);
+    notice("offer", 5);
+    database.sql("UPDATE onceward_message SET class = '' WHERE dedup_key = 'waiting'");
+    database.sql("UPDATE onceward_message SET class = 'advertising' WHERE dedup_key = 'offer'");
+    refuse_advertising(shop, "010-2000-0005");
     database.sql(
         "INSERT INTO onceward_message (dedup_key, kind, recipient, payload)
          WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 70)
@@ -246,6 +329,7 @@ fn leave_the_limit(shop: &Shop, database: &MySql, flavour: Flavour) {
     shop.job(0, &["messages"]);
 
     wait("the rest is sent", || shop.world.count("SENT") == 4);
+    wait("the offer is skipped", || shop.world.count("SKIPPED") == 1);
     assert_eq!(shop.messages("PENDING") + &shop.messages("HELD"), "");
     assert_eq!(
         shop.texts(),

@@ -4,6 +4,7 @@
 mod application;
 mod clients;
 mod examples;
+mod fractions;
 mod mysql;
 mod quoting;
 mod shop;

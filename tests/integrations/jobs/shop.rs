@@ -30,6 +30,13 @@ pub fn account(heading: &str) -> &'static str {
     excerpt(heading, "<<'SQL'\n", "SQL\n")
 }
 
+/// The first code in the changelog that begins with these words.
+pub fn upgrade_note(start: &str) -> &'static str {
+    let changelog = include_str!("../../../CHANGELOG.md");
+    let at = changelog.find(&format!("`{start}")).expect(start);
+    changelog[at..].split('`').nth(1).unwrap()
+}
+
 pub struct Shop {
     pub agent: Agent,
     pub world: World,
@@ -40,7 +47,7 @@ impl Shop {
     pub fn new(client: &Path) -> Self {
         let world = World::with(
             "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'\napi_secret = 'file:password'
-             from = '0212345678'\n[alert]\ninterval = '1s'",
+             from = '0212345678'\nadvertising = { name = 'Shop', opt_out_number = '080-000-0000' }\n[alert]\ninterval = '1s'",
         );
         let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
         let hook = format!(
