@@ -17,7 +17,7 @@
 //!
 //! # The witness and the finding
 //!
-//! A snapshot that is ahead, or a continued branch, leaves two independent marks. Revoking the
+//! A snapshot that is ahead, or a continued branch, can leave two independent marks. Revoking the
 //! witness (`Witness::revoke`) suspends sending, and only the comparison at boot does that. The
 //! *finding* (`Record::ahead`) stops storing, and chooses the advice.
 //!
@@ -28,8 +28,8 @@
 //! | Revoked | Set | A boot has suspended the agent. With `continued_branch`, another server may be in use. |
 //! | Revoked | None | The agent is still suspended. The finding was not recorded, or has ended. |
 //!
-//! `adopt` ends the suspension. A restore, another repository or `continued::taken_back` ends the
-//! finding.
+//! `adopt` ends the suspension. The finding ends with a restore of its snapshot or a later one, with
+//! another repository, or by `continued::taken_back`.
 //!
 //! # Invariants
 //!
