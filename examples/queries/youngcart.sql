@@ -1,7 +1,7 @@
 /*
 # Youngcart 5: a text for each order that has shipped. The account needs SELECT on g5_shop_order.
 # Copy this file to /etc/onceward/jobs/shipped.sql, and enter your database. See docs/administrators/other-software.md.
-# IF THIS FILE REPLACES AN EARLIER VERSION, first run `sudo onceward source remove --job shipped`. This query also finds old orders that
+# IF THIS FILE REPLACES AN EARLIER VERSION, follow "Change the keys" on that page. This query also finds old orders that
 # have only od_tel, and they are then held for review.
 # It was tested on small tables of our own that have Youngcart's column names, not on Youngcart itself.
 type = "mysql"

@@ -9,19 +9,20 @@ use crate::support::programs;
 const TIME: (&str, &str) = ("1799030599.4787252", "1799030599.47873");
 
 /// The text of an expression in the SQLite that is compiled in, which is later than 3.53.
-fn newer_text(expression: &str) -> String {
-    let sql = format!(
-        "SELECT '' || {expression} FROM (SELECT {} AS ordered_at)",
-        TIME.0
-    );
+fn newer_text(expression: &str, time: &str) -> String {
+    let sql = format!("SELECT '' || {expression} FROM (SELECT {time} AS ordered_at)");
     let database = Connection::open_in_memory().unwrap();
     database.query_row(&sql, [], |row| row.get(0)).unwrap()
 }
 
 #[test]
-fn the_upgrade_notes_expression_keeps_the_text_of_an_older_sqlite() {
-    assert_ne!(newer_text("ordered_at"), TIME.1);
-    assert_eq!(newer_text(upgrade_note("printf(")), TIME.1);
+fn the_upgrade_notes_expressions_keep_the_text_of_an_older_sqlite() {
+    assert_ne!(newer_text("ordered_at", TIME.0), TIME.1);
+    assert_eq!(newer_text(upgrade_note("printf("), TIME.0), TIME.1);
+
+    let for_any_type = upgrade_note("CASE typeof");
+    assert_eq!(newer_text(for_any_type, TIME.0), TIME.1);
+    assert_eq!(newer_text(for_any_type, "1799030599"), "1799030599");
 }
 
 #[test]
@@ -46,7 +47,7 @@ fn a_new_jobs_key_is_the_same_in_any_sqlite() {
     shop.world.write("jobs/shipped.sql", &file);
     shop.sends_the_first_order_once();
 
-    assert_eq!(newer_text(time), "1799030599");
+    assert_eq!(newer_text(time, TIME.0), "1799030599");
     assert_eq!(
         shop.world.rows("inbox", "SELECT dedup_key FROM inbox"),
         "SHIPPED:1:1799030599"
