@@ -66,8 +66,9 @@
 //! # Other interfaces
 //!
 //! To queue a message in your own transaction, use the crate `onceward-client`.
-//! The hidden modules keep working for programs that use them. ARCHITECTURE.md is the guide to the
-//! code.
+//!
+//! Only what these pages show stays compatible, as `docs/administrators/upgrades.md` describes.
+//! ARCHITECTURE.md is the guide to the code.
 #![forbid(unsafe_code)]
 // Much of the code for shared outboxes is unused without a database that implements them.
 #![cfg_attr(not(feature = "postgres"), allow(unused))]
