@@ -1,4 +1,4 @@
-//! The repository itself: the manual's examples, links and tutorial, and the public Rust API.
+//! The repository itself: the manual's examples, links and tutorial, and the documented Rust API.
 
 #[path = "../support/mod.rs"]
 mod support;

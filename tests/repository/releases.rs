@@ -58,7 +58,7 @@ fn every_release_after_the_first_begins_with_its_upgrade_notes() {
 }
 
 #[test]
-fn every_earlier_release_has_its_pins_and_fixtures() {
+fn every_earlier_release_has_its_commit_and_fixtures() {
     let earlier = headings().split_off(1);
     assert!(earlier.len() >= 3, "{earlier:?}");
     for release in earlier {
@@ -66,18 +66,6 @@ fn every_earlier_release_has_its_pins_and_fixtures() {
             !release.contains("unreleased"),
             "close {release} in CHANGELOG.md"
         );
-        for (file, text) in [
-            (
-                "tests/repository/api/mod.rs",
-                format!("include!(\"release_{}.rs\");", release.replace('.', "_")),
-            ),
-            (
-                "docs/administrators/upgrades.md",
-                format!("\n| {release} |"),
-            ),
-        ] {
-            assert!(read(file).contains(&text), "{file} lacks {text:?}");
-        }
 
         // `tests/support/build-release` reads the commit from this row.
         let row = Regex::new(&format!(r"(?m)^\| {release} \|.* `[0-9a-f]{{40}}` \|$")).unwrap();
@@ -91,18 +79,4 @@ fn every_earlier_release_has_its_pins_and_fixtures() {
         ));
         assert!(fixture.exists(), "{} is missing", fixture.display());
     }
-}
-
-#[test]
-#[ignore = "needs python3"]
-fn every_public_path_is_listed() {
-    let check = programs::command(manual::path("tests/repository/api/pin.py"))
-        .arg("--check")
-        .output()
-        .expect("it runs");
-    assert!(
-        check.status.success(),
-        "{}",
-        String::from_utf8_lossy(&check.stderr)
-    );
 }

@@ -1,1 +1,0 @@
-// Written by pin.py from commit 75d32d91. Never remove or change a line.

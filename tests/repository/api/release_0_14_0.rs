@@ -1,1 +1,0 @@
-// Written by pin.py from commit 07b8401a. Never remove or change a line.

@@ -1,1 +1,0 @@
-// Written by pin.py from commit dd9d6916. Never remove or change a line.

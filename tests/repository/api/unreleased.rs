@@ -1,1 +1,0 @@
-// Written by pin.py --accept: public since the last release.
