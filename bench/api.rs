@@ -230,7 +230,7 @@ fn insert_until(folder: &Folder, slow_disk: Option<&Path>, end: Instant) -> Vec<
     let mut due = Instant::now();
     while Instant::now() < end {
         let number = began_ms.len();
-        began_ms.push(onceward::clock::wall_ms());
+        began_ms.push(onceward::internal::clock::wall_ms());
         let sql = format!(
             "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('app:{number}', 'BENCH', '01000000001', '{PAYLOAD}');
              SELECT 'done';\n"

@@ -85,7 +85,7 @@ pub fn run() {
     println!("|---|---|---|---|---|---|---|---|");
     let days = std::env::var("SOAK_DAYS").map_or(DAYS, |days| days.parse().expect("a number"));
     for day in 1..=days {
-        let now_ms = onceward::clock::wall_ms() + clock.skipped_ms as i64;
+        let now_ms = onceward::internal::clock::wall_ms() + clock.skipped_ms as i64;
         outbox
             .execute(INSERT_DAY, (day, PER_DAY, now_ms))
             .expect("inserted");
@@ -185,13 +185,14 @@ fn update_reminders(folder: &Folder, now_ms: i64) {
 /// The settings of `init` with the safe branch's retention, this vendor, and neither a rate limit
 /// nor quiet hours.
 fn configure(folder: &Path, vendor: &Sandbox) {
-    let settings = onceward::config::sample(&folder.join("state"), &folder.join("socket"))
-        .replace("127.0.0.1:7790", &vendor.address().to_string())
-        .replace("\"20/s\"", "\"\"")
-        .replace("#[retention]\n#", "[retention]\n")
-        .replace("quiet_hours", "#quiet_hours");
+    let settings =
+        onceward::internal::config::sample(&folder.join("state"), &folder.join("socket"))
+            .replace("127.0.0.1:7790", &vendor.address().to_string())
+            .replace("\"20/s\"", "\"\"")
+            .replace("#[retention]\n#", "[retention]\n")
+            .replace("quiet_hours", "#quiet_hours");
     std::fs::write(folder.join("onceward.toml"), settings).expect("written");
-    let password = folder.join(onceward::config::SAMPLE_PASSWORD_FILE);
+    let password = folder.join(onceward::internal::config::SAMPLE_PASSWORD_FILE);
     std::fs::write(&password, "secret")
         .and_then(|()| std::fs::set_permissions(&password, PermissionsExt::from_mode(0o600)))
         .expect("written");

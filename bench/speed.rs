@@ -53,7 +53,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use onceward::vendor::client::{Client, ClientSettings};
+use onceward::internal::net::{Client, ClientSettings};
 use rusqlite::Connection;
 
 use crate::folder::{Folder, PAYLOAD, median, ms, percentile};

@@ -1,7 +1,7 @@
 //! The agent with its socket, inside `onceward run` or inside another program.
 //!
 //! `Embedded` is the crate's documented interface: rustdoc shows it and the types that its methods
-//! use, and hides the other public paths.
+//! use.
 
 use std::panic::resume_unwind;
 use std::path::Path;

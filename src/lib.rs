@@ -93,12 +93,10 @@ mod net;
 mod adapters;
 
 // The complete settings, and how they are loaded.
-#[doc(hidden)]
-pub mod config;
+mod config;
 
 // Sending hours, routes, consent and retries.
-#[doc(hidden)]
-pub mod policy;
+mod policy;
 
 // Parses, validates and renders messages.
 mod ingest;
@@ -141,39 +139,22 @@ mod usage;
 // ---- The front ends ----
 
 // The HTTP API and the page.
-#[doc(hidden)]
-pub mod web;
+mod web;
 
 // The agent with its socket.
 mod embedded;
 
 // The command line.
+mod cli;
+
+// What the bridges, tests, benchmarks and fuzzers use.
 #[doc(hidden)]
-pub mod cli;
+pub mod internal;
 
-// Rust paths and methods that only callers of earlier releases use.
-mod compat;
-
+#[doc(hidden)]
+pub use self::cli::main;
 pub use self::embedded::Embedded;
 #[doc(inline)]
 pub use self::ingest::new_message::NewMessage;
 #[doc(inline)]
 pub use self::operations::{Kind, Refusal, messages::enqueue::Put};
-
-// The other public paths, which do not change when a module moves.
-#[doc(hidden)]
-pub use self::base::{clock, disk, json, kill, user};
-#[doc(hidden)]
-pub use self::compat::adapter as vendor;
-#[doc(hidden)]
-pub use self::compat::store::{inbox, outbox};
-#[doc(hidden)]
-pub use self::compat::{adapter, operator};
-#[doc(hidden)]
-pub use self::engine::{destination, dispatcher, relay, worker};
-#[doc(hidden)]
-pub use self::model::{lifecycle, message, problem, reason, recipient, reports, wait};
-#[doc(hidden)]
-pub use self::service::{agent, alert};
-#[doc(hidden)]
-pub use self::store::{db, lock};

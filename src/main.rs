@@ -1,5 +1,5 @@
 //! The program.
 
 fn main() -> std::process::ExitCode {
-    onceward::cli::main()
+    onceward::main()
 }

@@ -2,7 +2,7 @@
 //! and opens no connections.
 #![no_main]
 
-use onceward::config::{Settings, SettingsError};
+use onceward::internal::config::{Settings, SettingsError};
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     match text.parse::<Settings>() {

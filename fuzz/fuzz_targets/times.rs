@@ -2,12 +2,12 @@
 #![no_main]
 
 use jiff::tz::TimeZone;
-use onceward::operator::moment::{Towards, moment};
+use onceward::internal::operations::{Towards, moment};
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let with_daylight_saving = TimeZone::get("America/New_York").expect("a bundled zone");
     for towards in [Towards::Past, Towards::Future] {
         let _ = moment(text, towards, &with_daylight_saving);
     }
-    let _ = onceward::config::parse_duration(text);
+    let _ = onceward::internal::config::parse_duration(text);
 });

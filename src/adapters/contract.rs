@@ -71,8 +71,9 @@ pub(crate) struct AdapterType {
     /// The upper limit of `keep_alive`. A request on a connection that the vendor is closing has an
     /// unknown outcome.
     pub keep_alive_max: &'static str,
-    /// TOML lines that make `read` visit its optional tables, so that [`crate::config::keys`] lists
+    /// TOML lines that make `read` visit its optional tables, so that `config::keys` lists
     /// their keys.
+    #[cfg(test)]
     pub optional_tables: &'static str,
     /// The adapter's own lines in the settings that `init` writes.
     pub sample: &'static str,

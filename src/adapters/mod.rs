@@ -50,7 +50,7 @@ use serde_json::Value;
 
 use self::bizppurio::Sized;
 pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
-pub use self::destination::{DestinationSettings, VendorSettings};
+pub use self::destination::DestinationSettings;
 pub(crate) use self::nhn::falls_back_after;
 pub use self::report_settings::Reports;
 use crate::base::text::euckr;

@@ -65,16 +65,10 @@ impl Tokens {
     }
 
     /// Calls `login` unless the token is fresh. Concurrent callers wait for that login.
-    pub fn renew(
-        &self,
-        login: impl FnOnce() -> Result<Issued, Box<Reply>>,
-    ) -> Result<(), Box<Reply>> {
-        self.renew_or_force(false, login)
-    }
-
+    ///
     /// With `force`, calls `login` even if the token is fresh. That token stays usable until the
     /// login has succeeded.
-    pub(super) fn renew_or_force(
+    pub(super) fn renew(
         &self,
         force: bool,
         login: impl FnOnce() -> Result<Issued, Box<Reply>>,
@@ -221,7 +215,7 @@ mod tests {
                 scope.spawn(|| {
                     start.wait();
                     let login = || issued(&format!("t{}", logins.fetch_add(1, Ordering::SeqCst)));
-                    tokens.renew(login).expect("logged in");
+                    tokens.renew(false, login).expect("logged in");
                     assert_eq!(name(&tokens).as_deref(), Some("t0"));
                 });
             }
@@ -232,12 +226,12 @@ mod tests {
     #[test]
     fn a_forgotten_token_is_renewed_and_anothers_stays() {
         let tokens = Tokens::default();
-        tokens.renew(|| issued("old")).expect("logged in");
+        tokens.renew(false, || issued("old")).expect("logged in");
         tokens.forget(&Secret::new("some other".into()));
         assert_eq!(name(&tokens).as_deref(), Some("old"));
         tokens.forget(&Secret::new("old".into()));
         assert_eq!(name(&tokens), None);
-        tokens.renew(|| issued("new")).expect("logged in");
+        tokens.renew(false, || issued("new")).expect("logged in");
         // A late response to a thread that still used the old token.
         tokens.forget(&Secret::new("old".into()));
         assert_eq!(name(&tokens).as_deref(), Some("new"));

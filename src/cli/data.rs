@@ -84,7 +84,7 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     }
 
     let Some(keep) = args.keep else {
-        let warning = backup::backup_and_test(state_dir, zone, folder)?;
+        let warning = backup::backup(state_dir, zone, folder)?;
         outln!("Backed up the databases to {}.", folder.display());
         warn(warning);
         return Ok(());

@@ -18,7 +18,7 @@ pub fn start(default: &str) {
     let filter = std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned());
 
     env_logger::Builder::new()
-        .parse_filters(&with_moved_modules(&filter))
+        .parse_filters(&filter)
         // At trace the HTTP client would print phone numbers and texts.
         .filter_module("ureq", log::LevelFilter::Warn)
         .filter_module("ureq_proto", log::LevelFilter::Warn)
@@ -50,36 +50,4 @@ fn is_stderr_the_journal() -> bool {
     };
     rustix::fs::fstat(std::io::stderr())
         .is_ok_and(|stderr| journal == format!("{}:{}", stderr.st_dev, stderr.st_ino))
-}
-
-/// Log targets are module paths. This repeats each directive for a path of release 0.2.0 with the
-/// path that the module has now.
-fn with_moved_modules(filter: &str) -> String {
-    let (directives, pattern) = filter.split_at(filter.find('/').unwrap_or(filter.len()));
-    let is_valid = |directive: &&str| {
-        directive
-            .split_once('=')
-            .is_none_or(|(_, level)| level.trim().parse::<log::LevelFilter>().is_ok())
-    };
-    let own_directives = directives
-        .split(',')
-        .filter(is_valid)
-        .filter_map(|directive| directive.trim().strip_prefix("onceward::"));
-
-    let mut all = directives.to_owned();
-    for rest in own_directives {
-        let parents = ["base", "model", "store", "engine", "service"]
-            .map(|parent| format!("{parent}::{rest}"));
-        let renamed = [
-            ("adapter::client", "net::client"),
-            ("adapter", "adapters"),
-            ("operator", "operations"),
-        ]
-        .into_iter()
-        .filter_map(|(old, new)| Some(format!("{new}{}", rest.strip_prefix(old)?)));
-        for moved in parents.into_iter().chain(renamed) {
-            all += &format!(",onceward::{moved}");
-        }
-    }
-    all + pattern
 }

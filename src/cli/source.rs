@@ -15,8 +15,8 @@ use crate::jobs::RemoveJob;
 use crate::operations::sources::follow::Followed;
 use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{
-    AddSourceTable, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript,
-    Reassign, Refusal, RemoveSource,
+    AddSource, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript, Reassign,
+    Refusal, RemoveSource,
 };
 use crate::store::outbox::follow::Existing;
 use crate::store::outbox::shared::SharingAgent;
@@ -90,7 +90,7 @@ pub fn run(context: &Context, what: Source) -> Result<(), Refusal> {
                 follow(context, request)
             } else {
                 let path = path.clone();
-                context.ask(&AddSourceTable { name, path, table })
+                context.ask(&AddSource { name, path, table })
             };
             let text = added.map_err(|refusal| explain_private_tmp(refusal, &path))?;
             outln!("{text}");

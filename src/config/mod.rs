@@ -25,25 +25,23 @@ use self::route::MaxAge;
 pub use self::route::{Fallback, Route};
 pub(crate) use self::sample::Preset;
 pub use self::sample::sample;
-pub use crate::adapters::bizppurio::settings::{BizPpurioSettings, SAMPLE_PASSWORD_FILE};
-pub use crate::adapters::http::{HttpSettings, LookUpSettings, Match, template};
-use crate::adapters::registry;
+pub use crate::adapters::DestinationSettings;
+pub use crate::adapters::bizppurio::settings::SAMPLE_PASSWORD_FILE;
 pub(crate) use crate::adapters::{Capabilities, FollowUp, Idempotency};
-pub use crate::adapters::{DestinationSettings, Reports, VendorSettings};
 use crate::base::text::invisible;
 pub use crate::settings::events::EventSettings;
 pub(crate) use crate::settings::events::EventWebhookSettings;
 pub use crate::settings::limits::LimitSettings;
 pub use crate::settings::public_url::PublicUrl;
-pub use crate::settings::reader::{Key, Problem};
+pub use crate::settings::reader::Problem;
 use crate::settings::reader::{Notes, Section};
 pub(crate) use crate::settings::secret::Reference;
 pub use crate::settings::secret::Secret;
 use crate::settings::secret::{Reading, Secrets};
 pub(crate) use crate::settings::sections::SharedDatabase;
 pub use crate::settings::sections::{
-    AgentSettings, AlertSettings, ListenSettings, RelaySettings, Repeat, RetentionSettings,
-    RetrySettings, SourceSettings, WindowSettings,
+    AgentSettings, AlertSettings, ListenSettings, RelaySettings, RetentionSettings, RetrySettings,
+    SourceSettings, WindowSettings,
 };
 use crate::settings::values::whole;
 pub use crate::settings::values::{Rate, parse_duration};
@@ -380,9 +378,10 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
 }
 
 /// Every key with its default: what `docs/reference/settings.md` has to list.
-pub fn keys() -> Vec<Key> {
+#[cfg(test)]
+fn keys() -> Vec<crate::settings::reader::Key> {
     // Reading records every key that is asked for, so this reads one section of every kind.
-    let destinations = registry::TYPES.iter().map(|one| {
+    let destinations = crate::adapters::registry::TYPES.iter().map(|one| {
         format!(
             "[[destination]]\ntype = '{}'\n{}\n",
             one.name, one.optional_tables

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::settings::reader::Key;
 
 /// Minimal valid destinations.
 const GATEWAY: &str =

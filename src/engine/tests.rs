@@ -155,7 +155,6 @@ impl Server {
             retry: self.settings.retry.clone(),
         };
         let policy = rules.policy.clone();
-        let opt_outs = rules.opt_outs.clone();
         let (sender, queue) = unbounded();
         let workers = vec![Workers {
             vendor: Arc::new(TestVendor),
@@ -172,7 +171,6 @@ impl Server {
             server: self,
             dispatcher: handle,
             policy,
-            opt_outs,
             wakers,
             queue,
         }
@@ -184,7 +182,6 @@ pub(crate) struct Agent<'a> {
     server: &'a Server,
     pub(crate) dispatcher: ToDispatcher,
     policy: Arc<Policy>,
-    opt_outs: Arc<OptOutList>,
     wakers: Wakers,
     queue: Receiver<Job>,
 }
@@ -196,7 +193,6 @@ impl Agent<'_> {
                 routes: self.server.settings.routes.clone(),
                 vendors: vec![("d".into(), Arc::new(TestVendor))],
                 policy: self.policy.clone(),
-                opt_outs: self.opt_outs.clone(),
             },
             dispatcher: self.dispatcher.clone(),
             state_dir: self.server.state_dir(),

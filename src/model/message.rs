@@ -164,7 +164,6 @@ impl Message {
     }
 
     /// A small message with this id and key.
-    #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests(id: &str) -> Self {
         Self {
@@ -276,7 +275,6 @@ impl NotSentProof {
     }
 
     /// A proof for a scripted vendor (debug builds).
-    #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests() -> Self {
         Self { _private: () }
@@ -343,7 +341,6 @@ impl Sending {
     }
 
     /// A permission that reports to nobody, for adapters' tests.
-    #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests(message_id: MessageId) -> Self {
         Self {

@@ -1,9 +1,6 @@
 //! Whether an opt-out covers a message. An opt-out names a recipient, and can be limited to a
 //! destination, a channel or a class.
 
-use std::collections::HashMap;
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
 
 use super::channel;
@@ -40,15 +37,6 @@ pub struct OptOut {
     /// Only TRANSACTIONAL or ADVERTISING
     #[arg(long, default_value = "", hide_default_value = true)]
     pub class: String,
-}
-
-/// An in-memory list for library users, in region KR. The agent uses the index in `inbox.db`
-/// instead.
-#[derive(Debug, Default)]
-pub struct OptOuts {
-    /// The base list that this one extends.
-    pub(crate) first: Option<Arc<OptOuts>>,
-    pub(crate) by_recipient: HashMap<Box<str>, Vec<OptOut>>,
 }
 
 /// The keys under which opt-outs of the message's recipient are indexed. The first is the number
@@ -199,9 +187,7 @@ mod tests {
                 channel: channel.into(),
                 class: kind.into(),
             };
-            let mut opt_outs = OptOuts::default();
-            opt_outs.add("821000000001", row);
-            let reason = opt_outs.judge(&message(class, "010-0000-0001", payload));
+            let reason = judge(&[row], &message(class, "010-0000-0001", payload));
             assert_eq!(
                 reason.is_some(),
                 skipped,
@@ -282,15 +268,18 @@ mod tests {
 
     #[test]
     fn only_who_is_listed_gets_nothing() {
-        let mut opt_outs = OptOuts::default();
-        opt_outs.add("+1 212 555 0100", OptOut::default());
+        let listed = recipient::keys("+1 212 555 0100", Region::KOREA);
         for (recipient, payload, skipped) in [
             ("212-555-0100", r#"{"country":"1"}"#, true),
             ("212-555-0100", r#"{"a":{"country":"1"}}"#, false),
             ("212-555-0101", r#"{"country":"1"}"#, false),
         ] {
-            let reason = opt_outs.judge(&message(Class::Transactional, recipient, payload));
-            assert_eq!(reason.is_some(), skipped, "{recipient} {payload}");
+            let keys = keys(
+                &message(Class::Transactional, recipient, payload),
+                Region::KOREA,
+            );
+            let is_listed = keys.iter().any(|key| listed.contains(key));
+            assert_eq!(is_listed, skipped, "{recipient} {payload}");
         }
     }
 }

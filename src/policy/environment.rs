@@ -86,11 +86,11 @@ mod tests {
             ("staging", "", false),
         ] {
             assert_eq!(
-                Environment::new(environment, &listed).allows(recipient),
+                Environment::in_region(environment, &listed, Region::KOREA).allows(recipient),
                 allowed,
                 "{environment} {recipient}"
             );
         }
-        assert!(!Environment::new("test", &[]).allows("01000000001"));
+        assert!(!Environment::in_region("test", &[], Region::KOREA).allows("01000000001"));
     }
 }

@@ -34,7 +34,6 @@ use self::environment::Environment;
 use self::window::{Hours, Window};
 use crate::base::clock::{self, Now};
 use crate::config::Settings;
-pub use crate::model::fingerprint;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 pub use crate::model::recipient::frozen as number;

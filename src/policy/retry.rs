@@ -20,7 +20,7 @@ pub fn pause(retry: &RetrySettings, attempt: u32) -> Option<Duration> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Repeat;
+    use crate::settings::sections::Repeat;
 
     #[test]
     fn twice_after_a_second_then_three_times_after_ten_minutes_then_a_person() {

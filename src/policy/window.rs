@@ -79,16 +79,6 @@ impl Window {
         Hours::Over
     }
 
-    /// The hours for display: `08:00 to 20:50`.
-    pub fn describe(&self) -> String {
-        let short = |time: Time| time.strftime("%H:%M").to_string();
-        format!(
-            "{} to {}",
-            short(self.settings.opens),
-            short(self.settings.closes)
-        )
-    }
-
     /// The hours in which a message can be claimed, for display: `08:00 to 20:40`.
     pub(super) fn describe_starts(&self) -> String {
         let first = self.settings.opens.strftime("%H:%M");

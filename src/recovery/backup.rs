@@ -21,13 +21,9 @@ use crate::store::inbox::{self, Witnessed};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
-/// Copies both databases and the mirrors into a new folder, at any time.
-pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
-    backup_and_test(state_dir, zone, folder).map(drop)
-}
-
-/// Like [`backup`], and returns the warning of [`copy_or_warn`].
-pub(crate) fn backup_and_test(
+/// Copies both databases and the mirrors into a new folder, at any time. Returns the warning of
+/// [`copy_or_warn`].
+pub(crate) fn backup(
     state_dir: &Path,
     zone: &TimeZone,
     folder: &Path,

@@ -16,7 +16,7 @@ use crate::operations::messages::other_sources::FindInOtherSources;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{
-    AddOptOuts, AddSourceTable, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check,
+    AddOptOuts, AddSource, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check,
     CreateLogin, Enqueue, ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys,
     ImportOptOuts, Kind, Ledger, ListLogins, ListOptOuts, ListSources, MarkHandled, Metrics,
     Migrate, MigrationScript, NoteUnused, Operator, Pause, Probe, Purge, Queue, QueueSelection,
@@ -49,7 +49,7 @@ macro_rules! requests {
 requests! {
     BeginContact FollowContact
     GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSourceTable RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
+    Enqueue ListSources AddSource RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers FollowSource

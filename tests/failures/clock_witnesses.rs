@@ -63,7 +63,7 @@ impl Server {
 impl State {
     fn respond(&mut self, skipped_ms: i64) -> Answer {
         self.requests += 1;
-        let now_ms = onceward::clock::wall_ms() + skipped_ms + self.ahead_ms;
+        let now_ms = onceward::internal::clock::wall_ms() + skipped_ms + self.ahead_ms;
         let now = jiff::Timestamp::from_millisecond(now_ms).unwrap();
 
         let answer = match self.denial {

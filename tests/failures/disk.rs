@@ -111,7 +111,7 @@ fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack('I', 2))"
         while piece >= 1 << 10 {
             let name = format!(
                 "ballast-{piece}-{}",
-                onceward::disk::free_bytes(&self.state).unwrap_or(0)
+                onceward::internal::service::free_bytes(&self.state).unwrap_or(0)
             );
             let file = File::create(self.state.join(name)).expect("an empty file");
             if fallocate(&file, FallocateFlags::empty(), 0, piece).is_err() {

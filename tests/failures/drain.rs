@@ -15,8 +15,8 @@ fn a_message_on_its_way_into_the_inbox_is_counted() {
     let _agent = world.start();
     for inserted in 1..=200 {
         world.insert(&inserted.to_string());
-        let request = onceward::operator::GetStatus::default();
-        let status = onceward::cli::reach::ask_agent(&world.path("socket"), &request)
+        let request = onceward::internal::operations::GetStatus::default();
+        let status = onceward::internal::operations::ask_agent(&world.path("socket"), &request)
             .unwrap()
             .unwrap();
         assert!(

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use onceward::db::DbError;
-use onceward::db::pool::Pool;
+use onceward::internal::db::DbError;
+use onceward::internal::db::Pool;
 use rusqlite::Connection;
 
 fn create(path: &Path, value: i64) {

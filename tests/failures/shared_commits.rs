@@ -242,7 +242,7 @@ fn nothing_is_stored_in_a_file_that_has_left_its_place() {
             world.rows("outbox", "SELECT status FROM outbox") == "SENT"
         });
 
-        let file = onceward::db::beside(&world.database("outbox"), suffix);
+        let file = onceward::internal::db::beside(&world.database("outbox"), suffix);
         let moved = world.path("moved");
         fs::rename(&file, &moved).expect("moved");
         if is_replaced {
@@ -289,8 +289,11 @@ fn the_kept_connection_obstructs_no_command() {
     }
 
     for suffix in ["", "-wal"] {
-        let bytes =
-            fs::read(onceward::db::beside(&world.database("outbox"), suffix)).expect("read");
+        let bytes = fs::read(onceward::internal::db::beside(
+            &world.database("outbox"),
+            suffix,
+        ))
+        .expect("read");
         assert!(!String::from_utf8_lossy(&bytes).contains("01000000001"));
     }
     assert_eq!(post(&world, "last"), 201);

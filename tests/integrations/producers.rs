@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use onceward::db;
+use onceward::internal::db;
 use rusqlite::Connection;
 
 use crate::support::programs;

@@ -9,7 +9,7 @@
 //! that it accepted, and a request arrives when it begins. (In practice the receiver's memory must
 //! exceed the window by the request timeout.)
 
-use onceward::lifecycle::Status::{self, *};
+use onceward::internal::model::Status::{self, *};
 
 use Mistake::*;
 use Promise::*;

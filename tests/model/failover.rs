@@ -4,7 +4,7 @@
 //! outcome. Both vendors deduplicate and answer lookups, which is the hardest case: each is right
 //! about itself and knows nothing about the other.
 
-use onceward::lifecycle::Status::{self, *};
+use onceward::internal::model::Status::{self, *};
 
 use crate::search::explore;
 use Mistake::*;

@@ -4,7 +4,7 @@
 
 use std::collections::HashSet;
 
-use onceward::lifecycle::Status::{self, *};
+use onceward::internal::model::Status::{self, *};
 use rusqlite::Connection;
 
 /// The messages in the order of their arrival. Each is PENDING at first, and may go if `behind`
@@ -23,7 +23,7 @@ const INSERT: &str =
 fn of_one_ordering_key_exactly_one_message_may_go_and_the_next_is_the_oldest()
 -> rusqlite::Result<()> {
     let inbox = Connection::open_in_memory()?;
-    inbox.execute_batch(onceward::db::schema("inbox"))?;
+    inbox.execute_batch(onceward::internal::db::schema("inbox"))?;
     let mut known = HashSet::from([Line::new()]);
     let mut open = vec![Line::new()];
     while let Some(line) = open.pop() {

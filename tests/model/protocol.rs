@@ -3,7 +3,7 @@
 //!
 //! What the parts do by themselves is `to.work(...)`. What may happen to them is `to.may(...)`.
 
-use onceward::lifecycle::Status::{self, *};
+use onceward::internal::model::Status::{self, *};
 
 use crate::mistakes::Mistake::*;
 use crate::world::{Event, Inbox, OldCopy, Outbox, Outcome, Relay, Row, RowStatus, Worker, World};

@@ -4,7 +4,7 @@ use std::collections::{HashMap, VecDeque};
 use std::fmt;
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 
-use onceward::lifecycle::Status;
+use onceward::internal::model::Status;
 
 use crate::mistakes::Mistake;
 use crate::world::{Event, Relay, Row, RowStatus, Worker, World};

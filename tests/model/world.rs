@@ -3,7 +3,7 @@
 
 use std::cmp::Ordering;
 
-use onceward::lifecycle::Status::{self, *};
+use onceward::internal::model::Status::{self, *};
 
 use crate::mistakes::Mistake::*;
 

@@ -265,7 +265,7 @@ fn commands_do_the_same_whether_the_agent_runs_or_not() {
         assert_eq!(world.requests(&cancelled), 0);
     }
     let who: Option<String> = world.ask("inbox", "SELECT group_concat(DISTINCT who) FROM audit");
-    assert_eq!(who, Some(onceward::operator::who::this_user()));
+    assert_eq!(who, Some(onceward::internal::operations::this_user()));
     run(&["drain"], 0);
     run(&["check"], 0);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");

@@ -1,7 +1,7 @@
 //! The agent inside this process.
 
-use onceward::agent::Agent;
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
+use onceward::internal::service::Agent;
 use onceward::{Embedded, Kind, NewMessage, Put};
 use serde_json::json;
 

@@ -1,17 +1,12 @@
-//! `RUST_LOG`, with a level or with the module paths of any release, and the form of the log's lines.
+//! `RUST_LOG`, and the form of the log's lines.
 
 use std::os::unix::fs::MetadataExt;
 
 use crate::support::{World, wait};
 
 #[test]
-fn a_filter_may_name_a_module_by_its_released_path() {
-    for (filter, logs_requests) in [
-        ("info", false),
-        ("debug", true),
-        ("info,onceward::worker=debug", true),
-        ("debug,onceward::worker=off", false),
-    ] {
+fn requests_are_logged_from_the_level_debug() {
+    for (filter, logs_requests) in [("info", false), ("debug", true)] {
         let world = World::new();
         let id = world.insert("K:1");
         let mut command = world.program(&["run"]);

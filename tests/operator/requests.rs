@@ -1,24 +1,23 @@
 //! Requests against an agent without workers, whose messages are put into each state by hand.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::json;
 use tempfile::TempDir;
 
-use onceward::agent::{Agent, StartError};
-use onceward::clock::wall_ms;
-use onceward::config::Settings;
-use onceward::db;
-use onceward::inbox::{Arrival, InitialStatus, NextStatus, Turn};
-use onceward::lifecycle::Status as State;
-use onceward::lock::LockError;
-use onceward::message::{
+use onceward::internal::clock::wall_ms;
+use onceward::internal::config::Settings;
+use onceward::internal::db;
+use onceward::internal::inbox::{Arrival, InitialStatus, NextStatus, Turn};
+use onceward::internal::model::Status as State;
+use onceward::internal::model::{
     DestinationName, Finished, Message, NotSentKind, NotSentProof, Outcome, Reply,
 };
-use onceward::operator::enqueue::Put;
-use onceward::operator::*;
-use onceward::outbox::{OWN, sqlite};
+use onceward::internal::operations::*;
+use onceward::internal::outbox::{self, OWN};
+use onceward::internal::service::LockError;
+use onceward::internal::service::{Agent, StartError};
+use onceward::{Embedded, Kind, Put, Refusal};
 
 const SETTINGS: &str = "
 [agent]
@@ -59,7 +58,7 @@ impl World {
         let file = folder.path().join("onceward.toml");
         std::fs::write(&file, text).expect("written");
         let settings = Settings::load(&file).expect("sound");
-        onceward::operator::init::init(&dir, Path::new("/nonexistent")).expect("made");
+        Embedded::init(&file).expect("made");
         // A program that another test has just started may have the folder's lock for a moment.
         let agent = loop {
             match Agent::start(&settings, false) {
@@ -132,7 +131,7 @@ impl World {
         };
         let arrival = Arrival { message, initial };
         let work = move |turn: &Turn<'_>| {
-            turn.take_over(OWN, &arrival)?;
+            turn.ingest(OWN, &arrival, None)?;
             let id = turn.last_insert_rowid();
             if status == State::Sending || outcome.is_some() {
                 turn.claim(id)?;
@@ -349,7 +348,7 @@ fn all_that_match_are_changed_in_batches() {
 fn an_action_on_all_tells_what_it_has_not_reached() {
     let world = World::new();
     let outbox = db::open(
-        &sqlite::own_path(&world.operator.settings.agent.state_dir),
+        &outbox::own_path(&world.operator.settings.agent.state_dir),
         db::Use::Application,
     );
     let not_taken = "BEGIN IMMEDIATE; UPDATE outbox_meta SET value = 'another' WHERE key = 'served_by';
@@ -529,7 +528,7 @@ fn a_story_names_what_keeps_a_message() {
     };
     let close = |turn: &Turn<'_>| {
         let reason = Some("connection refused".into());
-        let shown = onceward::inbox::DestinationState {
+        let shown = onceward::internal::inbox::DestinationState {
             state: "CLOSED",
             reason,
             until_ms: Some(turn.now_ms + 60_000),
@@ -841,7 +840,7 @@ fn the_ledger_finds_what_does_not_agree() {
     );
     world.ask(serde_json::from_str::<Enqueue>(&request).expect("a request"));
     let outbox = db::open(
-        &sqlite::own_path(&world.operator.settings.agent.state_dir),
+        &outbox::own_path(&world.operator.settings.agent.state_dir),
         db::Use::Own,
     )
     .expect("opens");

@@ -6,11 +6,13 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 
 use crate::support::{World, wait};
-use onceward::agent::Agent;
-use onceward::config::Settings;
-use onceward::lifecycle::Status;
-use onceward::operator::{Kind, Operator, REQUESTS};
-use onceward::web::Server;
+use onceward::Kind;
+use onceward::internal::config::Settings;
+use onceward::internal::model::Status;
+use onceward::internal::operations::Operator;
+use onceward::internal::service::Agent;
+use onceward::internal::service::REQUESTS;
+use onceward::internal::service::Server;
 use serde_json::Value;
 
 /// The name of a request and its JSON | the command | the API's route and its body | the page, and

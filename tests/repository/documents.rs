@@ -13,7 +13,7 @@ use std::process::{Output, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 use onceward_sandbox::{Options, Sandbox, magic_faults};
 use rustix::process::{Pid, Signal, kill_process};
 

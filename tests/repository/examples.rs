@@ -47,7 +47,7 @@ fn the_loyalty_programme_has_its_day() {
 /// does. Its clock shows this hour in Korea, and is not trusted until the file `steady` has 1.
 fn loyalty_at(hour: i64, folder: &Path) -> Command {
     const HOUR_MS: i64 = 3_600_000;
-    let in_seoul_ms = onceward::clock::wall_ms() + 9 * HOUR_MS;
+    let in_seoul_ms = onceward::internal::clock::wall_ms() + 9 * HOUR_MS;
     let offset_ms = (hour * HOUR_MS - in_seoul_ms).rem_euclid(24 * HOUR_MS);
     std::fs::write(folder.join("offset"), offset_ms.to_string()).unwrap();
     std::fs::write(folder.join("steady"), "600000").unwrap();

@@ -119,7 +119,7 @@ fn each_module_imports_only_from_those_before_it() {
         .collect();
     assert_eq!(
         (order.first(), order.last()),
-        (Some(&"base"), Some(&"compat"))
+        (Some(&"base"), Some(&"internal"))
     );
 
     let mut found = Vec::new();

@@ -1,12 +1,12 @@
 //! What every outbox promises its relay, as cases that run over each kind.
 
-use onceward::db;
-use onceward::inbox::{InitialStatus, StatusChange};
-use onceward::lifecycle::Status;
-use onceward::message::MessageId;
-use onceward::outbox::sqlite::{self, SqliteOutbox};
-use onceward::outbox::waker::Waker;
-use onceward::outbox::{OWN, Outbox, Place, Row, Source, Taken, Wanted};
+use onceward::internal::db;
+use onceward::internal::inbox::{InitialStatus, StatusChange};
+use onceward::internal::model::MessageId;
+use onceward::internal::model::Status;
+use onceward::internal::outbox::Waker;
+use onceward::internal::outbox::{self, SqliteOutbox};
+use onceward::internal::outbox::{OWN, Outbox, Place, Row, Source, Taken, Wanted};
 
 use crate::outbox;
 use crate::postgres::Server;
@@ -161,7 +161,7 @@ fn an_outbox_in_a_file_keeps_its_promises() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("outbox.db");
         let made = db::create(&path, db::schema("outbox")).expect("made");
-        sqlite::bind(&made, OWN, "agent").expect("bound");
+        outbox::bind(&made, OWN, "agent").expect("bound");
         let source = Source {
             name: OWN.into(),
             path,

@@ -1,8 +1,8 @@
 //! Copies of an agent that no witness can tell apart: whoever copies a whole machine copies its id
 //! and its witness, too. The shared outbox knows better.
 
-use onceward::outbox::Outbox;
-use onceward::outbox::postgres::PostgresOutbox;
+use onceward::internal::outbox::Outbox;
+use onceward::internal::outbox::PostgresOutbox;
 
 use crate::postgres::Server;
 use crate::support::{Agent, World, programs, wait};

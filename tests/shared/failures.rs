@@ -1,6 +1,6 @@
 //! Rows of the failure table that are different where agents share an outbox.
 
-use onceward::outbox::Outbox;
+use onceward::internal::outbox::Outbox;
 
 use crate::postgres::{PgBouncer, Server};
 use crate::support::{Agent, World, rows_as_text, wait};

@@ -1,6 +1,6 @@
 //! PostgreSQL reports success although something is wrong.
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 
 use crate::postgres::Server;
 use crate::support::{World, wait};
@@ -20,7 +20,7 @@ fn a_commit_whose_wait_for_the_standby_is_cancelled_is_an_error() {
     server.sql("CHECKPOINT"); // the checkpointer publishes the setting
     let insert = std::thread::spawn(move || {
         let row = r#"{"dedup_key": "order", "kind": "K", "recipient": "1", "payload": "{}"}"#;
-        onceward::outbox::postgres::Server::new(&settings.sources[0])
+        onceward::internal::outbox::Server::new(&settings.sources[0])
             .insert(&[row.into()])
             .is_ok()
     });
@@ -42,7 +42,7 @@ fn a_database_that_refuses_all_writes_does_not_make_a_message_invalid() {
     );
     let row = r#"{"dedup_key": "order", "kind": "K", "recipient": "1", "payload": "{}"}"#;
     let outcome =
-        onceward::outbox::postgres::Server::new(&settings.sources[0]).insert(&[row.into()]);
+        onceward::internal::outbox::Server::new(&settings.sources[0]).insert(&[row.into()]);
     assert!(outcome.is_err_and(|error| error.to_string().contains("wraparound")));
 }
 

@@ -26,9 +26,9 @@ mod told;
 
 use std::time::Duration;
 
-use onceward::config::Settings;
-use onceward::outbox::postgres::PostgresOutbox;
-use onceward::outbox::waker::Waker;
+use onceward::internal::config::Settings;
+use onceward::internal::outbox::PostgresOutbox;
+use onceward::internal::outbox::Waker;
 use postgres::Server;
 use support::World;
 
@@ -66,7 +66,7 @@ fn outbox(server: &Server, agent: &str) -> PostgresOutbox {
     let settings: Settings = format!("{gateway}{}", Server::settings(server.port))
         .parse()
         .expect("settings");
-    let connection = onceward::outbox::postgres::Server::new(&settings.sources[0]);
+    let connection = onceward::internal::outbox::Server::new(&settings.sources[0]);
     let waker = Waker::new().expect("a waker");
     PostgresOutbox::new(
         connection,

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::Stdio;
 
-use onceward::outbox::Outbox;
+use onceward::internal::outbox::Outbox;
 
 use crate::failover::the_wait_is_over;
 use crate::postgres::Server;

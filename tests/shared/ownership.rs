@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use onceward::clock::{self, Now, simulated};
-use onceward::db;
-use onceward::inbox::{self, Record, StatusChange};
-use onceward::lifecycle::Status;
-use onceward::message::MessageId;
-use onceward::outbox::postgres::PostgresOutbox;
-use onceward::outbox::{Compared, Outbox, Place, Taken, Wanted};
+use onceward::internal::clock::{self, Now, simulated};
+use onceward::internal::db;
+use onceward::internal::inbox::{self, Record, StatusChange};
+use onceward::internal::model::MessageId;
+use onceward::internal::model::Status;
+use onceward::internal::outbox::PostgresOutbox;
+use onceward::internal::outbox::{Compared, Outbox, Place, Taken, Wanted};
 
 use crate::postgres::Server;
 
@@ -120,8 +120,8 @@ impl Shop {
             "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'http://127.0.0.1:9'\n{}",
             Server::settings(self.server.port)
         );
-        let settings: onceward::config::Settings = settings.parse().expect("settings");
-        let mut connection = onceward::outbox::postgres::Server::new(&settings.sources[0]);
+        let settings: onceward::internal::config::Settings = settings.parse().expect("settings");
+        let mut connection = onceward::internal::outbox::Server::new(&settings.sources[0]);
         connection
             .reassign(
                 &"other".into(),

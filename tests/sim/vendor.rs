@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use onceward::message::{Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending};
-use onceward::vendor::{Prepared, Unfit, Vendor};
+use onceward::internal::adapters::{Prepared, Unfit, Vendor};
+use onceward::internal::model::{
+    Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending,
+};
 
 /// What the vendor knows of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

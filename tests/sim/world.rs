@@ -12,21 +12,21 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, unbounded};
-use onceward::clock::{self, Now, simulated};
-use onceward::config::Settings;
-use onceward::db::{self, Use};
-use onceward::dispatcher::{Dispatcher, Job, Rules, Workers};
-use onceward::inbox::{self, Inbox};
-use onceward::lifecycle::Status;
-use onceward::message::MessageId;
-use onceward::operator::Operator;
-use onceward::outbox::opt_outs::OptOutList;
-use onceward::outbox::sqlite::{self, SqliteOutbox};
-use onceward::outbox::waker::Wakers;
-use onceward::outbox::{OWN, Source};
-use onceward::policy::Policy;
-use onceward::relay::{self, Intake, Relay};
-use onceward::worker::{Fetcher, Worker};
+use onceward::internal::clock::{self, Now, simulated};
+use onceward::internal::config::Settings;
+use onceward::internal::db::{self, Use};
+use onceward::internal::engine::Policy;
+use onceward::internal::engine::{Dispatcher, Job, Rules, Workers};
+use onceward::internal::engine::{Fetcher, Worker};
+use onceward::internal::engine::{Intake, Relay, RelayContext};
+use onceward::internal::inbox::{self, Inbox};
+use onceward::internal::model::MessageId;
+use onceward::internal::model::Status;
+use onceward::internal::operations::Operator;
+use onceward::internal::outbox::OptOutList;
+use onceward::internal::outbox::Wakers;
+use onceward::internal::outbox::{self, SqliteOutbox};
+use onceward::internal::outbox::{OWN, Source};
 use rusqlite::Connection;
 use simvfs::{End, Fault};
 
@@ -146,7 +146,7 @@ fn stage() -> &'static Stage {
         );
         std::fs::write(&config, text).expect("written");
         let settings = Arc::new(Settings::load(&config).expect("sound"));
-        let (outbox, inbox) = (sqlite::own_path(folder.path()), inbox::path(folder.path()));
+        let (outbox, inbox) = (outbox::own_path(folder.path()), inbox::path(folder.path()));
         let application = folder.path().join("shop.db");
         let mirror = Source { name: "shop".into(), path: folder.path().join("mirrors/shop.mirror.db") };
         for path in [&outbox, &inbox, &application, &mirror.path] {
@@ -158,7 +158,7 @@ fn stage() -> &'static Stage {
         let made = db::create(&outbox, &[db::schema("outbox"), db::schema("opt-outs")].concat()).expect("an outbox");
         // The page size that `init` gives it.
         made.execute_batch("PRAGMA journal_mode = DELETE; PRAGMA page_size = 1024; VACUUM; PRAGMA journal_mode = WAL").expect("converted");
-        sqlite::bind(&made, OWN, AGENT).expect("bound");
+        outbox::bind(&made, OWN, AGENT).expect("bound");
         drop(made);
         let made = db::create(&inbox, db::schema("inbox")).expect("an inbox");
         inbox::set_agent_id(&made, AGENT).expect("set");
@@ -167,7 +167,7 @@ fn stage() -> &'static Stage {
         drop(made);
         Connection::open(&application).and_then(|made| made.execute_batch(include_str!("../../schema.follow.sql"))).expect("a log");
         let made = db::create(&mirror.path, &[db::schema("outbox"), include_str!("../../src/store/outbox/follow/mirror.sql")].concat()).expect("a mirror");
-        sqlite::bind(&made, &mirror.name, AGENT).expect("bound");
+        outbox::bind(&made, &mirror.name, AGENT).expect("bound");
         made.execute("INSERT INTO outbox_meta VALUES ('log', ?1)", [followed::CURSOR]).expect("stored");
         drop(made);
         let image = |path: &PathBuf| (path.display().to_string(), simvfs::content(&path.to_string_lossy()).expect("made"));
@@ -465,7 +465,7 @@ impl World {
         let opened = opened.map_err(|error| error.to_string())?;
         let policy = Arc::new(Policy::new(settings));
         let opt_outs = Arc::new(OptOutList::new(outbox));
-        let vendor: Arc<dyn onceward::vendor::Vendor> = Arc::new(self.vendor.clone());
+        let vendor: Arc<dyn onceward::internal::adapters::Vendor> = Arc::new(self.vendor.clone());
         let (sender, jobs) = unbounded();
         let workers = vec![Workers {
             vendor: vendor.clone(),
@@ -473,7 +473,7 @@ impl World {
         }];
         let rules = Rules {
             policy: policy.clone(),
-            opt_outs: opt_outs.clone(),
+            opt_outs,
             retry: settings.retry.clone(),
         };
         let wakers = Wakers::default();
@@ -482,12 +482,11 @@ impl World {
             Dispatcher::start(opened, settings, rules, workers, true, wakers)
                 .map_err(|error| error.to_string())?;
         DISPATCHER.set(Some(dispatcher));
-        let shared = relay::RelayContext {
+        let shared = RelayContext {
             intake: Intake {
                 routes: settings.routes.clone(),
                 vendors: vec![("gateway".into(), vendor.clone())],
                 policy: policy.clone(),
-                opt_outs: opt_outs.clone(),
             },
             dispatcher: handle.clone(),
             state_dir: settings.agent.state_dir.clone(),
@@ -506,7 +505,6 @@ impl World {
             jobs: jobs.clone(),
             dispatcher: handle,
             policy,
-            opt_outs,
             reports,
         };
         Ok(Agent {

@@ -73,7 +73,7 @@ pub fn rows_as_text(connection: &Connection, sql: &str) -> rusqlite::Result<Stri
 /// A time zone in which no day ends during a test. It stays the same when an hour ends.
 pub fn zone_at_noon() -> String {
     static UTC_HOUR: OnceLock<i64> = OnceLock::new();
-    let utc_hour = UTC_HOUR.get_or_init(|| onceward::clock::wall_ms() / 3_600_000 % 24);
+    let utc_hour = UTC_HOUR.get_or_init(|| onceward::internal::clock::wall_ms() / 3_600_000 % 24);
     format!("Etc/GMT{:+}", utc_hour - 12)
 }
 
@@ -407,7 +407,7 @@ impl World {
 
     /// What the program takes for the time of day, UTC milliseconds.
     pub fn now_ms(&self) -> i64 {
-        onceward::clock::wall_ms() + self.number("skipped") + self.number("clock")
+        onceward::internal::clock::wall_ms() + self.number("skipped") + self.number("clock")
     }
 
     fn number(&self, name: &str) -> i64 {

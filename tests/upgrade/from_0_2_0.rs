@@ -37,7 +37,7 @@ fn world() -> World {
         FILES[2],
         &witness.replace(&"0".repeat(32), machine_id.trim()),
     );
-    world.set_clock_off(NOW_MS - onceward::clock::wall_ms());
+    world.set_clock_off(NOW_MS - onceward::internal::clock::wall_ms());
     world
 }
 

@@ -23,7 +23,7 @@ use crate::scripted_server::Step::{
     Await, Close, Deaf, Drip, Fin, Flood, Head, Request, Reset, Settle, SlowDrain, Take, Tell,
 };
 use crate::scripted_server::{Authority, BlackHole, Flaw, Security, Server, Step, self_signed};
-use onceward::vendor::client::{Client, ClientSettings, Exchange};
+use onceward::internal::net::{Client, ClientSettings, Exchange};
 
 use crate::support::{ports, programs};
 

@@ -11,7 +11,6 @@ mod adapters;
 mod deduplicating;
 mod http_client;
 mod http_destination;
-mod one_thread;
 mod one_token;
 mod reports;
 mod unfetched_reports;

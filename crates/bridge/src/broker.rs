@@ -16,7 +16,7 @@ use lapin::{
     AsyncTcpStream, BasicProperties, Channel, Confirmation, Connection, ConnectionProperties,
     ErrorKind,
 };
-use onceward::config::Secret;
+use onceward::internal::config::Secret;
 use onceward_bridge::Result;
 use tokio::net::lookup_host;
 use tokio::runtime::{Builder, Runtime};

@@ -19,7 +19,7 @@ use std::path::PathBuf;
 
 use clap::error::ErrorKind;
 use clap::{ArgGroup, CommandFactory, Parser};
-use onceward::config::Secret;
+use onceward::internal::config::Secret;
 use onceward_bridge::receiver::Receiver;
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;

@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use onceward::cli::reach::ask_agent;
-use onceward::config::{Secret, SourceSettings};
-use onceward::db::DbError;
-use onceward::operator::enqueue::{NewMessage, Put};
-use onceward::operator::{Enqueue, GetStatus, Refusal, Request};
-use onceward::outbox::postgres::Server;
+use onceward::Refusal;
+use onceward::internal::config::{Secret, SourceSettings};
+use onceward::internal::db::DbError;
+use onceward::internal::operations::ask_agent;
+use onceward::internal::operations::{Enqueue, GetStatus, Request};
+use onceward::internal::outbox::Server;
+use onceward::{NewMessage, Put};
 use serde_json::value::to_raw_value;
 
 use crate::Result;

@@ -11,7 +11,7 @@ use async_compat::Compat;
 use async_rs::Tokio;
 use async_rs::traits::Reactor;
 use futures_io::{AsyncRead, AsyncWrite};
-use onceward::vendor::client::tls;
+use onceward::internal::net::tls_config;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -33,7 +33,7 @@ impl Tls {
         let host = ServerName::try_from(host.to_owned()).map_err(|error| error.to_string())?;
         Ok(Self {
             tokio: Tokio::default(),
-            config: Arc::new(tls::config(ca_file)?),
+            config: Arc::new(tls_config(ca_file)?),
             host,
         })
     }

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use onceward::config::Secret;
+use onceward::internal::config::Secret;
 use onceward_bridge::receiver::Receiver;
 use serde::Deserialize;
 

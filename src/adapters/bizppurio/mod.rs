@@ -97,7 +97,7 @@ impl Vendor for BizPpurio {
         self.tokens.wait_until_resumed();
 
         // A successful login also shows that a suspect link works.
-        self.tokens.renew_or_force(self.link.is_suspect(), || {
+        self.tokens.renew(self.link.is_suspect(), || {
             let issued = self.login()?;
             self.link.set_suspect(false);
             Ok(issued)

@@ -74,12 +74,12 @@ fn field(value: &Value, name: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use crate::adapter::bizppurio::reports::read_body;
+    use super::read_all;
     use crate::model::reports::Delivery;
 
     #[test]
     fn both_ways_say_the_same_and_what_cannot_be_read_is_kept() {
-        let read = |text: &str| read_body(text.as_bytes()).expect("JSON");
+        let read = |text: &str| read_all(text.as_bytes()).expect("JSON");
         let posted =
             r#"{"MSGID":"m1","REFKEY":"ow-1","MEDIA":"SMS","RESULT":"4100","PHONE":"01000000001"}"#;
         let fetched =
@@ -89,7 +89,7 @@ mod tests {
         };
         assert_eq!(read(fetched), std::slice::from_ref(report));
         assert_eq!(
-            (report.item.as_str(), report.delivery),
+            (report.item.as_str(), report.progress.delivery()),
             ("m1/SMS/4100", Some(Delivery::Delivered))
         );
         assert!(!format!("{report:?}").contains("0100000"));
@@ -121,11 +121,14 @@ mod tests {
                 panic!("one report: {text}")
             };
             assert_eq!(
-                (report.message_id.as_str(), report.delivery),
+                (
+                    report.message_id.as_ref().map_or("", |id| id.as_str()),
+                    report.progress.delivery()
+                ),
                 (reference, delivery),
                 "{text}"
             );
         }
-        assert_eq!(read_body(b"<html>"), None);
+        assert_eq!(read_all(b"<html>"), None);
     }
 }

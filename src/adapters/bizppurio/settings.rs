@@ -30,6 +30,7 @@ pub(crate) const TYPE: AdapterType = AdapterType {
     default_url: Some("'https://api.bizppurio.com'"),
     default_rate: "'20/s'",
     keep_alive_max: "4s",
+    #[cfg(test)]
     optional_tables: "",
     sample: r#"account = "branch01"
 password = "file:bizppurio.password"

@@ -40,7 +40,6 @@ use self::auth::Request;
 use self::encode::{Encoder, borrowed};
 pub use self::lookup::LookUpSettings;
 use self::lookup_probe::LookupProbe;
-pub use self::matching::Match;
 pub(crate) use self::registration::TYPE;
 pub(crate) use self::rules::is_from_proxy;
 pub(crate) use self::session::is_quiet_denial;

@@ -24,6 +24,7 @@ pub(crate) const TYPE: AdapterType = AdapterType {
     default_url: None,
     default_rate: "''",
     keep_alive_max: "1m",
+    #[cfg(test)]
     optional_tables: "lookup = {}\nreports = {}\nauth = { basic = {}, oauth2 = {}, login = { basic = {} }, naver = {} }",
     sample: include_str!("sample.toml"),
     sample_secrets: &["http.token"],

@@ -252,7 +252,7 @@ impl Session {
 
     fn log_in(&self, client: &Client, force: bool) -> Result<Renewal, Box<Reply>> {
         let mut renewal = Renewal::KeptToken;
-        self.tokens.renew_or_force(force, || {
+        self.tokens.renew(force, || {
             let issued = self.grant.log_in(client)?;
             self.record().note_login(&issued.token);
             renewal = Renewal::LoggedIn;

@@ -3,7 +3,8 @@
 use super::auth::Request;
 use super::encode::Encoder;
 use super::{HttpSettings, session};
-use crate::config::{Settings, VendorSettings};
+use crate::adapters::destination::VendorSettings;
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, Outcome};
 use crate::model::recipient::Region;

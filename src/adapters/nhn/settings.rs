@@ -21,6 +21,7 @@ pub(crate) const TYPE: AdapterType = AdapterType {
     default_url: Some("'https://sms.api.nhncloudservice.com'"),
     default_rate: "'10/s'",
     keep_alive_max: "4s",
+    #[cfg(test)]
     optional_tables: "alimtalk = {}\n",
     sample: r#"app_key = "YOUR_SMS_APP_KEY"
 secret_key = "file:nhn.secret"

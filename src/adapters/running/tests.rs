@@ -47,7 +47,7 @@ fn no_adapter_lets_a_claimed_message_wait_for_a_login() {
             token: Secret::new("t".into()),
             life: Duration::from_secs(3_600),
         };
-        login.tokens.renew(|| Ok(issued)).unwrap();
+        login.tokens.renew(false, || Ok(issued)).unwrap();
         let mut running = Running::default();
         running.add(destination, adapter.clone());
 

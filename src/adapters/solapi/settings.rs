@@ -23,6 +23,7 @@ pub(crate) const TYPE: AdapterType = AdapterType {
     default_url: Some("'https://api.solapi.com'"),
     default_rate: "'10/s'",
     keep_alive_max: "4s",
+    #[cfg(test)]
     optional_tables: "",
     sample: r#"api_key = "YOUR_API_KEY"
 api_secret = "file:solapi.secret"

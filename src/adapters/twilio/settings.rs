@@ -25,6 +25,7 @@ pub(crate) const TYPE: AdapterType = AdapterType {
     default_url: Some("'https://api.twilio.com'"),
     default_rate: "'10/s'",
     keep_alive_max: "4s",
+    #[cfg(test)]
     optional_tables: "",
     sample: r#"account_sid = "AC00000000000000000000000000000000"
 auth_token = "file:twilio.token"

@@ -15,7 +15,6 @@
 
 mod fault;
 #[cfg(debug_assertions)]
-#[doc(hidden)]
 pub mod simulated;
 mod test_files;
 mod witnesses;

@@ -37,7 +37,6 @@ use self::account::Account;
 use self::breaker::{Backoff, BreakerState, CircuitBreaker};
 use self::comparison::Comparison;
 use self::polls::Polls;
-pub(crate) use self::polls::UNNAMED;
 use self::rate::SLOW_DOWN;
 pub(crate) use self::rate::TokenLives;
 pub(crate) use self::trials::NextTrial;

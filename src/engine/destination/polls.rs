@@ -24,9 +24,6 @@ const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
 const EARLY_AFTER_ACCEPTED: u32 = 10;
 /// How long lookups pause after one has failed, or when no message is due for a lookup.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
-/// A placeholder row id, for lookups that `compat` starts without naming a message. No row has this
-/// id.
-pub(crate) const UNNAMED: i64 = 0;
 
 /// The schedule of one destination's polls.
 #[derive(Clone, Debug)]
@@ -307,9 +304,7 @@ impl Destination {
     /// long enough to be trusted.
     pub fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
         self.finish_poll(now);
-        self.polls
-            .looking_up
-            .retain(|known| ![id, UNNAMED].contains(known));
+        self.polls.looking_up.retain(|known| *known != id);
 
         if !never_received {
             self.forget_look_ups(id);

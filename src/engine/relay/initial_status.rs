@@ -12,7 +12,6 @@ use crate::model::reason::ReasonCode;
 use crate::policy::consent::{self, OptOut};
 use crate::policy::{self, Policy, Stage, Verdict};
 use crate::store::inbox::{Arrival, InitialStatus};
-use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::{Place, Row};
 
 /// The settings and adapters that validate new messages.
@@ -23,8 +22,6 @@ pub struct Intake {
     pub vendors: Vec<(String, Arc<dyn Vendor>)>,
     /// The sending rules.
     pub policy: Arc<Policy>,
-    /// Never read by the engine. Kept for code that was written against earlier releases.
-    pub opt_outs: Arc<OptOutList>,
 }
 
 /// A message that is ready to be stored in the inbox.

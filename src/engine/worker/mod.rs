@@ -32,7 +32,6 @@ use crate::model::message::{
 };
 use crate::model::reason::{Reason, ReasonCode};
 use crate::policy::{Policy, Stage, Verdict, consent};
-use crate::store::outbox::opt_outs::OptOutList;
 
 const CRASHED: &str = "the worker crashed";
 
@@ -48,8 +47,6 @@ pub struct Worker {
     pub dispatcher: ToDispatcher,
     /// The rules for the final check.
     pub policy: Arc<Policy>,
-    /// Never read by the engine. Kept for code that was written against earlier releases.
-    pub opt_outs: Arc<OptOutList>,
     /// Runs polls and lookups.
     pub reports: Arc<Fetcher>,
 }

@@ -13,7 +13,6 @@ fn work(rig: &Rig, job: Job) -> Vec<Option<Instant>> {
         jobs: crossbeam_channel::never(),
         dispatcher: rig.handle.clone(),
         policy: Arc::new(Policy::new(&rig.settings)),
-        opt_outs: Arc::new(OptOutList::new(&rig.outbox_path())),
         reports: Arc::new(Fetcher::new("d")),
     };
 

@@ -3,12 +3,12 @@
 use crate::model::message::{Class, Message};
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Rendered {
+pub struct Rendered {
     /// The payload to send. `None` if the input is sent unchanged.
     pub payload: Option<String>,
     /// The strictest of the row's class, the template's class and what the content shows.
     pub class: Class,
-    pub message_type: MessageType,
+    pub(crate) message_type: MessageType,
 }
 
 impl Rendered {

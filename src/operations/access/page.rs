@@ -36,36 +36,22 @@ const NONCE_BYTES: usize = 16;
 /// A link that logs one browser in.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
-pub struct OpenPage {
-    /// Create a read-only login
-    #[arg(long)]
-    pub read_only: bool,
-}
-
-/// [`OpenPage`] with all options. Defaults are not serialized, because an older agent refuses
-/// unknown fields.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
-#[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CreateLogin {
     /// Create a read-only login
     #[arg(long)]
     pub read_only: bool,
     /// Also allow this login to send to a list
     #[arg(long)]
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub send_lists: bool,
     /// Person or device that the login is for; shown in the list of logins and in the audit log
     #[arg(long)]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Link to the loopback address even if a public URL is configured
     #[arg(long)]
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub local: bool,
     /// How long the login lasts once the link is opened, like 8h, 90d or 1y [default: 30d]
     #[arg(long = "for", value_name = "DURATION")]
-    #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "for")]
     pub(crate) lifetime: Option<String>,
 }
 
@@ -116,21 +102,8 @@ pub struct Link {
     pub url: String,
 }
 
-impl Request for OpenPage {
-    const NAME: &'static str = "page";
-    type Answer = Link;
-
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
-        let request = CreateLogin {
-            read_only: self.read_only,
-            ..CreateLogin::default()
-        };
-        request.answer(operator, who)
-    }
-}
-
 impl Request for CreateLogin {
-    const NAME: &'static str = OpenPage::NAME;
+    const NAME: &'static str = "page";
     type Answer = Link;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
@@ -168,12 +141,6 @@ impl Request for CreateLogin {
 }
 
 impl Operator {
-    /// Consumes a link and returns the session cookie. `None` if the link is used or expired.
-    pub fn open_link(&self, code: &str) -> Result<Option<String>, Refusal> {
-        let cookie = random::<16>();
-        Ok(self.use_link(code, &cookie)?.then_some(cookie))
-    }
-
     /// Like [`Self::open_link`], but a form with a nonce can be repeated for as long as a link lasts.
     pub(crate) fn sign_in(
         &self,

@@ -9,7 +9,6 @@ use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason::{self, ReasonCode};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
-pub use crate::service::problems::PRACTICE;
 use crate::store::inbox::{self, DestinationRow};
 
 /// A snapshot of the state of all destinations.

@@ -26,7 +26,7 @@ impl Request for TryAlerts {
             verdicts.add(Grade::Warning, "agent", text);
         }
 
-        alert::test_hooks(&operator.settings, |hook, done| match done {
+        alert::try_hooks(&operator.settings, |hook, done| match done {
             Ok(_) if hook == "heartbeat" => {
                 verdicts.add(Grade::Ok, hook, "the monitor accepted a call")
             }

@@ -20,19 +20,13 @@ const CACHE_THRESHOLD: u32 = 50_000;
 
 /// The backlog.
 #[derive(Clone, Debug)]
-pub struct Count {
+pub(crate) struct Backlog {
     /// By destination.
     pub loads: Vec<(String, Load)>,
     /// Messages that wait only because the clock is not trusted.
     pub for_clock: u32,
-}
-
-/// A [`Count`], with what that public type has no field for.
-#[derive(Clone, Debug)]
-pub(crate) struct Backlog {
-    pub(crate) count: Count,
-    /// By destination.
-    pub(crate) later: Vec<(String, Later)>,
+    /// The messages that are due later, by destination.
+    pub later: Vec<(String, Later)>,
 }
 
 /// The cached count of a large backlog, and its expiry.
@@ -74,11 +68,6 @@ impl Operator {
     }
 
     /// Counts the backlog. Concurrent callers share a cached count.
-    pub fn count(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Count> {
-        Ok(self.backlog(reader, now_ms)?.count)
-    }
-
-    /// Like [`Self::count`], and also divides the messages that are due later.
     pub(crate) fn backlog(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Backlog> {
         let mut last = self
             .last_count
@@ -96,26 +85,26 @@ impl Operator {
 
         let begun = clock::mono();
         if let Some((_, cached)) = last.as_ref().filter(|(until, _)| begun < *until)
-            && !is_falsely_idle(&cached.count, reader, self, now_ms)?
+            && !is_falsely_idle(cached, reader, self, now_ms)?
         {
             return Ok(cached.clone());
         }
 
-        let count = Count {
-            loads: inbox::loads(reader, now_ms)?,
-            for_clock: inbox::wait_for_clock(reader, now_ms)?,
-        };
-        let queued: u32 = count
-            .loads
+        let loads = inbox::loads(reader, now_ms)?;
+        let queued: u32 = loads
             .iter()
             .map(|(_, load)| load.waiting + load.later)
             .sum();
 
         let mut later = Vec::new();
-        for (name, load) in &count.loads {
+        for (name, load) in &loads {
             later.push((name.clone(), Later::of(reader, name, load, now_ms)?));
         }
-        let backlog = Backlog { count, later };
+        let backlog = Backlog {
+            loads,
+            for_clock: inbox::wait_for_clock(reader, now_ms)?,
+            later,
+        };
 
         let until = cache_expiry(begun);
         *last = (queued > CACHE_THRESHOLD).then(|| (until, backlog.clone()));
@@ -132,7 +121,7 @@ fn cache_expiry(begun: Instant) -> Instant {
 /// Whether a cached count says that nothing is due although something is. `drain` relies on that
 /// answer.
 fn is_falsely_idle(
-    cached: &Count,
+    cached: &Backlog,
     reader: &Connection,
     operator: &Operator,
     now_ms: i64,

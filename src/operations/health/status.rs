@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::count::Count;
+use super::count::Backlog;
 use super::jobs;
 use super::status_summary::{brief, summarize};
 use crate::base::clock::{self, DAY_MS};
@@ -136,11 +136,11 @@ impl Request for GetStatus {
         };
 
         let now_ms = clock::wall_ms();
-        let backlog = operator.backlog(&reader, now_ms)?;
-        let Count {
+        let Backlog {
             mut loads,
             for_clock,
-        } = backlog.count;
+            later,
+        } = operator.backlog(&reader, now_ms)?;
 
         for known in &settings.destinations {
             if !loads.iter().any(|(name, _)| *name == known.name) {
@@ -191,7 +191,7 @@ impl Request for GetStatus {
         }
 
         let mut all_later = Later::default();
-        for (name, later) in &backlog.later {
+        for (name, later) in &later {
             if self
                 .destination
                 .as_ref()

@@ -274,7 +274,7 @@ impl Enqueue {
 
 fn insert(operator: &Operator, messages: Arc<[Message]>) -> Result<Stored, Refusal> {
     Ok(operator.outbox.write(messages.len(), move |tx| {
-        let results = put::put_within(tx, &messages)?;
+        let results = put::put(tx, &messages)?;
         Stored::read(tx, &messages, results)
     })?)
 }

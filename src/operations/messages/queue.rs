@@ -267,12 +267,6 @@ fn recipient_key(operator: &Operator, message: &Message) -> String {
     consent::keys(message, operator.settings.agent.region).swap_remove(0)
 }
 
-/// Says that nothing matches, and lists the filters. `fitting` has the states that the action
-/// applies to.
-pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
-    nothing_selected(&filter.clone().into(), fitting)
-}
-
 pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String {
     let only_trouble = Filter {
         trouble: true,

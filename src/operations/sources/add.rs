@@ -24,36 +24,12 @@ pub struct AddSource {
     pub name: String,
     /// The absolute path of the application's database.
     pub path: PathBuf,
-}
-
-/// [`AddSource`] with the optional name of the outbox table.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct AddSourceTable {
-    pub(crate) name: String,
-    pub(crate) path: PathBuf,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) table: Option<String>,
+    /// The name of the outbox table, if it is not the default.
+    pub table: Option<String>,
 }
 
 impl Request for AddSource {
     const NAME: &'static str = "add_source";
-    const ACTS: bool = true;
-    type Answer = String;
-
-    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
-        let Self { name, path } = self.clone();
-        let request = AddSourceTable {
-            name,
-            path,
-            table: None,
-        };
-        request.answer(operator, who)
-    }
-}
-
-impl Request for AddSourceTable {
-    const NAME: &'static str = AddSource::NAME;
     const ACTS: bool = true;
     type Answer = String;
 

@@ -16,7 +16,6 @@ pub(crate) mod unreadable;
 use serde::{Deserialize, Serialize};
 
 pub use self::add::AddSource;
-pub(crate) use self::add::AddSourceTable;
 use self::status::SourceStatus;
 use super::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::sources::followed_path::followed_file;

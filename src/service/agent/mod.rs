@@ -129,7 +129,7 @@ impl Agent {
         let wakers = Wakers::default();
         let rules = Rules {
             policy: parts.policy.clone(),
-            opt_outs: opt_outs.clone(),
+            opt_outs,
             retry: settings.retry.clone(),
         };
         let queues = std::mem::take(&mut parts.queues);
@@ -137,7 +137,7 @@ impl Agent {
             Dispatcher::start(inbox, settings, rules, queues, sends, wakers.clone())?;
         forget_former_servers(settings);
 
-        let relay_context = Current::new(parts.relay_context(&to_dispatcher, &opt_outs));
+        let relay_context = Current::new(parts.relay_context(&to_dispatcher));
         let relays = Relays::new(settings, relay_context.clone(), wakers)?;
         let maintenance = Maintenance::new(files, to_dispatcher.clone())?;
         let reloader = Reloader {
@@ -161,7 +161,7 @@ impl Agent {
         };
 
         if sends {
-            agent.start_services(parts, &opt_outs, stop.clone())?;
+            agent.start_services(parts, stop.clone())?;
         }
         let stop_relays = stop.clone();
         agent.spawn_background("maintenance", move || maintenance.run(&stop))?;
@@ -173,14 +173,9 @@ impl Agent {
     }
 
     /// Starts the workers, the event webhook, and the thread that watches the secrets.
-    fn start_services(
-        &mut self,
-        mut parts: Parts,
-        opt_outs: &Arc<OptOutList>,
-        stop: Receiver<()>,
-    ) -> Result<(), StartError> {
+    fn start_services(&mut self, mut parts: Parts, stop: Receiver<()>) -> Result<(), StartError> {
         let mut services = self.reloader.services();
-        parts.start_workers(&self.to_dispatcher, opt_outs, &mut services.workers)?;
+        parts.start_workers(&self.to_dispatcher, &mut services.workers)?;
         services.set_event_endpoint(parts.endpoint.take(), &self.to_dispatcher)?;
         services.adapters = parts.adapters;
 

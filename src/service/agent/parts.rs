@@ -16,7 +16,6 @@ use crate::engine::worker::{Fetcher, Worker};
 use crate::policy::Policy;
 use crate::service::alert::Alerts;
 use crate::service::event_webhook::Endpoint;
-use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::shared::ReportExchange;
 
 /// The components that one version of the settings defines. No thread runs yet.
@@ -90,7 +89,6 @@ impl Parts {
     pub(super) fn start_workers(
         &self,
         dispatcher: &ToDispatcher,
-        opt_outs: &Arc<OptOutList>,
         threads: &mut Vec<JoinHandle<()>>,
     ) -> Result<(), StartError> {
         let destinations = &self.policy.settings().destinations;
@@ -103,7 +101,6 @@ impl Parts {
                     jobs: parts.jobs.clone(),
                     dispatcher: dispatcher.clone(),
                     policy: self.policy.clone(),
-                    opt_outs: opt_outs.clone(),
                     reports: parts.fetcher.clone(),
                 };
                 threads.push(spawn(&settings.name, || worker.run())?);
@@ -113,11 +110,7 @@ impl Parts {
     }
 
     /// What the relays need to ingest rows under these settings.
-    pub(super) fn relay_context(
-        &self,
-        dispatcher: &ToDispatcher,
-        opt_outs: &Arc<OptOutList>,
-    ) -> Arc<RelayContext> {
+    pub(super) fn relay_context(&self, dispatcher: &ToDispatcher) -> Arc<RelayContext> {
         let settings = self.policy.settings();
         let vendors = settings
             .destinations
@@ -136,7 +129,6 @@ impl Parts {
                 routes: settings.routes.clone(),
                 vendors,
                 policy: self.policy.clone(),
-                opt_outs: opt_outs.clone(),
             },
             dispatcher: dispatcher.clone(),
             state_dir: settings.agent.state_dir.clone(),

@@ -130,14 +130,13 @@ impl Reloader {
         let dispatcher = &self.dispatcher;
         let parts = Parts::new(&settings, Mode::Send).map_err(ReloadError::Unusable)?;
 
-        let opt_outs = self.relay_context.get().intake.opt_outs.clone();
         let mut workers = Vec::new();
         parts
-            .start_workers(dispatcher, &opt_outs, &mut workers)
+            .start_workers(dispatcher, &mut workers)
             .map_err(|error| ReloadError::NotNow(error.to_string()))?;
 
         let current = self.relay_context.clone();
-        let context = parts.relay_context(dispatcher, &opt_outs);
+        let context = parts.relay_context(dispatcher);
         let on_switch = Box::new(move || current.set(context));
         let reload = Reload {
             settings: settings.clone(),

@@ -150,15 +150,7 @@ impl Drop for Alerts {
 /// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A
 /// restored or copied state leaves the heartbeat alone, because a call would hide the death of the
 /// original.
-pub fn try_hooks(
-    settings: &Settings,
-    mut found: impl FnMut(&str, Result<(), String>),
-) -> Result<(), String> {
-    test_hooks(settings, |hook, result| found(hook, result.map(drop)))
-}
-
-/// Like [`try_hooks`], with what each hook's response proves.
-pub(crate) fn test_hooks(
+pub(crate) fn try_hooks(
     settings: &Settings,
     mut found: impl FnMut(&str, Result<Receipt, String>),
 ) -> Result<(), String> {

@@ -18,9 +18,6 @@ use crate::store::inbox::results::{html, no_result};
 use crate::store::inbox::shared::pauses::applied;
 use crate::store::inbox::{self, AccountFacts, DestinationRow};
 
-/// Describes the sandbox vendor in warnings.
-pub const PRACTICE: &str = "the mock vendor, which delivers no real messages. Remove `url` from the settings to use the real vendor";
-
 /// Whether a pause of all servers is in force for exactly this scope. Only for display.
 pub(crate) fn is_paused_everywhere(
     settings: &Settings,

@@ -32,7 +32,6 @@ mod time;
 use rusqlite::Connection;
 
 pub(crate) use self::agent::hook_names;
-pub use self::destinations::PRACTICE;
 pub(crate) use self::destinations::is_paused_everywhere;
 pub(crate) use self::jobs::shows_gap;
 pub(crate) use self::outages::OutageTracker;

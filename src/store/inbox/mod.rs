@@ -55,14 +55,13 @@ pub use self::logins::{Login, StoredLogin, login};
 pub(crate) use self::meta_keys::Meta;
 use self::meta_keys::{meta, remove_meta, set_meta};
 pub(crate) use self::privacy::remnants::Erasure;
+pub use self::privacy::retention::forgotten_before_ms;
 pub(crate) use self::privacy::retention::is_retained;
-pub use self::privacy::retention::{Aged, forgotten_before_ms};
 pub(crate) use self::problems::alerts::{Explained, explained_trouble, trouble_between};
-pub use self::problems::alerts::{NewTrouble, heard, new_trouble};
+pub use self::problems::alerts::{NewTrouble, heard};
 pub use self::queries::counters::taken_over;
-pub use self::queries::filter::{Filter, Matches, has_key, named};
+pub use self::queries::filter::{Filter, has_key, named};
 pub(crate) use self::queries::filter::{Refinement, Selection};
-pub use self::queries::ledger;
 pub use self::queries::overview::{
     DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations,
     ended_on, loads, sources, wait_for_clock,
@@ -72,7 +71,7 @@ pub use self::queries::record::{
     other_content, records, reports,
 };
 pub use self::queue::changes::{
-    StatusChange, UNDELIVERED, changes_after, last_change, last_changes_of, reason_in_outbox,
+    StatusChange, changes_after, last_change, last_changes_of, reason_in_outbox,
 };
 pub use self::queue::claim::NextStatus;
 pub(crate) use self::queue::due::queue_heads;
@@ -269,11 +268,6 @@ impl Inbox {
     /// Fails if the file was moved, replaced or deleted since it was opened.
     pub fn check_place(&self) -> Result<(), String> {
         self.place.check()
-    }
-
-    /// When the next message of a destination is due, UTC milliseconds.
-    pub fn next_due_ms(&self, destination: &DestinationName) -> Option<i64> {
-        next_due_ms(&self.connection, destination).ok().flatten()
     }
 
     /// The number of the last committed turn.

@@ -172,44 +172,37 @@ pub trait Outbox: Send {
     }
 
     /// Access to the table of cancel and reschedule requests, if this outbox supports it.
-    #[doc(hidden)]
     fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {
         None
     }
 
     /// The additional operations of a shared outbox.
-    #[doc(hidden)]
     fn shared(&mut self) -> Option<&mut dyn shared::SharedOutbox> {
         None
     }
 
     /// The additional operations of a SQLite outbox.
-    #[doc(hidden)]
     fn as_file(&mut self) -> Option<&mut sqlite::SqliteOutbox> {
         None
     }
 
     /// Like [`Self::look`], but also checks in the same transaction that the schema is intact, no
     /// request is unanswered and no opt-out has changed. After `None`, ask for each of these.
-    #[doc(hidden)]
     fn glance(&mut self) -> Result<Option<Look>, DbError> {
         Ok(None)
     }
 
     /// How its schema differs from the expected one. Cheap enough to call before every look.
-    #[doc(hidden)]
     fn drift(&mut self) -> Result<drift::Drift, DbError> {
         Ok(drift::Drift::default())
     }
 
     /// The rows that have these keys now, to compare with the inbox after a repair.
-    #[doc(hidden)]
     fn rows_with_keys(&mut self, _keys: &[&str]) -> Result<Vec<Row>, DbError> {
         Ok(Vec::new())
     }
 
     /// Records that the comparison after a repair is complete.
-    #[doc(hidden)]
     fn acknowledge_repair(&mut self) -> Result<(), DbError> {
         Ok(())
     }

@@ -2,10 +2,9 @@
 //! nothing is sent.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use super::suppress::head::{Head, HeadReader};
-use crate::policy::consent::OptOuts;
 use crate::store::db::{self, DbError, FilePlace};
 
 /// The table `suppress` in one `outbox.db`.
@@ -15,8 +14,6 @@ pub struct OptOutList {
     /// The file's identity at the first read.
     place: OnceLock<FilePlace>,
     reader: Mutex<Option<HeadReader>>,
-    /// The cache of [`Self::current`], and the state of the list that it reflects.
-    pub(crate) loaded: Mutex<(Option<Head>, Arc<OptOuts>)>,
 }
 
 impl OptOutList {
@@ -26,7 +23,6 @@ impl OptOutList {
             path: path.to_owned(),
             place: OnceLock::new(),
             reader: Mutex::default(),
-            loaded: Mutex::default(),
         }
     }
 

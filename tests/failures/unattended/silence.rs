@@ -255,14 +255,18 @@ fn the_alert_lines_that_init_writes_work_when_uncommented() {
     let (world, receiver) = (World::new(), Receiver::start());
     world.write(
         "onceward.toml",
-        &onceward::config::sample(&world.path("state"), &world.path("socket")),
+        &onceward::internal::config::sample(&world.path("state"), &world.path("socket")),
     );
     edit(
         &world,
         "127.0.0.1:7790",
         &world.vendor.address().to_string(),
     );
-    write_secret(&world, onceward::config::SAMPLE_PASSWORD_FILE, "secret");
+    write_secret(
+        &world,
+        onceward::internal::config::SAMPLE_PASSWORD_FILE,
+        "secret",
+    );
     edit(&world, "#[alert]", "[alert]");
     for key in ["webhook", "heartbeat"] {
         edit(&world, &format!("#{key}"), key);

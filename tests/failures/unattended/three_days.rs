@@ -43,7 +43,7 @@ fn three_days_offline_wake_nobody_and_are_summed_up_once() {
     let hook = Receiver::start();
     let world = World::new();
     // The file that `init` writes, with this test's vendor and webhook.
-    let sample = onceward::config::sample(&world.path("state"), &world.path("socket"));
+    let sample = onceward::internal::config::sample(&world.path("state"), &world.path("socket"));
     let zone = sample
         .lines()
         .find(|line| line.starts_with("timezone"))
@@ -65,7 +65,11 @@ fn three_days_offline_wake_nobody_and_are_summed_up_once() {
         "[[route]]",
         "[[route]]\nkind = 'REMINDER'\ndestination = 'bizppurio'\nmax_age = '1d'\n[[route]]",
     );
-    write_secret(&world, onceward::config::SAMPLE_PASSWORD_FILE, "secret");
+    write_secret(
+        &world,
+        onceward::internal::config::SAMPLE_PASSWORD_FILE,
+        "secret",
+    );
     write_secret(&world, "webhook-url", &hook.url("/hook"));
     world.set_time_of_day(3);
     let count = |condition: &str| {

@@ -203,7 +203,7 @@ impl Branch {
         let zone = jiff::tz::TimeZone::get(&support::zone_at_noon()).unwrap();
         let start_ms = self.world.now_ms() + 26 * 60 * MINUTE_MS;
         let at = |minutes: i64| {
-            let time = onceward::clock::local(start_ms + minutes * MINUTE_MS, &zone);
+            let time = onceward::internal::clock::local(start_ms + minutes * MINUTE_MS, &zone);
             time.strftime("%F %H:%M").to_string()
         };
         let upload = |bob: &str, dan: &str, flags: &str| {

@@ -1,6 +1,6 @@
 //! Settings and secret files.
 
-use onceward::config::{Secret, Settings};
+use onceward::internal::config::{Secret, Settings};
 
 use super::{expect, fixture, utf16};
 use crate::support::World;

@@ -30,7 +30,7 @@ fn only_an_intact_id_settles_and_a_listed_id_is_never_sent_again() {
     };
     assert_eq!(resend("ow-requeued"), 0);
     let seoul = jiff::tz::TimeZone::get("Asia/Seoul").unwrap();
-    let now = onceward::clock::local(world.now_ms(), &seoul)
+    let now = onceward::internal::clock::local(world.now_ms(), &seoul)
         .strftime("%F %T")
         .to_string();
     let list = format!(
@@ -201,7 +201,7 @@ fn rows_named(world: &World, list: &str) -> String {
 
 fn in_seoul(world: &World) -> String {
     let seoul = jiff::tz::TimeZone::get("Asia/Seoul").unwrap();
-    let now = onceward::clock::local(world.now_ms(), &seoul);
+    let now = onceward::internal::clock::local(world.now_ms(), &seoul);
     now.strftime("%F %T").to_string()
 }
 

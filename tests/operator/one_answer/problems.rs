@@ -5,7 +5,7 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
-use onceward::problem::ProblemKind::{self, *};
+use onceward::internal::model::ProblemKind::{self, *};
 use serde_json::Value;
 
 use super::{

@@ -1,6 +1,6 @@
 //! Causes every reason to wait, and finds it in `show`, `queue`, the API, the page and SQL.
 
-use onceward::wait::WaitReason::{self, *};
+use onceward::internal::model::WaitReason::{self, *};
 use serde_json::Value;
 
 use super::{HANGS, Scene, documented, has_korean, in_an_hour, move_outbox, side_by_side, slowly};

@@ -135,7 +135,7 @@ fn a_link_opens_once_and_only_forms_of_this_page_act() {
     let who: Option<String> = page
         .world
         .ask("inbox", "SELECT who FROM audit WHERE did = 'PAUSE'");
-    assert_eq!(who, Some(onceward::operator::who::this_user()));
+    assert_eq!(who, Some(onceward::internal::operations::this_user()));
 }
 
 #[test]

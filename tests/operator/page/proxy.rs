@@ -1,6 +1,6 @@
 //! `[listen] public_url`, through a real nginx.
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 
 use super::browser::Browser;
 use super::layout::faults;

@@ -138,7 +138,7 @@ fn dated_vendor(ahead_ms: i64) -> SocketAddr {
             };
             let _ = connection.body(&head);
 
-            let now_ms = onceward::clock::wall_ms() + ahead_ms;
+            let now_ms = onceward::internal::clock::wall_ms() + ahead_ms;
             let now = jiff::Timestamp::from_millisecond(now_ms).unwrap();
             let date = now.strftime("%a, %d %b %Y %T GMT").to_string();
             let _ = connection.answer(&Answer::json(200, "{}").header("Date", &date), false);

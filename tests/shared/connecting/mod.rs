@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::postgres::Server;
 use crate::support::{World, programs};
-use onceward::config::SourceSettings;
-use onceward::outbox::postgres::Server as Connection;
+use onceward::internal::config::SourceSettings;
+use onceward::internal::outbox::Server as Connection;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Outcome {

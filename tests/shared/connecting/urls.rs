@@ -1,6 +1,6 @@
 //! URLs in the settings file. Nothing here connects.
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 
 fn problem(url: &str, more: &str) -> Option<String> {
     let text = format!(

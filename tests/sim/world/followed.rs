@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use onceward::db;
+use onceward::internal::db;
 use rusqlite::Connection;
 use simvfs::{End, Fault};
 

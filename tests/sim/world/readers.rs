@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use onceward::db::{self, Use};
+use onceward::internal::db::{self, Use};
 use rusqlite::Connection;
 use simvfs::End;
 

@@ -5,7 +5,7 @@
 use std::cell::RefCell;
 
 use crossbeam_channel::{Receiver, Sender, bounded};
-use onceward::operator::{Enqueue, Operator, Request};
+use onceward::internal::operations::{Enqueue, Operator, Request};
 use onceward::{NewMessage, Put};
 use simvfs::{End, Fault};
 

@@ -25,13 +25,15 @@ fn all_parts() -> Value {
 /// The request that the adapter would make.
 fn request(world: &World, payload: &Value) -> Result<Value, String> {
     let settings =
-        onceward::config::Settings::load_with_secrets(&world.path("onceward.toml")).expect("valid");
+        onceward::internal::config::Settings::load_with_secrets(&world.path("onceward.toml"))
+            .expect("valid");
     let adapter =
-        onceward::vendor::build(settings.destination("vendor").expect("there")).expect("built");
-    let message = onceward::message::Message {
+        onceward::internal::adapters::build(settings.destination("vendor").expect("there"))
+            .expect("built");
+    let message = onceward::internal::model::Message {
         recipient: "01000000001".into(),
         payload: payload.to_string(),
-        ..onceward::message::Message::for_tests("ow-1")
+        ..onceward::internal::model::Message::for_tests("ow-1")
     };
     adapter
         .prepare(&message)

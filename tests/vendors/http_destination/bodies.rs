@@ -1,7 +1,7 @@
 //! Bodies from end to end: what arrives, what is PARKED, and what `check` and a dry run point out.
 //! The tables of cases are beside the code, in `src/adapters/http/template/tests`.
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 use onceward_wire::Answer;
 
 use serde_json::json;

@@ -1,6 +1,6 @@
 //! The keys that no other scenario sets have their effect.
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 use onceward_wire::Answer;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! What the settings refuse, and what they leave alone.
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 use onceward_wire::Answer;
 
 use super::receiver::Receiver;

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 use onceward_wire::{Answer, Head};
 use ring::hmac;
 use serde_json::Value;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use fastrand::Rng;
-use onceward::config::Settings;
+use onceward::internal::config::Settings;
 use onceward_wire::{Answer, Head};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};

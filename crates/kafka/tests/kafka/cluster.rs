@@ -58,7 +58,7 @@ impl Cluster {
         static STARTED: AtomicU32 = AtomicU32::new(0);
         let topic = format!(
             "onceward-test-{}-{}-{}",
-            onceward::clock::wall_ms(),
+            onceward::internal::clock::wall_ms(),
             std::process::id(),
             STARTED.fetch_add(1, Ordering::Relaxed)
         );

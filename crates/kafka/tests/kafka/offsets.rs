@@ -7,7 +7,7 @@ use crate::{message, sent_once};
 
 /// The stored format of an offset's metadata, for a topic that had this many partitions.
 fn binding(world: &World, partitions: i32) -> String {
-    let agent = onceward::inbox::agent_id(&world.open("inbox")).expect("an id");
+    let agent = onceward::internal::inbox::agent_id(&world.open("inbox")).expect("an id");
     serde_json::json!({"outbox": agent, "partitions": partitions}).to_string()
 }
 

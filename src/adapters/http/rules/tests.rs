@@ -4,7 +4,8 @@ mod throttled;
 use std::time::Duration;
 
 use super::*;
-use crate::config::{Settings, VendorSettings};
+use crate::adapters::destination::VendorSettings;
+use crate::config::Settings;
 use crate::model::reports::LookedUp;
 
 fn with_rules(rules: &str) -> HttpSettings {

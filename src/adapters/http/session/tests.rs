@@ -27,7 +27,7 @@ fn logged_in() -> (Session, Client, TcpListener) {
     let session = Session::new(settings.grant().unwrap());
     let first = issued(&json!({"token": "t1"}), "/token", 0).unwrap();
     session.record().note_login(&first.token);
-    session.tokens.renew(|| Ok(first)).unwrap();
+    session.tokens.renew(false, || Ok(first)).unwrap();
     assert!(
         session
             .use_token(session.tokens.begin_message().unwrap())

@@ -125,23 +125,19 @@ impl fmt::Debug for Template {
 
 impl Template {
     /// Compiles a template that may use the variables of `scope`, and tries it on a sample message.
-    pub(crate) fn compile_in(
-        source: &str,
-        target: Target,
-        scope: Scope<'_>,
-    ) -> Result<Self, String> {
+    pub(crate) fn compile(source: &str, target: Target, scope: Scope<'_>) -> Result<Self, String> {
         let template = Self::parse(source, target)?;
         template.try_out(scope)?;
         Ok(template)
     }
 
-    /// Like [`Self::compile_in`], for a body of this type.
+    /// Like [`Self::compile`], for a body of this type.
     pub(crate) fn compile_body(
         source: &str,
         content_type: &str,
         scope: Scope<'_>,
     ) -> Result<Self, String> {
-        let mut template = Self::compile_in(source, Target::body(content_type), scope)?;
+        let mut template = Self::compile(source, Target::body(content_type), scope)?;
         if template.target == Target::Multipart {
             template.parts = Parts::new(content_type, source, template.tree().constants());
             template.own_text = OwnText::of(&template).map(Box::new);

@@ -1,7 +1,8 @@
 //! Which posted reports are believed, and what they mean.
 
 use super::*;
-use crate::config::{Settings, VendorSettings};
+use crate::adapters::destination::VendorSettings;
+use crate::config::Settings;
 
 const URL_SECRET: &str = "the-secret-in-the-url";
 const SIGNING_SECRET: &str = "whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";

@@ -15,12 +15,13 @@ fn every_move_has_an_event_except_a_retry_and_a_handover() -> rusqlite::Result<(
     let mut statuses_after =
         |from: Status, to: Status, reason: &str| -> rusqlite::Result<Vec<String>> {
             let turn = inbox.begin(1, "day")?;
-            turn.take_over(
+            turn.ingest(
                 "outbox",
                 &Arrival {
                     message: Message::for_tests("key"),
                     initial: InitialStatus::Wait,
                 },
+                None,
             )?;
             turn.execute("UPDATE inbox SET status = ?1", [from])?;
             assert!(if to == Status::Sending {

@@ -25,7 +25,6 @@ use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key,
 };
 
-pub(crate) const REMOVED: &str = Removal::Unknown.reason();
 pub(crate) const OUTDATED: &str = "its row has changed or was removed";
 
 impl Record {

@@ -491,12 +491,13 @@ mod tests {
     }
 
     fn arrives(turn: &Turn<'_>, key: &str, status: Status) {
-        turn.take_over(
+        turn.ingest(
             "outbox",
             &Arrival {
                 message: Message::for_tests(key),
                 initial: InitialStatus::Wait,
             },
+            None,
         )
         .expect("taken");
         let id = turn.last_insert_rowid();
@@ -544,7 +545,7 @@ mod tests {
                         initial: InitialStatus::Wait,
                     };
                     assert_eq!(
-                        turn.take_over("outbox", &again).expect("taken").as_str(),
+                        turn.ingest("outbox", &again, None).expect("taken").as_str(),
                         "sent"
                     );
                 }

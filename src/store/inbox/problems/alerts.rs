@@ -53,15 +53,8 @@ pub(crate) struct Explained {
     pub missing_templates: BTreeSet<String>,
 }
 
-/// Returns the problems after change number `after`, and the number to continue from. Omits
-/// problems that an operator caused.
-pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
-    let (groups, last) = explained_trouble(inbox, after)?;
-    let trouble = groups.into_iter().map(|group| group.trouble).collect();
-    Ok((trouble, last))
-}
-
-/// Like [`new_trouble`], with each group's reason code and a few of its messages.
+/// Returns the problems after change number `after`, each with its reason code and a few of its
+/// messages, and the number to continue from. Omits problems that an operator caused.
 pub(crate) fn explained_trouble(
     inbox: &Connection,
     after: i64,

@@ -723,7 +723,9 @@ mod tests {
             let mut found = Vec::new();
             let mut before = Some(i64::MAX);
             while let Some(last) = before {
-                let page = parsed.find(&inbox, last, 5_000).expect("found");
+                let page = Selection::from(parsed.clone())
+                    .find_in(Region::KOREA, &inbox, last, 5_000)
+                    .expect("found");
                 found.extend(page.ids);
                 before = page.next;
             }

@@ -107,7 +107,7 @@ impl Turn<'_> {
     /// Ingests a message, and returns its id in the inbox. Idempotent.
     ///
     /// Without `rendered`, the message is rendered when it is released or claimed.
-    pub(crate) fn ingest(
+    pub fn ingest(
         &self,
         source: &str,
         arrival: &Arrival,

@@ -216,7 +216,7 @@ mod tests {
                 message: Message::for_tests(id),
                 initial: InitialStatus::Wait,
             };
-            turn.take_over(source, &arrival).expect("taken");
+            turn.ingest(source, &arrival, None).expect("taken");
             let row = turn.query_row("SELECT id FROM inbox WHERE message_id = ?1", [id], |row| {
                 row.get(0)
             });

@@ -13,10 +13,9 @@ use crate::model::reports::Delivery;
 use crate::store::db::DbError;
 use crate::store::inbox::Selection;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{Filter, Load, Record};
+use crate::store::inbox::{Load, Record};
 use crate::store::outbox::shared::SearchPage;
-use crate::store::outbox::shared::SharedStore;
-pub use crate::store::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
+pub use crate::store::outbox::shared::{Among, SharedRow};
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 
 /// An SQL expression that derives a message's inbox status from its row. See
@@ -110,18 +109,6 @@ impl Server {
             &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)],
             this,
         )
-    }
-
-    /// Up to `limit` matching messages that `this` agent does not own, or is still ingesting.
-    pub fn search(
-        &mut self,
-        filter: &Filter,
-        routes: &[Route],
-        this: &str,
-        limit: u32,
-        among: Among,
-    ) -> Result<Vec<SharedRow>, DbError> {
-        SharedStore::search(self, &filter.clone().into(), routes, this, limit, among)
     }
 
     pub(crate) fn search_page(

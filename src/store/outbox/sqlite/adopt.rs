@@ -13,7 +13,6 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::Revision;
 use crate::store::db::{DbError, Lossy, Use, from_row};
 use crate::store::inbox::actions::requests::{AnsweredCancel, OutboxRequest};
-pub use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
 use crate::store::inbox::recovery::adopt::{AdoptedRow, RowState};
 use crate::store::inbox::{InitialStatus, RESTORE_TOKEN};
 use crate::store::outbox::requests::time_of_log_row;

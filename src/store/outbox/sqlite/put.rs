@@ -22,19 +22,9 @@ pub enum Inserted {
     Refused(String),
 }
 
-/// Inserts messages in one transaction, skipping invalid ones. All others are durable on return,
-/// including duplicates.
-pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
-    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let results = put_within(&tx, messages)?;
-
-    tx.commit()?;
-    dropped_sync::check(outbox)?;
-    Ok(results)
-}
-
-/// Like [`put`], in a transaction that the caller commits.
-pub(crate) fn put_within(tx: &Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
+/// Inserts messages in a transaction that the caller commits, skipping invalid ones. All others are
+/// durable after that commit, including duplicates.
+pub(crate) fn put(tx: &Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let results = put_all(tx, messages)?;
 
     // A duplicate writes nothing, but its original may not be synced yet.

@@ -1,3 +1,4 @@
+use super::install::install_as;
 use super::*;
 use crate::model::message::MessageId;
 use crate::store::db;
@@ -75,7 +76,7 @@ impl Files {
                 };
                 Ok(Taken {
                     place: row.place,
-                    message_id: turn.take_over(OWN, &arrival)?,
+                    message_id: turn.ingest(OWN, &arrival, None)?,
                 })
             });
             taken.collect::<rusqlite::Result<Vec<_>>>()
@@ -120,8 +121,11 @@ fn tables_that_an_application_has_made_belong_to_the_first_agent_that_serves_the
         .expect("made");
     for agent in [AGENT, "agent-2"] {
         assert_eq!(
-            crate::outbox::sqlite::install(&path, "shop", agent).expect("installed"),
-            AGENT
+            install_as(&path, "shop", agent, None)
+                .expect("installed")
+                .owner
+                .as_deref(),
+            Some(AGENT)
         );
     }
 }

@@ -1,6 +1,6 @@
 //! The cases that every adapter must pass.
 
-use onceward::vendor::client::ANSWER_BYTES_MAX;
+use onceward::internal::net::ANSWER_BYTES_MAX;
 
 use super::*;
 
@@ -229,8 +229,8 @@ fn f12_a_refused_connection_is_certainly_not_sent() {
 fn f12_an_unknown_name_is_certainly_not_sent() {
     for adapter in adapters() {
         let url = "http://vendor.invalid:9";
-        let vendor = vendor::build(&destination(url, Duration::from_secs(5), adapter.settings))
-            .expect("builds");
+        let vendor =
+            build(&destination(url, Duration::from_secs(5), adapter.settings)).expect("builds");
         let message = message(&(adapter.payload)());
         let outcome = match vendor.ready() {
             Err(reply) => reply.outcome,

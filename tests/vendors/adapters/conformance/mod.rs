@@ -16,9 +16,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use onceward::config::{DestinationSettings, Settings};
-use onceward::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
-use onceward::vendor::{self, Vendor};
+use onceward::internal::adapters::{Vendor, build};
+use onceward::internal::config::{DestinationSettings, Settings};
+use onceward::internal::model::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
 use serde_json::{Value, json};
 
 use self::adapters::{Adapter, adapters};
@@ -83,7 +83,7 @@ impl Bench {
             !shown.contains(HEADER_SECRET) && !shown.contains(PASSWORD),
             "{shown}"
         );
-        let vendor = vendor::build(&settings).expect("builds");
+        let vendor = build(&settings).expect("builds");
         let message = message(&(adapter.payload)());
         Self {
             adapter,

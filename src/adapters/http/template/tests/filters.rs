@@ -223,7 +223,7 @@ fn a_signed_header_with_a_secret_number_loads_without_the_secret() {
                 has_login: false,
             };
 
-            let template = Template::compile_in(source, Target::Header, scope);
+            let template = Template::compile(source, Target::Header, scope);
             assert_eq!(template.is_ok(), loads, "{source} {value}");
         }
     }

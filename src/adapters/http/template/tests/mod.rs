@@ -50,8 +50,8 @@ fn compile(source: &str, content_type: &str) -> Result<Template, String> {
         has_login: true,
     };
     match content_type {
-        URL => Template::compile_in(source, Target::Url, scope),
-        HEADER => Template::compile_in(source, Target::Header, scope),
+        URL => Template::compile(source, Target::Url, scope),
+        HEADER => Template::compile(source, Target::Header, scope),
         _ => Template::compile_body(source, content_type, scope),
     }
 }

@@ -173,12 +173,13 @@ fn merging_in_any_order_or_again_leaves_the_same_keys_sendable_held_and_ended() 
         let turn = copies[0].begin(1, "").expect("begins");
         for key in 0..KEYS {
             let message = Message::for_tests(&format!("batch:week:{key}"));
-            turn.take_over(
+            turn.ingest(
                 OWN,
                 &Arrival {
                     message,
                     initial: InitialStatus::Wait,
                 },
+                None,
             )
             .expect("ingested");
         }
@@ -246,7 +247,7 @@ fn a_sent_message_keeps_the_vendors_id_that_only_its_older_copy_has() {
         message: Message::for_tests("a"),
         initial: InitialStatus::Wait,
     };
-    turn.take_over(OWN, &arrival).expect("ingested");
+    turn.ingest(OWN, &arrival, None).expect("ingested");
     turn.execute("UPDATE inbox SET status = 'SENT', vendor_ref = 'V1'", [])
         .expect("sent");
     turn.commit().expect("committed");

@@ -3,11 +3,12 @@
 use super::*;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Finished, Message, MessageId, Outcome, Reply};
+use crate::model::reason::legacy::UNDELIVERED;
 use crate::model::reports::Delivery;
 use crate::model::reports::Delivery::*;
-use crate::model::reports::Report;
+use crate::model::reports::{Progress, VendorReport};
 use crate::store::db;
-use crate::store::inbox::{Arrival, Inbox, InitialStatus, NextStatus, UNDELIVERED, changes_after};
+use crate::store::inbox::{Arrival, Inbox, InitialStatus, NextStatus, changes_after};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Step {
@@ -15,14 +16,28 @@ enum Step {
     Report(u8, Option<Delivery>),
 }
 
+fn report(item: &str, message_id: &str, delivery: Option<Delivery>) -> VendorReport {
+    VendorReport {
+        item: item.into(),
+        message_id: Some(MessageId::new(message_id)),
+        progress: match delivery {
+            Some(Delivery::Delivered) => Progress::Delivered,
+            Some(Delivery::Undelivered) => Progress::FailedOn(""),
+            None => Progress::Uncertain,
+        },
+        ..VendorReport::default()
+    }
+}
+
 fn end(turn: &Turn<'_>, id: &str, steps: &[Step]) -> rusqlite::Result<String> {
     let destination = DestinationName::new("d");
-    turn.take_over(
+    turn.ingest(
         "outbox",
         &Arrival {
             message: Message::for_tests(id),
             initial: InitialStatus::Wait,
         },
+        None,
     )?;
     let row = turn.last_insert_rowid();
     turn.claim(row)?;
@@ -45,14 +60,8 @@ fn end(turn: &Turn<'_>, id: &str, steps: &[Step]) -> rusqlite::Result<String> {
                 assert!(turn.finish(&destination, row, &finished, &ending)?);
             }
             Step::Report(item, delivery) => {
-                let report = Report {
-                    item: format!("{id}/{item}"),
-                    message_id: MessageId::new(id),
-                    delivery: *delivery,
-                    code: None,
-                    text: String::new(),
-                };
-                let taken = turn.take_reports(&destination, &[report.clone(), report])?;
+                let report = report(&format!("{id}/{item}"), id, *delivery);
+                let taken = turn.take_vendor_reports(&destination, &[report.clone(), report])?;
                 assert_eq!((taken.new, taken.strange), (1, 0));
             }
         }
@@ -148,16 +157,8 @@ fn f29_the_outbox_hears_that_it_did_not_arrive_and_that_it_did_after_all() {
         ("2", Some(Delivered), &[Some("any")]),
         ("3", Some(Undelivered), &[]),
     ] {
-        let message_id = MessageId::new("ow-1");
-        let item = item.into();
-        let report = Report {
-            item,
-            message_id,
-            delivery,
-            code: None,
-            text: String::new(),
-        };
-        turn.take_reports(&DestinationName::new("d"), &[report])
+        let report = report(item, "ow-1", delivery);
+        turn.take_vendor_reports(&DestinationName::new("d"), &[report])
             .expect("written");
         let changes = changes_after(&turn, "outbox", heard, 9).expect("read");
         let reasons: Vec<_> = changes
@@ -176,25 +177,20 @@ fn f30_a_report_that_came_while_the_inbox_was_lost_still_counts() {
     drop(db::create(&path, db::schema("inbox")).expect("made"));
     let mut inbox = Inbox::open(&path).expect("opens");
     let turn = inbox.begin(1, "2026-12-17").expect("begins");
-    let report = Report {
-        item: "1".into(),
-        message_id: MessageId::new("ow-1"),
-        delivery: Some(Delivered),
-        code: None,
-        text: String::new(),
-    };
+    let report = report("1", "ow-1", Some(Delivered));
     let taken = turn
-        .take_reports(&DestinationName::new("d"), &[report])
+        .take_vendor_reports(&DestinationName::new("d"), &[report])
         .expect("written");
     assert_eq!(taken.strange, 1);
     for (id, expected) in [("ow-1", Status::Sent), ("ow-2", Status::Held)] {
         let initial = InitialStatus::Hold("ADOPTED".into());
-        turn.take_over(
+        turn.ingest(
             "outbox",
             &Arrival {
                 message: Message::for_tests(id),
                 initial,
             },
+            None,
         )
         .expect("taken");
         let status = turn.query_row(

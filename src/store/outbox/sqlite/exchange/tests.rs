@@ -445,7 +445,9 @@ fn a_duplicate_is_acknowledged_only_after_a_sync_of_its_original() {
     let before = data_version(&test.file);
 
     let mut producer = Connection::open(&test.path).unwrap();
-    let inserted = put::put(&mut producer, &[Message::for_tests("a")]).unwrap();
+    let tx = producer.transaction().unwrap();
+    let inserted = put::put(&tx, &[Message::for_tests("a")]).unwrap();
+    tx.commit().unwrap();
     assert_eq!(inserted, [put::Inserted::Same("a".into())]);
     assert_ne!(data_version(&test.file), before);
 }
