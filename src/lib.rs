@@ -70,6 +70,7 @@
 //! Only what these pages show stays compatible, as `docs/administrators/upgrades.md` describes.
 //! ARCHITECTURE.md is the guide to the code.
 #![forbid(unsafe_code)]
+#![warn(unreachable_pub)]
 // Much of the code for shared outboxes is unused without a database that implements them.
 #![cfg_attr(not(feature = "postgres"), allow(unused))]
 

@@ -82,13 +82,13 @@ pub(crate) struct Idempotency {
 }
 
 impl Capabilities {
-    pub fn poll_balance(&self) -> Option<Duration> {
+    pub(crate) fn poll_balance(&self) -> Option<Duration> {
         self.balance.then_some(Duration::from_secs(60))
     }
 
     /// The shortest interval between polls for reports, used while many messages are being
     /// accepted.
-    pub fn poll_reports_early(&self) -> Option<Duration> {
+    pub(crate) fn poll_reports_early(&self) -> Option<Duration> {
         if !self.accepts_without_credit {
             return None;
         }
@@ -98,7 +98,7 @@ impl Capabilities {
     }
 
     /// How often a worker has to check whether anything is due for polling.
-    pub fn poll_interval(&self) -> Option<Duration> {
+    pub(crate) fn poll_interval(&self) -> Option<Duration> {
         let follow_up = self
             .follow_up
             .map(|rule| rule.after.min(Duration::from_secs(30)));
@@ -113,7 +113,7 @@ impl Capabilities {
         .min()
     }
 
-    pub fn has_reports(&self) -> bool {
+    pub(crate) fn has_reports(&self) -> bool {
         self.webhook || self.poll_reports.is_some() || self.follow_up.is_some()
     }
 }

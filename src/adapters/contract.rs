@@ -312,7 +312,7 @@ pub(crate) struct WebhookRequest<'a> {
 }
 
 impl WebhookRequest<'_> {
-    pub fn header(&self, name: &str) -> Option<&str> {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers
             .iter()
             .find(|(found, _)| found.eq_ignore_ascii_case(name))

@@ -26,13 +26,13 @@
 //! Never make a report from the record of a refused request: any report means that the vendor has
 //! the message.
 
-pub mod bizppurio;
+pub(crate) mod bizppurio;
 mod capabilities;
 pub(crate) mod code_tables;
 pub(crate) mod contract;
 mod destination;
 mod destination_type;
-pub mod http;
+pub(crate) mod http;
 mod link;
 mod nhn;
 pub(crate) mod registry;
@@ -40,7 +40,7 @@ mod report_settings;
 mod rest;
 pub(crate) mod running;
 mod solapi;
-pub mod token;
+pub(crate) mod token;
 mod twilio;
 
 use std::sync::Arc;
@@ -52,7 +52,7 @@ use self::bizppurio::Sized;
 pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
 pub use self::destination::DestinationSettings;
 pub(crate) use self::nhn::falls_back_after;
-pub use self::report_settings::Reports;
+pub(crate) use self::report_settings::Reports;
 use crate::base::text::euckr;
 use crate::model::message::{
     Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing,
@@ -81,7 +81,7 @@ pub struct Prepared {
 
 /// The result of validating a sendable message.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Fit {
+pub(crate) struct Fit {
     /// The normalized recipient, if it differs from the input.
     pub recipient: Option<String>,
     /// The sizes of length-limited texts, as the vendor counts them.

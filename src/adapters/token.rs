@@ -22,7 +22,7 @@ const RENEWAL_MARGIN: Duration = Duration::from_secs(120);
 const USABLE_LIFE_MIN: Duration = Duration::from_secs(1);
 
 /// The result of a login.
-pub struct Issued {
+pub(crate) struct Issued {
     /// The token.
     pub token: Secret,
     /// The token's lifetime, counted from the start of the login request.
@@ -31,7 +31,7 @@ pub struct Issued {
 
 /// A destination's current token, shared by its workers.
 #[derive(Default)]
-pub struct Tokens {
+pub(crate) struct Tokens {
     /// The token and its renewal time.
     held: Mutex<Option<(Secret, Instant)>>,
     /// Serialises logins. It is separate from `held`, so that a login does not block requests with
@@ -52,7 +52,7 @@ pub(super) struct Suspended<'a> {
 
 impl Tokens {
     /// Whether there is a token that is not yet due for renewal.
-    pub fn is_fresh(&self) -> bool {
+    pub(crate) fn is_fresh(&self) -> bool {
         self.held()
             .as_ref()
             .is_some_and(|(_, renew_at)| Instant::now() < *renew_at)
@@ -83,12 +83,12 @@ impl Tokens {
     }
 
     /// The token from the last [`Tokens::renew`], unless it has been forgotten since.
-    pub fn at_hand(&self) -> Option<Secret> {
+    pub(crate) fn at_hand(&self) -> Option<Secret> {
         self.held().as_ref().map(|(token, _)| token.clone())
     }
 
     /// Drops a token that the vendor refused. Keeps a newer one that another thread has fetched.
-    pub fn forget(&self, token: &Secret) {
+    pub(crate) fn forget(&self, token: &Secret) {
         self.held().take_if(|(held, _)| held == token);
     }
 

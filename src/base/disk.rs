@@ -4,7 +4,7 @@
 use std::path::Path;
 
 /// Bytes reserved for writing outcomes.
-pub const FREE_MIN: u64 = 64 << 20;
+pub(crate) const FREE_MIN: u64 = 64 << 20;
 
 /// Free bytes on the path's file system, if known.
 pub fn free_bytes(path: &Path) -> Option<u64> {
@@ -14,6 +14,6 @@ pub fn free_bytes(path: &Path) -> Option<u64> {
 }
 
 /// Whether free space is below [`FREE_MIN`].
-pub fn is_low(path: &Path) -> bool {
+pub(crate) fn is_low(path: &Path) -> bool {
     free_bytes(path).is_some_and(|free| free < FREE_MIN)
 }

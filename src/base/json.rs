@@ -8,7 +8,7 @@ use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAcce
 use serde_json::{Map, Number, Value};
 
 /// Parses JSON, but rejects duplicate keys: such a response is ambiguous and proves nothing.
-pub fn strict(body: &[u8]) -> Option<Value> {
+pub(crate) fn strict(body: &[u8]) -> Option<Value> {
     serde_json::from_slice::<Strict>(body)
         .ok()
         .map(|strict| strict.0)
@@ -42,7 +42,7 @@ pub(crate) fn rounded_integer(digits: &str) -> Option<String> {
 
 /// A payload as it is stored and sent. Unwraps double-encoded JSON such as `"{\"left\":3}"`, which
 /// many applications write.
-pub fn payload_text(payload: &Value) -> String {
+pub(crate) fn payload_text(payload: &Value) -> String {
     match payload.as_str() {
         Some(text) if is_object_or_array(text) => text.to_owned(),
         _ => payload.to_string(),
@@ -54,7 +54,7 @@ fn is_object_or_array(text: &str) -> bool {
 }
 
 /// The position of an error, without quoting the input.
-pub fn place(error: &serde_json::Error) -> String {
+pub(crate) fn place(error: &serde_json::Error) -> String {
     format!("line {}, column {}", error.line(), error.column())
 }
 

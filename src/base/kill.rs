@@ -9,11 +9,11 @@
 
 /// An injected failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Fail;
+pub(crate) struct Fail;
 
 /// Returns `Err` if a test has injected a failure at this point.
 #[cfg(debug_assertions)]
-pub fn point(name: &str) -> Result<(), Fail> {
+pub(crate) fn point(name: &str) -> Result<(), Fail> {
     imp::point(name)
 }
 

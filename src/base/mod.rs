@@ -1,12 +1,12 @@
 //! Utilities that know nothing about messages: clocks, text, JSON, and the operating system.
 
 pub(crate) mod channel;
-pub mod clock;
+pub(crate) mod clock;
 pub(crate) mod current;
-pub mod disk;
+pub(crate) mod disk;
 pub(crate) mod health;
-pub mod json;
-pub mod kill;
+pub(crate) mod json;
+pub(crate) mod kill;
 pub(crate) mod memory;
 pub(crate) mod name_lookup;
 pub(crate) mod named;
@@ -14,4 +14,4 @@ pub(crate) mod standard_webhooks;
 pub(crate) mod storage;
 pub(crate) mod systemd;
 pub(crate) mod text;
-pub mod user;
+pub(crate) mod user;

@@ -7,12 +7,12 @@ macro_rules! named_enum {
         $(#[$attribute])*
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         #[schemars(with = "String")]
-        #[non_exhaustive]
+        #[allow(unreachable_pub, reason = "`internal` exports only some of these enums")]
         pub enum $name {
             $($(#[$doc])* #[serde(rename = $spelling)] $variant,)*
         }
 
-        #[allow(dead_code, reason = "a private enum may not need all three")]
+        #[allow(dead_code, unreachable_pub, reason = "a private enum may not need all three")]
         impl $name {
             /// Every variant, in the order of declaration.
             pub const ALL: &[Self] = &[$(Self::$variant),*];

@@ -102,7 +102,7 @@ pub(crate) fn owner_of(folder: &Path) -> Option<(u32, u32)> {
 
 /// If run as root, switches to the folder's owner and that user's groups. Call it before starting
 /// threads or opening a database, and after opening any file that needs root.
-pub fn become_owner_of(folder: &Path) -> Result<(), NotPossible> {
+pub(crate) fn become_owner_of(folder: &Path) -> Result<(), NotPossible> {
     let Some(owner) = Ids::of_owner(folder) else {
         return Ok(());
     };
@@ -156,7 +156,7 @@ pub(crate) fn caller() -> Uid {
 }
 
 /// Whether the effective user is root.
-pub fn is_root() -> bool {
+pub(crate) fn is_root() -> bool {
     geteuid().is_root()
 }
 
@@ -176,7 +176,7 @@ pub(crate) fn groups(uid: u32) -> Vec<u32> {
 }
 
 /// The service's user and group ids, if the package has created them.
-pub fn service() -> Option<(u32, u32)> {
+pub(crate) fn service() -> Option<(u32, u32)> {
     ids(SERVICE_USER)
 }
 

@@ -10,7 +10,7 @@ use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdo
 use crate::service::loss::revert;
 
 #[derive(clap::Args)]
-pub struct AdoptArgs {
+pub(super) struct AdoptArgs {
     /// Confirm that the data comes from `backup --final` and that no server has run from it.
     /// Nothing is put on hold
     #[arg(long)]
@@ -24,7 +24,7 @@ pub struct AdoptArgs {
     yes: bool,
 }
 
-pub fn run(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
     if args.accounted {
         return account_for_period(context, args.yes);
     }

@@ -22,7 +22,7 @@ use crate::operations::{
 const OLD_DAYS: u32 = 7;
 
 #[derive(clap::Args)]
-pub struct ChangeArgs {
+pub(super) struct ChangeArgs {
     /// Message ids or keys; - reads them from standard input, one per line
     #[arg(conflicts_with = "all")]
     messages: Vec<String>,
@@ -40,7 +40,7 @@ pub struct ChangeArgs {
 }
 
 #[derive(clap::Args)]
-pub struct ReleaseArgs {
+pub(super) struct ReleaseArgs {
     /// Apply to all messages held by this limit
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
@@ -74,7 +74,7 @@ pub struct ReleaseArgs {
 }
 
 #[derive(clap::Args)]
-pub struct CancelArgs {
+pub(super) struct CancelArgs {
     /// Apply to all messages held by this limit
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
@@ -102,7 +102,7 @@ impl Confirm {
     }
 }
 
-pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
+pub(super) fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
     let dry_run = args.dry_run;
     let selected = select(context, Action::Hold, args)?;
     let way_back = way_back::command(
@@ -130,7 +130,7 @@ pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
     result
 }
 
-pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
+pub(super) fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
     let action = if args.now {
         Action::ReleaseNow
     } else {
@@ -285,7 +285,7 @@ fn confirm_release(
     }
 }
 
-pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
+pub(super) fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
     let action = Action::Cancel;
     if let Some(job) = args.job {
         change_new_job(context, action, job, args.change, Confirm::Never)

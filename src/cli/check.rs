@@ -25,7 +25,7 @@ const FOLLOW_EVERY: Duration = Duration::from_millis(250);
 const INGEST_POLLS: u32 = 20;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub(super) struct Args {
     /// Only test the connection and login to this destination
     #[arg(value_name = "DESTINATION")]
     destination: Option<String>,
@@ -65,7 +65,7 @@ pub struct Args {
     json: bool,
 }
 
-pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
+pub(super) fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     let settings = Settings::load(path)?;
     let count = settings.destinations.len();
     let file = settings.file.clone();

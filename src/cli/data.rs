@@ -19,7 +19,7 @@ use crate::service::problems::Recorder;
 #[command(
     after_help = "Examples:\n  onceward backup --keep 7 /var/backups/onceward\n  onceward backup --offsite"
 )]
-pub struct BackupArgs {
+pub(super) struct BackupArgs {
     /// Backup directory; it must be new or empty, except with --keep
     #[arg(required_unless_present = "offsite")]
     folder: Option<PathBuf>,
@@ -46,7 +46,7 @@ fn backups_to_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
 }
 
 #[derive(clap::Args)]
-pub struct RestoreArgs {
+pub(super) struct RestoreArgs {
     /// Backup directory
     #[arg(required_unless_present = "offsite")]
     folder: Option<PathBuf>,
@@ -60,7 +60,7 @@ pub struct RestoreArgs {
 }
 
 /// Runs `backup`. It bypasses the agent, so that root can save the backup anywhere.
-pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
+pub(super) fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let (settings, _) = load_despite_mistakes(settings)?;
     let state_dir = &settings.agent.state_dir;
     let zone = &settings.agent.timezone;
@@ -115,7 +115,7 @@ fn warn(warning: Option<String>) {
     }
 }
 
-pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
+pub(super) fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
             let (settings, _) = load_despite_mistakes(settings).map_err(|mut refusal| {
@@ -140,7 +140,7 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
 }
 
 /// Explains a permission error to root, who does not expect one.
-pub fn explain_to_root(mut refusal: Refusal) -> Refusal {
+pub(super) fn explain_to_root(mut refusal: Refusal) -> Refusal {
     if user::is_root() && refusal.kind == Kind::NotPermitted {
         refusal.text += ". When run as root, this command switches to the owner of state_dir, who needs access to that directory and must own its files";
     }

@@ -55,7 +55,7 @@ const MESSAGES: [(&str, &str, Status); 9] = [
 ];
 
 #[derive(clap::Args)]
-pub struct Args {
+pub(super) struct Args {
     /// Create the demo's files in this new directory and keep them
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -69,7 +69,7 @@ struct Row {
     is_as_expected: bool,
 }
 
-pub fn run(args: &Args) -> Result<(), Refusal> {
+pub(super) fn run(args: &Args) -> Result<(), Refusal> {
     let temporary = std::env::temp_dir().join(format!("onceward-demo-{}", std::process::id()));
     let folder = args.dir.clone().unwrap_or(temporary);
     if folder.exists() {

@@ -15,7 +15,7 @@ use crate::operations::{GetStatus, Kind, Refusal};
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(clap::Args)]
-pub struct DrainArgs {
+pub(super) struct DrainArgs {
     /// Maximum time to wait, such as 30s or 10m. Messages scheduled after the timeout are ignored
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span)]
     timeout: Duration,
@@ -27,7 +27,7 @@ fn span(text: &str) -> Result<Duration, String> {
 
 /// Runs `drain`. It ignores messages that are due after the timeout: when a server is moved, they
 /// move with it.
-pub fn run(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
     let end = clock::mono() + args.timeout;
     let end_ms = clock::wall_ms() + clock::ms(args.timeout);
     let zone = &context.settings.agent.timezone;

@@ -10,7 +10,7 @@ use crate::operations::{Kind, Purge, Refusal};
 #[command(after_help = "\
 Keys and opt-outs stay, so an erased event is never sent again. New events are sent as usual: to block them, run `onceward suppress add`. \
 If the command is interrupted, run it again.")]
-pub struct Args {
+pub(super) struct Args {
     /// The customer's full number in any format, or another recipient
     #[arg(long, value_name = "NUMBER")]
     to: String,
@@ -22,7 +22,7 @@ pub struct Args {
     json: bool,
 }
 
-pub fn run(context: &Context, args: Args) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let done = context.ask(&Erase {
         to: args.to,
         confirm: args.yes,
@@ -56,7 +56,7 @@ pub fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     Ok(())
 }
 
-pub fn purge(context: &Context) -> Result<(), Refusal> {
+pub(super) fn purge(context: &Context) -> Result<(), Refusal> {
     let purged = context.ask(&Purge {})?;
     outln!(
         "Deleted the texts and numbers of {} messages, and the complete records of {} more.",

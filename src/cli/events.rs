@@ -17,7 +17,7 @@ const POLL: Duration = Duration::from_secs(1);
 
 #[derive(clap::Args)]
 #[command(after_help = "Example:\n  onceward events --after now --follow --json")]
-pub struct Args {
+pub(super) struct Args {
     /// Start after this cursor, or `now` for new events only [default: the oldest event]
     #[arg(long, value_name = "CURSOR")]
     after: Option<String>,
@@ -29,7 +29,7 @@ pub struct Args {
     json: bool,
 }
 
-pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let mut request = ReadEvents {
         after: args.after.clone(),
         wait: Duration::ZERO,

@@ -9,7 +9,7 @@ use crate::web::{Language, ListResults, Spreadsheet};
 const MORE_MATCH: &str = "More messages match. Omit --limit to export them all.";
 
 #[derive(clap::Args)]
-pub struct CsvArgs {
+pub(super) struct CsvArgs {
     /// Print all matching messages as CSV for Excel
     #[arg(long, conflicts_with = "json")]
     pub csv: bool,
@@ -21,7 +21,7 @@ pub struct CsvArgs {
     lang: Option<Language>,
 }
 
-pub fn run(
+pub(super) fn run(
     context: &Context,
     selection: Selection,
     limit: Option<u32>,

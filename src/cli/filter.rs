@@ -12,7 +12,7 @@ use crate::operations::{Filter, Refinement, Refusal, Selection};
 // `--source` is not in `Filters`, because it also disambiguates keys, and so must not conflict with
 // the arguments that exclude that group.
 #[derive(clap::Args)]
-pub struct FilterArgs {
+pub(super) struct FilterArgs {
     #[command(flatten)]
     filters: Filters,
     /// Filter by source (the name of an outbox)
@@ -72,11 +72,11 @@ struct Filters {
 }
 
 impl FilterArgs {
-    pub fn has_batch(&self) -> bool {
+    pub(super) fn has_batch(&self) -> bool {
         self.filters.batch.is_some()
     }
 
-    pub fn build(self, zone: &TimeZone) -> Result<Selection, Refusal> {
+    pub(super) fn build(self, zone: &TimeZone) -> Result<Selection, Refusal> {
         let Self { filters, source } = self;
         let past = |text: String| moment(&text, Towards::Past, zone);
         let since_ms = filters.since.map(past).transpose()?;
@@ -115,7 +115,7 @@ impl FilterArgs {
 
 /// Whether any filter is set other than `--source` and `--no-lists`, which can both select
 /// everything.
-pub fn narrows(selection: &Selection) -> bool {
+pub(super) fn narrows(selection: &Selection) -> bool {
     let only_source = Filter {
         source: selection.source.clone(),
         ..Filter::default()

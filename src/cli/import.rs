@@ -27,7 +27,7 @@ rows are still imported. Importing a file again is safe.
 Examples:
   onceward suppress import opt-outs.xlsx
   onceward suppress import customers.csv --column Mobile --column D --dry-run")]
-pub struct Args {
+pub(super) struct Args {
     /// A CSV, TSV, text, xlsx or xls file; - reads standard input
     file: PathBuf,
     /// Read this column: a heading, a letter, a position from 1, or `all`; can be repeated
@@ -52,7 +52,7 @@ pub struct Args {
     note: Option<String>,
 }
 
-pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
+pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = Input::open(&args.file);
     let context = &Context::load(settings)?;
     let Input { reader, name, .. } = input?;

@@ -13,7 +13,7 @@ use crate::base::storage;
 use crate::base::text::shell;
 use crate::config::{DEFAULT_PATH, Preset, Settings};
 use crate::operations::health::volumes;
-pub use crate::operations::maintenance::init::make_folder;
+pub(super) use crate::operations::maintenance::init::make_folder;
 use crate::operations::maintenance::init::{self, Made, Owner, cannot};
 use crate::operations::{Kind, Refusal};
 use crate::service::loss::{Backups, LOST_OUTBOX, WRITTEN_OUTBOXES};
@@ -28,7 +28,7 @@ use crate::store::outbox::sqlite;
 #[command(after_help = "\
 By default, the settings file is /etc/onceward/onceward.toml and the databases are in /var/lib/onceward. If --config or \
 ONCEWARD_CONFIG names another settings file, new files are created in its directory. Existing files are never overwritten.")]
-pub struct Args {
+pub(super) struct Args {
     /// Create all files in this directory, for example to try Onceward out
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -45,7 +45,7 @@ fn presets() -> impl TypedValueParser<Value = Preset> {
     })
 }
 
-pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
+pub(super) fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     let config = match &args.dir {
         Some(dir) => dir.join("onceward.toml"),
         None => config.to_owned(),
@@ -250,7 +250,7 @@ fn print_file(path: &Path, is_new: bool) {
 }
 
 /// Creates and syncs a file. Returns false if it already exists.
-pub fn write_new(path: &Path, mode: u32, text: &str) -> Result<bool, Refusal> {
+pub(super) fn write_new(path: &Path, mode: u32, text: &str) -> Result<bool, Refusal> {
     let write = || {
         let mut file = OpenOptions::new()
             .write(true)

@@ -10,10 +10,10 @@ use super::print::plain;
 use crate::base::clock;
 
 /// The time zone of timestamps, which is set once the settings are loaded.
-pub static ZONE: OnceLock<TimeZone> = OnceLock::new();
+pub(super) static ZONE: OnceLock<TimeZone> = OnceLock::new();
 
 /// Installs the logger. `RUST_LOG` overrides the `default` level.
-pub fn start(default: &str) {
+pub(super) fn start(default: &str) {
     let in_journal = is_stderr_the_journal();
     let filter = std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned());
 

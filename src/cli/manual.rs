@@ -39,7 +39,7 @@ const ENVIRONMENT: [(&str, &str); 2] = [
     ),
 ];
 
-pub fn man(command: Option<&str>) -> Result<(), Refusal> {
+pub(super) fn man(command: Option<&str>) -> Result<(), Refusal> {
     let table = built_table();
     let page = match command {
         None => &table,
@@ -55,7 +55,7 @@ pub fn man(command: Option<&str>) -> Result<(), Refusal> {
 }
 
 /// Writes the manual pages of the program and all commands, for packaging.
-pub fn all_pages(folder: &Path) -> Result<(), Refusal> {
+pub(super) fn all_pages(folder: &Path) -> Result<(), Refusal> {
     let table = built_table();
     let mut rest = vec![&table];
     while let Some(command) = rest.pop() {
@@ -94,7 +94,7 @@ fn write(command: &clap::Command, out: &mut impl Write) -> std::io::Result<()> {
     more.to_writer(out)
 }
 
-pub fn completions(shell: clap_complete::Shell) {
+pub(super) fn completions(shell: clap_complete::Shell) {
     // The generator panics if a write fails.
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut table(), "onceward", &mut script);

@@ -43,7 +43,7 @@ mod problems;
 mod qr;
 mod question;
 mod queue;
-pub mod reach;
+pub(crate) mod reach;
 mod reload;
 mod report;
 mod reschedule;

@@ -11,7 +11,7 @@ use crate::recovery::offsite::fetch::Repository;
 use crate::recovery::offsite::{compare, store};
 use crate::service::loss;
 
-pub fn backup(settings: &Settings) -> Result<(), Refusal> {
+pub(super) fn backup(settings: &Settings) -> Result<(), Refusal> {
     store::run(settings, &|line| outln!("{line}"))
 }
 
@@ -20,7 +20,11 @@ pub(super) fn compare(settings: &Settings) -> Result<(), Refusal> {
 }
 
 /// Restores a branch or a snapshot, and returns the settings that are in place afterwards.
-pub fn restore(settings_file: &Path, name: Option<&str>, yes: bool) -> Result<Settings, Refusal> {
+pub(super) fn restore(
+    settings_file: &Path,
+    name: Option<&str>,
+    yes: bool,
+) -> Result<Settings, Refusal> {
     let settings_file = std::path::absolute(settings_file)?;
     let repository =
         Repository::open(&settings_file).map_err(|refusal| with_daily(refusal, &settings_file))?;

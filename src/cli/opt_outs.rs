@@ -10,7 +10,7 @@ use crate::operations::{AddOptOuts, Kind, ListOptOuts, Refusal, RemoveOptOuts};
 
 /// What to do with the list.
 #[derive(clap::Subcommand)]
-pub enum Suppress {
+pub(super) enum Suppress {
     /// Block messages to these recipients
     Add(AddOptOuts),
     /// Remove opt-outs, so that these recipients receive messages again
@@ -27,7 +27,7 @@ pub enum Suppress {
     Import(super::import::Args),
 }
 
-pub fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
+pub(super) fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
     let context = || Context::load(settings);
     match what {
         Suppress::Add(request) => add(&context()?, request),

@@ -63,16 +63,16 @@ pub(super) fn end_if_failed() -> Result<(), Refusal> {
     check().map_err(|refusal| Refusal::new(refusal.kind, ""))
 }
 
-pub fn line(text: &str) {
+pub(super) fn line(text: &str) {
     put!("{}", plain(text));
 }
 
-pub fn error_line(text: &str) {
+pub(super) fn error_line(text: &str) {
     remember(writeln!(io::stderr(), "{}", plain(text)));
 }
 
 /// Prints to standard error in colours that do not depend on the terminal's theme.
-pub fn white_on_black(text: &str) {
+pub(super) fn white_on_black(text: &str) {
     let styled = console::style(plain(text))
         .for_stderr()
         .color256(231)
@@ -81,12 +81,12 @@ pub fn white_on_black(text: &str) {
 }
 
 /// Prints text that already ends with a line break.
-pub fn document(text: &str) {
+pub(super) fn document(text: &str) {
     verbatim(plain(text).as_bytes());
 }
 
 /// Prints foreign text with an indent, so that none of its lines passes for one of ours.
-pub fn quoted(text: &str) {
+pub(super) fn quoted(text: &str) {
     for line in text.lines() {
         put!("{}", plain(&format!("    {line}")).trim_end());
     }
@@ -98,22 +98,22 @@ pub(super) fn verbatim(text: &[u8]) {
 }
 
 /// Prints CSV with CRLF line endings. An export ends at its first failed write.
-pub fn csv(text: &str) -> Result<(), Refusal> {
+pub(super) fn csv(text: &str) -> Result<(), Refusal> {
     let text: String = text.lines().map(|line| plain(line) + "\r\n").collect();
     verbatim(text.as_bytes());
     end_if_failed()
 }
 
-pub fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
+pub(super) fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
     put!("{label}  {}", plain(text));
 }
 
 /// Prints a line whose second part is bold.
-pub fn emphasised(start: &str, text: &str) {
+pub(super) fn emphasised(start: &str, text: &str) {
     put!("{}{}", plain(start), console::style(plain(text)).bold());
 }
 
-pub fn command(purpose: &str, command: &str) {
+pub(super) fn command(purpose: &str, command: &str) {
     put!(
         "  {} {}",
         plain(purpose),
@@ -123,7 +123,7 @@ pub fn command(purpose: &str, command: &str) {
 
 /// Prints help or a usage error. An error can quote an argument, so it has colours only if all
 /// arguments are harmless.
-pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>) {
+pub(super) fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>) {
     let needs_escaping = |argument: OsString| {
         let text = argument.to_string_lossy();
         plain(&text) != text
@@ -136,7 +136,7 @@ pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>)
     }
 }
 
-pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
+pub(super) fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     let mut table = TabWriter::new(Vec::new()).padding(2).ansi(true);
     let heads = heads
         .iter()
@@ -163,7 +163,7 @@ pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
 }
 
 /// Prints a line for each name that has a value.
-pub fn facts(facts: &[(&str, Option<String>)]) {
+pub(super) fn facts(facts: &[(&str, Option<String>)]) {
     for (name, fact) in facts {
         if let Some(fact) = fact {
             put!("{:<14} {}", console::style(name).dim(), cell(fact));
@@ -172,7 +172,7 @@ pub fn facts(facts: &[(&str, Option<String>)]) {
 }
 
 /// On a terminal, truncates a long text to its last `width` characters.
-pub fn end_of(text: &str, width: usize) -> String {
+pub(super) fn end_of(text: &str, width: usize) -> String {
     let length = text.chars().count();
     if length <= width || !console::Term::stdout().is_term() {
         return text.to_owned();
@@ -183,11 +183,11 @@ pub fn end_of(text: &str, width: usize) -> String {
 }
 
 /// The time since `ms`, such as `3 min`.
-pub fn ago(ms: i64) -> String {
+pub(super) fn ago(ms: i64) -> String {
     words::span(clock::wall_ms().saturating_sub(ms))
 }
 
-pub fn time(ms: i64, zone: &TimeZone) -> String {
+pub(super) fn time(ms: i64, zone: &TimeZone) -> String {
     clock::local(ms, zone)
         .strftime("%Y-%m-%d %H:%M:%S")
         .to_string()
@@ -207,7 +207,7 @@ fn cell(text: &str) -> String {
     }
 }
 
-pub fn json(answer: &impl Serialize) -> Result<(), Refusal> {
+pub(super) fn json(answer: &impl Serialize) -> Result<(), Refusal> {
     let text = serde_json::to_string_pretty(answer)
         .map_err(|error| Refusal::new(Kind::Io, error.to_string()))?;
     put!("{}", plain(&text));
@@ -215,7 +215,7 @@ pub fn json(answer: &impl Serialize) -> Result<(), Refusal> {
 }
 
 /// Escapes terminal control and bidirectional characters as JSON does. Keeps line breaks.
-pub fn plain(text: &str) -> String {
+pub(super) fn plain(text: &str) -> String {
     let is_control = |c: char| {
         (c.is_control() && c != '\n')
             || matches!(c, '\u{200e}' | '\u{200f}' | '\u{061c}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')

@@ -29,7 +29,7 @@ Examples:
   onceward queue --trouble
   onceward queue --to 010-1234-5678 --since 2d
   onceward queue --state PARKED --json | jq -r '.messages[].message_id' | onceward cancel -")]
-pub struct QueueArgs {
+pub(super) struct QueueArgs {
     #[command(flatten)]
     filters: FilterArgs,
     /// Maximum number of messages to list, newest first [default: 50, or all with --csv]
@@ -42,7 +42,7 @@ pub struct QueueArgs {
     json: bool,
 }
 
-pub fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     let zone = &context.settings.agent.timezone;
     let filter = args.filters.build(zone)?;
     if args.export.csv {

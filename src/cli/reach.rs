@@ -31,7 +31,7 @@ use crate::service::agent::Agent;
 const INGEST_STALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The settings that a command runs with.
-pub struct Context {
+pub(crate) struct Context {
     /// The valid settings, without secrets.
     pub settings: Arc<Settings>,
     /// Errors in the settings file, which must not prevent queries.
@@ -40,7 +40,7 @@ pub struct Context {
 
 impl Context {
     /// Reads the settings file.
-    pub fn load(path: &Path) -> Result<Self, Refusal> {
+    pub(crate) fn load(path: &Path) -> Result<Self, Refusal> {
         let (settings, mistakes) = load_despite_mistakes(path)?;
         Ok(Self {
             mistakes,
@@ -49,7 +49,7 @@ impl Context {
     }
 
     /// Uses settings that are already loaded. Root switches to the agent's user here.
-    pub fn new(settings: Settings) -> Result<Self, Refusal> {
+    pub(crate) fn new(settings: Settings) -> Result<Self, Refusal> {
         user::become_owner_of(&settings.agent.state_dir)?;
         let _ = logging::ZONE.set(settings.agent.timezone.clone());
         Ok(Self {
@@ -64,12 +64,12 @@ impl Context {
     }
 
     /// Whether an agent is listening on the socket.
-    pub fn has_agent(&self) -> bool {
+    pub(crate) fn has_agent(&self) -> bool {
         UnixStream::connect(&self.settings.listen.socket).is_ok()
     }
 
     /// Runs a request in the running agent, or else in this process.
-    pub fn ask<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
+    pub(crate) fn ask<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
         if let Some(answer) = ask_agent(&self.settings.listen.socket, request)? {
             return Ok(answer);
         }

@@ -19,7 +19,7 @@ const COUNTS: [&str; 8] = [
 ];
 
 #[derive(clap::Args)]
-pub struct Args {
+pub(super) struct Args {
     #[command(flatten)]
     request: MonthlyReport,
     /// Print CSV for Excel
@@ -33,7 +33,7 @@ pub struct Args {
     json: bool,
 }
 
-pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let usage = context.ask(&args.request)?;
     let sheet = Spreadsheet::new(&context.settings, args.lang.unwrap_or_default());
 

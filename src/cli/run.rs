@@ -20,7 +20,7 @@ use crate::service::alert;
 /// The interval of status updates to systemd, unless its watchdog sets one.
 const STATUS_INTERVAL: Duration = Duration::from_secs(20);
 
-pub fn run(path: &Path) -> Result<(), Refusal> {
+pub(super) fn run(path: &Path) -> Result<(), Refusal> {
     let signal = Signal::listen()?;
     let settings = Settings::load_with_secrets(path).inspect_err(|error| {
         alert::report_failed_start(path, &error.outline(), error.may_pass());

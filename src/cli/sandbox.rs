@@ -13,7 +13,7 @@ use crate::operations::{Kind, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_long_help = format!("{FAULTS_HELP}\nWith --magic, the last digits of the recipient choose a fault:\n{MAGIC_HELP}"))]
-pub struct Args {
+pub(super) struct Args {
     /// Address to listen on
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7790")]
     listen: SocketAddr,
@@ -35,7 +35,7 @@ pub struct Args {
     webhook_secret: Option<String>,
 }
 
-pub fn run(args: Args) -> Result<(), Refusal> {
+pub(super) fn run(args: Args) -> Result<(), Refusal> {
     let login = match args.login.as_deref().map(|login| login.split_once(':')) {
         Some(None) => {
             return Err(Refusal::new(

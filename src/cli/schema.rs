@@ -5,7 +5,7 @@ use onceward_client::TableName;
 use super::print;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub(super) struct Args {
     /// Print the schema of a shared PostgreSQL outbox instead
     #[arg(long)]
     postgres: bool,
@@ -26,7 +26,7 @@ pub struct Args {
     table: Option<TableName>,
 }
 
-pub fn run(args: Args) {
+pub(super) fn run(args: Args) {
     if args.postgres {
         print::document(include_str!("../../schema.postgres.sql"));
     } else if args.follow {

@@ -15,7 +15,7 @@ Look up the message id at the vendor first. If you use --not-sent for a message 
 Examples:
   onceward settle ow-19b2c3d4e5f0123456789abcdef --sent --note 'found in their list'
   onceward settle --from history.xlsx --dry-run")]
-pub struct SettleArgs {
+pub(super) struct SettleArgs {
     /// Message ids or keys; - reads them from standard input, one per line
     #[arg(required_unless_present = "from")]
     messages: Vec<String>,
@@ -38,7 +38,7 @@ pub struct SettleArgs {
     list: ListArgs,
 }
 
-pub fn run(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
+pub(super) fn run(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
     if let Some(file) = args.list.from.take() {
         return vendor_list::run(settings, &file, args.list, args.note);
     }

@@ -10,7 +10,7 @@ use crate::operations::messages::successor::Successor;
 use crate::operations::{Refusal, Show};
 
 #[derive(clap::Args)]
-pub struct ShowArgs {
+pub(super) struct ShowArgs {
     #[command(flatten)]
     request: Show,
     /// Print JSON
@@ -18,7 +18,7 @@ pub struct ShowArgs {
     json: bool,
 }
 
-pub fn run(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
     let story = context.ask(&args.request)?;
     if args.json {
         return print::json(&story);

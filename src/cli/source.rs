@@ -23,7 +23,7 @@ use crate::store::outbox::shared::SharingAgent;
 
 /// What to do with outboxes.
 #[derive(clap::Subcommand)]
-pub enum Source {
+pub(super) enum Source {
     /// Start sending from an application's SQLite database
     #[command(after_help = "Example:\n  onceward source add shop /srv/shop/shop.db --follow")]
     Add {
@@ -62,7 +62,7 @@ pub enum Source {
     },
 }
 
-pub fn run(context: &Context, what: Source) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, what: Source) -> Result<(), Refusal> {
     match what {
         Source::Add {
             name,
@@ -250,7 +250,7 @@ fn agent_row(agent: &SharingAgent) -> Vec<String> {
 }
 
 #[derive(clap::Args)]
-pub struct MigrateArgs {
+pub(super) struct MigrateArgs {
     #[command(flatten)]
     request: Migrate,
     /// Print the SQL statements instead of running them
@@ -259,7 +259,7 @@ pub struct MigrateArgs {
 }
 
 /// Runs `migrate`. The exit code is that of the first source that failed.
-pub fn migrate(context: &Context, args: MigrateArgs) -> Result<(), Refusal> {
+pub(super) fn migrate(context: &Context, args: MigrateArgs) -> Result<(), Refusal> {
     if args.sql {
         print::document(&context.ask(&MigrationScript(args.request))?);
         return Ok(());

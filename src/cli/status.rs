@@ -12,7 +12,7 @@ use crate::operations::text::words;
 use crate::operations::{GetStatus, Kind, Refusal, WhyStopped};
 
 #[derive(clap::Args)]
-pub struct StatusArgs {
+pub(super) struct StatusArgs {
     #[command(flatten)]
     wanted: GetStatus,
     /// Print JSON
@@ -38,7 +38,7 @@ fn check(context: &Context) -> Result<(), Refusal> {
     Err(Refusal::new(Kind::No, why))
 }
 
-pub fn run(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     if args.check {
         return check(context);
     }
@@ -156,7 +156,7 @@ fn unused_row(input: &UnusedInput) -> Vec<String> {
     ]
 }
 
-pub fn print_destinations<'a>(destinations: impl Iterator<Item = &'a DestinationStatus>) {
+pub(super) fn print_destinations<'a>(destinations: impl Iterator<Item = &'a DestinationStatus>) {
     const HEADS: [&str; 8] = [
         "DESTINATION",
         "STATE",
@@ -199,7 +199,7 @@ fn balance_row(destination: &DestinationStatus) -> Option<Vec<String>> {
     ])
 }
 
-pub fn source_row(source: &SourceStatus) -> Vec<String> {
+pub(super) fn source_row(source: &SourceStatus) -> Vec<String> {
     let waiting = match source.waiting {
         Some(count) => count.to_string(),
         None => "?".to_owned(),

@@ -16,7 +16,7 @@ use crate::operations::{Kind, Refusal, SettleFromList};
 // excludes the ids.
 #[derive(clap::Args)]
 #[group(conflicts_with_all = ["messages", "source"], requires = "from")]
-pub struct ListArgs {
+pub(super) struct ListArgs {
     /// Settle from a CSV file or workbook downloaded from the vendor; - reads standard input
     #[arg(long, value_name = "FILE", group = "fate")]
     pub from: Option<PathBuf>,
@@ -40,7 +40,7 @@ pub struct ListArgs {
     json: bool,
 }
 
-pub fn run(
+pub(super) fn run(
     settings: &Path,
     file: &Path,
     args: ListArgs,

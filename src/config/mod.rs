@@ -22,32 +22,34 @@ use toml::de::DeTable;
 
 use self::reread::SourceText;
 use self::route::MaxAge;
-pub use self::route::{Fallback, Route};
+pub(crate) use self::route::{Fallback, Route};
 pub(crate) use self::sample::Preset;
 pub use self::sample::sample;
 pub use crate::adapters::DestinationSettings;
 pub use crate::adapters::bizppurio::settings::SAMPLE_PASSWORD_FILE;
 pub(crate) use crate::adapters::{Capabilities, FollowUp, Idempotency};
 use crate::base::text::invisible;
-pub use crate::settings::events::EventSettings;
+pub(crate) use crate::settings::events::EventSettings;
 pub(crate) use crate::settings::events::EventWebhookSettings;
-pub use crate::settings::limits::LimitSettings;
-pub use crate::settings::public_url::PublicUrl;
-pub use crate::settings::reader::Problem;
+pub(crate) use crate::settings::limits::LimitSettings;
+pub(crate) use crate::settings::public_url::PublicUrl;
+pub(crate) use crate::settings::reader::Problem;
 use crate::settings::reader::{Notes, Section};
 pub(crate) use crate::settings::secret::Reference;
 pub use crate::settings::secret::Secret;
 use crate::settings::secret::{Reading, Secrets};
 pub(crate) use crate::settings::sections::SharedDatabase;
-pub use crate::settings::sections::{
+pub use crate::settings::sections::SourceSettings;
+pub(crate) use crate::settings::sections::{
     AgentSettings, AlertSettings, ListenSettings, RelaySettings, RetentionSettings, RetrySettings,
-    SourceSettings, WindowSettings,
+    WindowSettings,
 };
+pub(crate) use crate::settings::values::Rate;
+pub use crate::settings::values::parse_duration;
 use crate::settings::values::whole;
-pub use crate::settings::values::{Rate, parse_duration};
 
 /// The default settings file.
-pub const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
+pub(crate) const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
 /// The folder beside the settings that has the files of `onceward job`.
 pub(crate) const JOBS_FOLDER: &str = "jobs";
 
@@ -150,7 +152,7 @@ fn in_lines(path: &Path, problems: &[Problem]) -> String {
 }
 
 /// The settings file: `cli` is `--config`, `env` the value of `ONCEWARD_CONFIG`.
-pub fn find(cli: Option<&Path>, env: Option<&str>) -> PathBuf {
+pub(crate) fn find(cli: Option<&Path>, env: Option<&str>) -> PathBuf {
     let named = cli.or(env.filter(|path| !path.is_empty()).map(Path::new));
     named.unwrap_or(Path::new(DEFAULT_PATH)).to_owned()
 }

@@ -27,9 +27,9 @@ pub(crate) struct Preset {
 
 impl Preset {
     /// The contents of each new secret file.
-    pub const SECRET: &str = "change-me\n";
+    pub(crate) const SECRET: &str = "change-me\n";
 
-    pub fn all() -> impl Iterator<Item = Self> {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
         registry::TYPES
             .iter()
             .copied()
@@ -83,7 +83,7 @@ impl Preset {
     }
 
     /// The text that `init` writes into a settings file at this absolute path.
-    pub fn settings_for(&self, file: &Path) -> String {
+    pub(crate) fn settings_for(&self, file: &Path) -> String {
         if file == Path::new(DEFAULT_PATH) {
             let socket = Path::new("/run/onceward/onceward.sock");
             return self.settings(Path::new("/var/lib/onceward"), socket);
@@ -96,7 +96,7 @@ impl Preset {
 
     /// Whether a file is a secret or the settings of `init`, with no value of a person's. Comments
     /// do not count, nor does the time zone, which comes from the system.
-    pub fn has_written(file: &Path, bytes: &[u8]) -> bool {
+    pub(crate) fn has_written(file: &Path, bytes: &[u8]) -> bool {
         let values = |text: &str| {
             let mut table: toml::Table = text.parse().ok()?;
             table.get_mut("agent")?.as_table_mut()?.remove("timezone");
@@ -113,17 +113,17 @@ impl Preset {
     }
 
     /// The time zone that `init` writes on this system.
-    pub fn zone() -> String {
+    pub(crate) fn zone() -> String {
         system_zone().unwrap_or_else(|| "Asia/Seoul".into())
     }
 
     /// Whether [`Self::zone`] is only the fallback.
-    pub fn lacks_system_zone() -> bool {
+    pub(crate) fn lacks_system_zone() -> bool {
         system_zone().is_none()
     }
 
     /// The text of the settings file.
-    pub fn settings(&self, state_dir: &Path, socket: &Path) -> String {
+    pub(crate) fn settings(&self, state_dir: &Path, socket: &Path) -> String {
         let quoted = |path: &Path| serde_json::Value::from(path.to_string_lossy()).to_string();
 
         include_str!("sample.toml")

@@ -27,10 +27,10 @@
 //! which may lack the record of a request, sends nothing until an operator has reviewed it
 //! (`src/store/inbox/recovery/mod.rs`).
 
-pub mod destination;
-pub mod dispatcher;
-pub mod relay;
-pub mod worker;
+pub(crate) mod destination;
+pub(crate) mod dispatcher;
+pub(crate) mod relay;
+pub(crate) mod worker;
 
 #[cfg(test)]
 pub(crate) mod tests;

@@ -14,12 +14,12 @@ use crate::base::json;
 use crate::model::message::Message;
 
 /// The fingerprint of a message: `3:` and 32 hex digits.
-pub fn of(message: &Message) -> String {
+pub(crate) fn of(message: &Message) -> String {
     of_parts(&message.kind, &message.recipient, &message.payload)
 }
 
 /// Like [`of`], from the individual columns. Also accepts a redacted row.
-pub fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
+pub(crate) fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
     if let Some(fingerprint) = of_wiped(recipient, payload) {
         return fingerprint.to_owned();
     }
@@ -35,13 +35,13 @@ pub fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
 }
 
 /// The fingerprint that a redacted outbox row stores as its payload.
-pub fn of_wiped<'p>(recipient: &str, payload: &'p str) -> Option<&'p str> {
+pub(crate) fn of_wiped<'p>(recipient: &str, payload: &'p str) -> Option<&'p str> {
     let is_fingerprint = payload.len() == 34 && payload.starts_with("3:");
     (recipient.is_empty() && is_fingerprint).then_some(payload)
 }
 
 /// Whether the contents provably differ. False if the versions differ.
-pub fn tells_apart(a: &str, b: &str) -> bool {
+pub(crate) fn tells_apart(a: &str, b: &str) -> bool {
     let version = |text: &str| text.split_once(':').map(|(version, _)| version.to_owned());
     a != b && version(a).is_some() && version(a) == version(b)
 }
@@ -65,7 +65,7 @@ pub(crate) fn random<const BYTES: usize>() -> String {
 
 /// Normalizes JSON: sorted keys, no whitespace. The text is left unchanged if it is invalid, or if
 /// normalizing could lose information (duplicate keys, numbers other than 64-bit integers).
-pub fn canonical(payload: &str) -> Cow<'_, str> {
+pub(crate) fn canonical(payload: &str) -> Cow<'_, str> {
     match json::strict(payload.as_bytes()) {
         Some(value) if is_exact(&value) => Cow::Owned(value.to_string()),
         _ => Cow::Borrowed(payload),

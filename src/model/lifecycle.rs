@@ -111,7 +111,7 @@ impl Status {
 ///
 /// The trigger allows a few more. A message that was CANCELLED in doubt can also become
 /// SENT, FAILED or ERROR, and one that an update of its list has removed can become PENDING again.
-pub const MOVES: &[(Status, &[Status], &str)] = &[
+pub(crate) const MOVES: &[(Status, &[Status], &str)] = &[
     (
         Pending,
         &[Sending],

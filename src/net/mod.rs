@@ -1,6 +1,6 @@
 //! The HTTP and TLS client for vendors, alerts and webhooks. It knows whether any byte of a request
 //! was written.
 
-pub mod client;
+pub(crate) mod client;
 pub(crate) mod pace;
 pub(crate) mod sandbox_mark;

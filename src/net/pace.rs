@@ -10,10 +10,10 @@ use super::client::Answer;
 use crate::base::clock::wall_ms;
 
 /// The shortest wait that a header can ask for.
-pub const PAUSE_MIN: Duration = Duration::from_secs(1);
+pub(crate) const PAUSE_MIN: Duration = Duration::from_secs(1);
 /// The longest wait that a header can ask for, so that a wrong one cannot stop a destination for
 /// days.
-pub const PAUSE_MAX: Duration = Duration::from_secs(3600);
+pub(crate) const PAUSE_MAX: Duration = Duration::from_secs(3600);
 
 /// The longest wait if the number may be in seconds or in milliseconds. A wait that is too short
 /// costs only one refused request.
@@ -21,7 +21,7 @@ pub(crate) const UNCERTAIN_MAX: Duration = Duration::from_secs(5);
 
 /// The wait after a refusal: `Retry-After`, or else the latest reset of an exhausted quota, or else
 /// of any quota.
-pub fn wait_after_refusal(answer: &Answer) -> Option<Duration> {
+pub(crate) fn wait_after_refusal(answer: &Answer) -> Option<Duration> {
     if let Some(wait) = retry_after(answer) {
         return Some(wait);
     }
@@ -46,7 +46,7 @@ fn retry_after(answer: &Answer) -> Option<Duration> {
 
 /// The pause that any response asks for, by `Retry-After` or an exhausted quota. A reset time alone
 /// is routine and asks for none.
-pub fn pause(answer: &Answer) -> Option<Duration> {
+pub(crate) fn pause(answer: &Answer) -> Option<Duration> {
     if let Some(wait) = retry_after(answer) {
         return Some(wait);
     }
@@ -188,7 +188,7 @@ fn wait_until(at_ms: i64, now_ms: i64) -> Duration {
 
 /// The response's `Date`, so that an error in our clock does not change a wait. Falls back to our
 /// clock.
-pub fn their_now_ms(answer: &Answer) -> i64 {
+pub(crate) fn their_now_ms(answer: &Answer) -> i64 {
     answer
         .header("date")
         .and_then(http_date_ms)

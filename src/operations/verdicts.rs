@@ -13,14 +13,14 @@ use crate::store::outbox::drift::Drift;
 
 /// The answer to [`Check`](super::Check).
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Verdicts {
+pub(crate) struct Verdicts {
     /// One verdict per checked item.
     pub verdicts: Vec<Checked>,
 }
 
 /// The verdict on one item.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Checked {
+pub(crate) struct Checked {
     /// The grade.
     pub verdict: Grade,
     /// The item, such as `disk`.
@@ -32,7 +32,7 @@ pub struct Checked {
 /// The severity of a verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Grade {
+pub(crate) enum Grade {
     /// No problem was found.
     Ok,
     /// It works, but may not behave as expected.
@@ -43,7 +43,7 @@ pub enum Grade {
 
 impl Verdicts {
     /// Adds a verdict.
-    pub fn add(&mut self, verdict: Grade, what: &str, text: impl Into<String>) {
+    pub(crate) fn add(&mut self, verdict: Grade, what: &str, text: impl Into<String>) {
         self.verdicts.push(Checked {
             verdict,
             what: what.to_owned(),

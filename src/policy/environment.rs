@@ -8,7 +8,7 @@ use crate::model::recipient::{self, Region};
 
 /// The recipients that an agent may send to.
 #[derive(Clone, Debug)]
-pub struct Environment {
+pub(crate) struct Environment {
     is_production: bool,
     allowed: Vec<String>,
     /// Only the most likely reading of each entry, so that an ambiguous entry cannot allow another
@@ -52,7 +52,7 @@ impl Environment {
     }
 
     /// Whether this recipient may receive messages.
-    pub fn allows(&self, recipient: &str) -> bool {
+    pub(crate) fn allows(&self, recipient: &str) -> bool {
         if self.is_production || self.allowed.contains(&canonical(recipient)) {
             return true;
         }

@@ -7,7 +7,7 @@ use crate::model::message::Message;
 
 /// Whether the message's destination could ever send it. An unknown destination passes, because the
 /// relay parks such messages.
-pub fn check(settings: &Settings, message: &Message) -> Result<Fit, Unfit> {
+pub(crate) fn check(settings: &Settings, message: &Message) -> Result<Fit, Unfit> {
     match settings.destination(message.destination.as_str()) {
         Some(destination) => destination.adapter().check(destination, message),
         None => Ok(Fit::default()),

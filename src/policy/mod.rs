@@ -17,16 +17,16 @@
 //! The dispatcher can waive rule 2 for a transactional message (`src/engine/dispatcher/epoch.rs`).
 
 pub(crate) mod channel;
-pub mod consent;
-pub mod environment;
+pub(crate) mod consent;
+pub(crate) mod environment;
 pub(crate) mod fitness;
 pub(crate) mod idempotency;
 mod kakao_hours;
 pub(crate) mod lateness;
 pub(crate) mod opt_out_validity;
-pub mod retry;
-pub mod route;
-pub mod window;
+pub(crate) mod retry;
+pub(crate) mod route;
+pub(crate) mod window;
 
 use jiff::tz::TimeZone;
 
@@ -36,7 +36,7 @@ use crate::base::clock::{self, Now};
 use crate::config::Settings;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
-pub use crate::model::recipient::frozen as number;
+pub(crate) use crate::model::recipient::frozen as number;
 
 /// The sending rules: test environment, deadlines, lateness and advertising hours.
 #[derive(Debug)]

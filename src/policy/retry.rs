@@ -6,7 +6,7 @@ use crate::config::RetrySettings;
 
 /// The delay after failed attempt number `attempt`, counted from 1. `None` after the last one: the
 /// message is PARKED.
-pub fn pause(retry: &RetrySettings, attempt: u32) -> Option<Duration> {
+pub(crate) fn pause(retry: &RetrySettings, attempt: u32) -> Option<Duration> {
     let RetrySettings { quick, later } = retry;
     if attempt <= quick.times {
         Some(quick.every)

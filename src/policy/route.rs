@@ -13,7 +13,7 @@ pub(crate) const CHECK_KIND: &str = "ONCEWARD_CHECK";
 pub(crate) const MANUAL_KIND: &str = "MANUAL";
 
 /// The destination of a kind, if a route names one.
-pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
+pub(crate) fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
     first_match(routes, kind).map(|route| route.destination.as_str())
 }
 

@@ -14,7 +14,7 @@ use crate::config::WindowSettings;
 
 /// The result of [`Window::judge`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Hours {
+pub(crate) enum Hours {
     /// The request must start before this time, in UTC milliseconds.
     Open(i64),
     /// The next window opens at this time, in UTC milliseconds.
@@ -25,19 +25,19 @@ pub enum Hours {
 
 /// The advertising hours in a time zone.
 #[derive(Clone, Debug)]
-pub struct Window {
+pub(crate) struct Window {
     zone: TimeZone,
     settings: WindowSettings,
 }
 
 impl Window {
     /// Interprets `settings` in `zone`.
-    pub fn new(zone: TimeZone, settings: WindowSettings) -> Self {
+    pub(crate) fn new(zone: TimeZone, settings: WindowSettings) -> Self {
         Self { zone, settings }
     }
 
     /// Whether a message that is due at `due_ms` may go out at `now_ms`, and if not, when.
-    pub fn judge(&self, due_ms: i64, stage: Stage, now_ms: i64) -> Hours {
+    pub(crate) fn judge(&self, due_ms: i64, stage: Stage, now_ms: i64) -> Hours {
         let WindowSettings {
             opens,
             closes,

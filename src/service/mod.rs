@@ -2,8 +2,8 @@
 //! is wrong. `alert`, `event_webhook` and `maintenance` are background threads. `loss` says how to
 //! get a lost database back. The other modules keep the small records that `problems` reads.
 
-pub mod agent;
-pub mod alert;
+pub(crate) mod agent;
+pub(crate) mod alert;
 pub(crate) mod event_webhook;
 pub(crate) mod last_backup;
 pub(crate) mod last_crash;

@@ -39,7 +39,7 @@ pub struct Problem {
 
 /// A key that settings can have.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Key {
+pub(crate) struct Key {
     /// `[relay]`, `[[destination]]`, ...
     pub section: String,
     /// `poll`, or `quick.times` in a nested table.

@@ -19,7 +19,7 @@ use crate::store::inbox::{self, Inbox};
 
 /// The lock on a state directory. Dropping this value releases it.
 #[derive(Debug)]
-pub struct Lock {
+pub(crate) struct Lock {
     _folder: File,
     state_dir: PathBuf,
 }
@@ -58,7 +58,7 @@ pub enum LockError {
 
 impl Lock {
     /// Takes the lock, or fails at once.
-    pub fn take(state_dir: &Path) -> Result<Self, LockError> {
+    pub(crate) fn take(state_dir: &Path) -> Result<Self, LockError> {
         let path = state_dir.join("inbox");
         let folder = File::open(&path).map_err(|error| LockError::Io {
             folder: path.clone(),

@@ -9,10 +9,10 @@
 //! | A mirror | Only the agent (`outbox/follow/`). |
 //! | The witness, beside the state directory | The dispatcher, after each commit (`inbox/recovery/witness.rs`). |
 
-pub mod db;
-pub mod inbox;
-pub mod lock;
-pub mod outbox;
+pub(crate) mod db;
+pub(crate) mod inbox;
+pub(crate) mod lock;
+pub(crate) mod outbox;
 pub(crate) mod restore;
 
 #[cfg(test)]

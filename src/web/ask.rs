@@ -80,7 +80,7 @@ fn parse<R: DeserializeOwned>(request: &[u8]) -> Result<R, Refusal> {
         .map_err(|error| Refusal::new(Kind::Usage, format!("invalid request: {error}")))
 }
 
-pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
+pub(crate) fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
     match operator.answer(name, body, who) {
         Ok(answer) => Answer::json(200, answer),
         Err(refusal) => refused(&refusal),
@@ -97,7 +97,7 @@ pub(super) fn large_run(operator: &Operator, head: &Head, output: &[u8]) -> Answ
 }
 
 /// A refusal, with the HTTP status of its kind.
-pub fn refused(refusal: &Refusal) -> Answer {
+pub(crate) fn refused(refusal: &Refusal) -> Answer {
     let status = refusal.kind.codes().1;
     let answer = json(status, refusal);
     if status == 503 {
@@ -107,7 +107,7 @@ pub fn refused(refusal: &Refusal) -> Answer {
     }
 }
 
-pub fn json(status: u16, value: &impl Serialize) -> Answer {
+pub(crate) fn json(status: u16, value: &impl Serialize) -> Answer {
     match serde_json::to_vec(value) {
         Ok(body) => Answer::json(status, body),
         Err(error) => Answer::text(

@@ -9,20 +9,20 @@ use crate::config::{Secret, Settings};
 use crate::operations::access::page::digest_of;
 
 #[derive(Clone)]
-pub struct Token {
+pub(super) struct Token {
     address: SocketAddr,
     /// The API token. Without one, only the routes that need none are served, such as reports.
     token: Option<Secret>,
 }
 
 impl Token {
-    pub fn new(address: SocketAddr, token: Option<Secret>) -> Self {
+    pub(super) fn new(address: SocketAddr, token: Option<Secret>) -> Self {
         Self { address, token }
     }
 
     /// Admits a request, or returns the error response. After a reload, the token is that of
     /// `reloaded`.
-    pub fn admits(&self, head: &Head, reloaded: Option<&Settings>) -> Result<(), Answer> {
+    pub(super) fn admits(&self, head: &Head, reloaded: Option<&Settings>) -> Result<(), Answer> {
         // Vendors post reports through a proxy, under any host name. The adapter authenticates
         // them.
         if head.path().starts_with("/v1/reports/") {

@@ -9,7 +9,7 @@ use crate::model::reason::ReasonCode;
 
 /// What a code proves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Class {
+pub(crate) enum Class {
     /// The vendor accepted the message.
     Accepted,
     /// Permanently rejected.
@@ -26,7 +26,7 @@ pub enum Class {
 
 /// A response code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Code {
+pub(crate) struct Code {
     /// The number.
     pub code: u16,
     /// What it proves.
@@ -59,7 +59,7 @@ const fn row(code: u16, class: Class, meaning: &'static str) -> Code {
 /// The response codes, sorted. The vendor advises a retry after 9000, 5003, 5004 and 5005, but
 /// never says that the message was not accepted, so they are unknown outcomes. So are 3011 and the
 /// codes of the report API (3012, 3013, 5000).
-pub const CODES: &[Code] = &[
+pub(crate) const CODES: &[Code] = &[
     row(1000, Class::Accepted, "accepted"),
     row(2000, Class::Rejected, "invalid message"),
     row(
@@ -135,7 +135,7 @@ pub(super) fn rows() -> Vec<CodeRow> {
 }
 
 /// Finds a code in [`CODES`].
-pub fn look_up(code: u16) -> Option<&'static Code> {
+pub(crate) fn look_up(code: u16) -> Option<&'static Code> {
     CODES
         .binary_search_by_key(&code, |row| row.code)
         .ok()

@@ -46,19 +46,23 @@ const FILE_KEY_CHARS_MAX: usize = 40;
 const SENDER_KEY_CHARS_MAX: usize = 40;
 
 /// Checks the body of the main channel, `kind`.
-pub fn check(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
+pub(super) fn check(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     check_channel(kind, part, abroad, Role::Main)
 }
 
 /// Checks a fallback's body. The vendor's older pages use `mms` for a long text, so it needs no
 /// picture here.
-pub fn check_fallback(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
+pub(super) fn check_fallback(
+    kind: &str,
+    part: &Map<String, Value>,
+    abroad: bool,
+) -> Result<(), Unfit> {
     check_channel(kind, part, abroad, Role::Fallback)
         .map_err(|unfit| Unfit::new(unfit.reason.replacen(kind, &format!("recontent.{kind}"), 1)))
 }
 
 /// Checks that the main text fits in an SMS fallback that has no text of its own.
-pub fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
+pub(super) fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     match text(main, "message")? {
         Some(message) => check_bytes(
             "the main text, which the sms fallback reuses,",

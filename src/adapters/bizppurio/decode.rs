@@ -15,7 +15,7 @@ use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
 
 /// A classified response.
-pub struct Decoded {
+pub(crate) struct Decoded {
     pub outcome: Outcome,
     /// Whether the vendor refused the access token, which must then be renewed.
     pub token_invalid: bool,
@@ -31,7 +31,7 @@ impl From<Outcome> for Decoded {
 }
 
 /// Classifies the response to the message whose id is `reference`.
-pub fn message(answer: &Answer, reference: &str) -> Decoded {
+pub(crate) fn message(answer: &Answer, reference: &str) -> Decoded {
     if let Some(outcome) = redirected(answer) {
         return outcome.into();
     }
@@ -43,7 +43,7 @@ pub fn message(answer: &Answer, reference: &str) -> Decoded {
 }
 
 /// Reads a response's `code`. The vendor's examples show it both as a number and as a string.
-pub fn code(json: &Value) -> Option<u16> {
+pub(crate) fn code(json: &Value) -> Option<u16> {
     match json.get("code")? {
         Value::Number(number) => number.as_u64().and_then(|code| u16::try_from(code).ok()),
         Value::String(text) if text.bytes().all(|byte| byte.is_ascii_digit()) => text.parse().ok(),

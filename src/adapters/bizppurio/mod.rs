@@ -3,15 +3,15 @@
 //! The vendor has no deduplication and no lookup, so an unknown outcome stays unknown until a
 //! delivery report arrives.
 
-pub mod codes;
+pub(crate) mod codes;
 mod content;
 pub(crate) mod decode;
 pub(crate) mod encode;
 mod login;
 mod neutral;
 mod pace;
-pub mod report_codes;
-pub mod reports;
+pub(crate) mod report_codes;
+pub(crate) mod reports;
 pub(crate) mod results;
 pub(crate) mod settings;
 mod sizes;
@@ -34,7 +34,7 @@ use crate::net::pace::PAUSE_MAX;
 const TOKEN_LOST_WAIT: Duration = Duration::from_secs(1);
 
 /// The adapter of one destination, shared by its workers.
-pub struct BizPpurio {
+pub(crate) struct BizPpurio {
     token_url: String,
     message_url: String,
     settings: BizPpurioSettings,
@@ -46,16 +46,16 @@ pub struct BizPpurio {
     link: Link,
 }
 
-pub use self::sizes::{Sized, sizes};
+pub(crate) use self::sizes::{Sized, sizes};
 
 /// Validates a message without a client.
-pub fn check(settings: &BizPpurioSettings, message: &Message) -> Result<(), Unfit> {
+pub(crate) fn check(settings: &BizPpurioSettings, message: &Message) -> Result<(), Unfit> {
     encode::body(settings, message).map(|_| ())
 }
 
 impl BizPpurio {
     /// Builds the client; opens no connection.
-    pub fn new(
+    pub(crate) fn new(
         destination: &DestinationSettings,
         settings: &BizPpurioSettings,
         client: &ClientSettings,

@@ -9,7 +9,7 @@ use crate::model::recipient::frozen;
 
 /// The size and limit of a text, as the vendor counts them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sized {
+pub(crate) struct Sized {
     /// Which text, e.g. `sms message`.
     pub what: String,
     /// Its size.
@@ -24,7 +24,7 @@ pub struct Sized {
 }
 
 /// The sizes of a payload's texts, including fallbacks, for display. Enforces no limit.
-pub fn sizes(payload: &Value) -> Vec<Sized> {
+pub(crate) fn sizes(payload: &Value) -> Vec<Sized> {
     let mut payload = payload.clone();
     super::text::normalize(&mut payload);
     let abroad = frozen::abroad(payload.get("country").and_then(Value::as_str)).is_some();

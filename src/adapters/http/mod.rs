@@ -26,7 +26,7 @@ mod rules;
 mod session;
 mod settings;
 mod show;
-pub mod template;
+pub(crate) mod template;
 mod token_life;
 mod token_record;
 mod warnings;
@@ -38,13 +38,13 @@ use percent_encoding::utf8_percent_encode;
 
 use self::auth::Request;
 use self::encode::{Encoder, borrowed};
-pub use self::lookup::LookUpSettings;
+pub(crate) use self::lookup::LookUpSettings;
 use self::lookup_probe::LookupProbe;
 pub(crate) use self::registration::TYPE;
 pub(crate) use self::rules::is_from_proxy;
 pub(crate) use self::session::is_quiet_denial;
 use self::session::{Renewal, Session, TokenInUse};
-pub use self::settings::HttpSettings;
+pub(crate) use self::settings::HttpSettings;
 use self::template::ENCODED;
 pub(crate) use self::template::url::origin;
 use super::contract::Found;
@@ -65,7 +65,7 @@ use crate::settings::secret::Secret;
 const PROBE_ID: &str = "ow-000000000000000000000000000";
 
 /// The adapter of one `type = "http"` destination, shared by its workers.
-pub struct Http {
+pub(crate) struct Http {
     name: String,
     client: Client,
     url: String,
@@ -81,7 +81,7 @@ pub struct Http {
 
 impl Http {
     /// Builds the client; opens no connection.
-    pub fn new(
+    pub(crate) fn new(
         destination: &DestinationSettings,
         settings: &HttpSettings,
         client: &ClientSettings,

@@ -28,7 +28,7 @@ pub(super) struct Cursor {
 
 impl Cursor {
     /// Continues an unfinished period, or begins the next one. The first period is the last hour.
-    pub fn resume(stored: Option<&str>, now_ms: i64) -> Self {
+    pub(super) fn resume(stored: Option<&str>, now_ms: i64) -> Self {
         let start_ms = match stored.and_then(|stored| serde_json::from_str::<Self>(stored).ok()) {
             Some(cursor) if cursor.page > 1 && cursor.start_ms >= now_ms - HISTORY_MS => {
                 return cursor;
@@ -50,12 +50,12 @@ impl Cursor {
 
     /// Limits the completed period to the vendor's time, so that no results are skipped if our
     /// clock runs fast.
-    pub fn note_vendor_time(&mut self, vendor_now_ms: i64) {
+    pub(super) fn note_vendor_time(&mut self, vendor_now_ms: i64) {
         self.complete_until_ms = self.complete_until_ms.min(vendor_now_ms);
     }
 
     /// Moves past the page that was read. True if the next one is due at once.
-    pub fn advance(&mut self, page_was_full: bool) -> bool {
+    pub(super) fn advance(&mut self, page_was_full: bool) -> bool {
         if page_was_full {
             self.page += 1;
             return true;

@@ -14,7 +14,7 @@ pub(super) enum Product {
 impl Product {
     /// The URL of an endpoint. A `base` other than NHN's own serves both products, so that a test
     /// setup can never send a real Alimtalk.
-    pub fn url(self, base: &str, app_key: &str, endpoint: &str) -> String {
+    pub(super) fn url(self, base: &str, app_key: &str, endpoint: &str) -> String {
         match self {
             Self::Sms => format!("{base}/sms/v3.0/appKeys/{app_key}/{endpoint}"),
             Self::Alimtalk => {
@@ -29,7 +29,7 @@ impl Product {
     }
 
     /// The endpoints that list the product's messages.
-    pub fn lists(self) -> &'static [&'static str] {
+    pub(super) fn lists(self) -> &'static [&'static str] {
         match self {
             Self::Sms => &["sender/sms", "sender/mms"],
             Self::Alimtalk => &["messages"],
@@ -37,7 +37,7 @@ impl Product {
     }
 
     /// A period in Korean time, widened to the product's precision.
-    pub fn period(self, start: Timestamp, end: Timestamp) -> [String; 2] {
+    pub(super) fn period(self, start: Timestamp, end: Timestamp) -> [String; 2] {
         let (format, precision) = match self {
             Self::Sms => ("%Y-%m-%d %H:%M:%S", SignedDuration::from_secs(1)),
             Self::Alimtalk => ("%Y-%m-%d %H:%M", SignedDuration::from_mins(1)),

@@ -106,7 +106,7 @@ impl NhnSettings {
     }
 
     /// The configured products. Alimtalk comes first, because its rows cover the fallback, too.
-    pub fn apps(&self) -> impl Iterator<Item = &App> {
+    pub(super) fn apps(&self) -> impl Iterator<Item = &App> {
         self.kakao.iter().map(|kakao| &kakao.app).chain([&self.sms])
     }
 }

@@ -28,7 +28,10 @@ pub(crate) struct Api {
 
 impl Api {
     /// Builds a client that is not ready until a probe has verified the credentials.
-    pub fn new(destination: &DestinationSettings, client: &ClientSettings) -> Result<Self, String> {
+    pub(crate) fn new(
+        destination: &DestinationSettings,
+        client: &ClientSettings,
+    ) -> Result<Self, String> {
         let link = Link::default();
         link.set_suspect(true);
         Ok(Self {
@@ -43,18 +46,18 @@ impl Api {
 
     /// Skips the first probe. This is for a vendor whose documented response to a wrong key is a
     /// certain refusal, so that the first message needs no probe.
-    pub fn verified(self) -> Self {
+    pub(crate) fn verified(self) -> Self {
         self.link.set_suspect(false);
         self
     }
 
     /// The destination's URL, without a trailing slash.
-    pub fn url(&self) -> &str {
+    pub(crate) fn url(&self) -> &str {
         &self.url
     }
 
     /// Makes the single POST for a message. `read` classifies a complete response.
-    pub fn submit(
+    pub(crate) fn submit(
         &self,
         begin_before: Option<Instant>,
         url: &str,
@@ -88,7 +91,7 @@ impl Api {
     }
 
     /// Makes a query. `failure` says why the vendor has refused it, if it has.
-    pub fn get(
+    pub(crate) fn get(
         &self,
         url: &str,
         header: (&str, &str),
@@ -113,12 +116,12 @@ impl Api {
     /// Whether a probe has succeeded since the start and since the last undocumented error. That
     /// error might mean a wrong key or a broken link, which would otherwise leave one message after
     /// another in ERROR.
-    pub fn is_verified(&self) -> bool {
+    pub(crate) fn is_verified(&self) -> bool {
         !self.link.is_suspect()
     }
 
     /// Turns an authenticated query into the result of a probe.
-    pub fn probed<T>(&self, query: Result<T, NoReports>) -> Result<String, String> {
+    pub(crate) fn probed<T>(&self, query: Result<T, NoReports>) -> Result<String, String> {
         query.map_err(|failure| failure.reason)?;
         self.link.set_suspect(false);
         Ok("the vendor accepted the credentials; no message was sent".to_owned())

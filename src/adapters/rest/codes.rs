@@ -34,7 +34,7 @@ pub(crate) struct Refusals(pub &'static [Row<Refusal>]);
 impl Refusals {
     /// Classifies an error response by its code. A server error or a redirect proves nothing,
     /// whatever code its body has.
-    pub fn outcome(&self, answer: &Answer, code: Option<String>) -> Outcome {
+    pub(crate) fn outcome(&self, answer: &Answer, code: Option<String>) -> Outcome {
         let is_definite = matches!(answer.status, 200..300 | 400..500) && answer.status != 408;
         if !is_definite {
             return unclear(answer, code);
@@ -59,7 +59,7 @@ impl Refusals {
         not_sent(kind, code, reason)
     }
 
-    pub fn table(&self, title: &'static str, source: &'static str) -> CodeTable {
+    pub(crate) fn table(&self, title: &'static str, source: &'static str) -> CodeTable {
         let class = |refusal| match refusal {
             Refusal::Message => class::REJECTED,
             Refusal::Setup => class::RETRIED,
@@ -74,12 +74,12 @@ impl Refusals {
         }
     }
 
-    pub fn has(&self, code: &str) -> bool {
+    pub(crate) fn has(&self, code: &str) -> bool {
         find(self.0, code).is_some()
     }
 
     /// The reason for a code that applies to queries as well as messages.
-    pub fn account_reason(&self, code: &str) -> Option<String> {
+    pub(crate) fn account_reason(&self, code: &str) -> Option<String> {
         find(self.0, code)
             .filter(|(refusal, _)| *refusal == Refusal::Account)
             .map(|(_, reason)| reason)
@@ -103,7 +103,7 @@ pub(crate) enum Verdict {
 pub(crate) struct Results(pub &'static [Row<Verdict>]);
 
 impl Results {
-    pub fn table(&self, title: &'static str, source: &'static str) -> CodeTable {
+    pub(crate) fn table(&self, title: &'static str, source: &'static str) -> CodeTable {
         let class = |verdict| match verdict {
             Verdict::Open => class::OPEN,
             Verdict::Arrived => class::DELIVERED,
@@ -120,11 +120,11 @@ impl Results {
         }
     }
 
-    pub fn has(&self, code: &str) -> bool {
+    pub(crate) fn has(&self, code: &str) -> bool {
         find(self.0, code).is_some()
     }
 
-    pub fn delivery(&self, code: &str) -> Option<Delivery> {
+    pub(crate) fn delivery(&self, code: &str) -> Option<Delivery> {
         match find(self.0, code)?.0 {
             Verdict::Open | Verdict::Uncertain => None,
             Verdict::Arrived => Some(Delivery::Delivered),
@@ -135,7 +135,7 @@ impl Results {
     }
 
     /// A report without our message id. `failure` is the progress that a failed channel stands for.
-    pub fn report(&self, vendor_ref: String, code: &str, failure: Progress) -> VendorReport {
+    pub(crate) fn report(&self, vendor_ref: String, code: &str, failure: Progress) -> VendorReport {
         let (verdict, text) = find(self.0, code).unwrap_or_else(|| {
             let text = ReasonCode::UnknownReport.with(format_args!("unknown result code {code}"));
             (Verdict::Uncertain, text)

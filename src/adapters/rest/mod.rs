@@ -34,7 +34,7 @@ pub(super) struct Search {
 }
 
 impl Search {
-    pub fn of(query: &LookupQuery) -> Self {
+    pub(super) fn of(query: &LookupQuery) -> Self {
         let message = &query.message;
         Self {
             start: timestamp(query.earliest_ms.saturating_sub(CLOCK_SKEW_MS)),

@@ -15,7 +15,7 @@
 
 mod fault;
 #[cfg(debug_assertions)]
-pub mod simulated;
+pub(crate) mod simulated;
 mod test_files;
 mod witnesses;
 mod zone;
@@ -39,7 +39,7 @@ pub(crate) const DAY_MS: i64 = 24 * HOUR_MS;
 /// An unsynchronised clock is trusted after this long without a jump.
 pub(crate) const STEADY: Duration = Duration::from_secs(600);
 /// A larger change of the wall clock relative to [`mono`] is a jump, not a gradual correction.
-pub const JUMP_MS: i64 = 2_000;
+pub(crate) const JUMP_MS: i64 = 2_000;
 
 /// A reading of the wall clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -138,7 +138,7 @@ fn read_both() -> (Instant, i64) {
 }
 
 /// The wall clock and its trust status, for decisions.
-pub fn now() -> Now {
+pub(crate) fn now() -> Now {
     #[cfg(debug_assertions)]
     if let Some(now) = simulated::now() {
         return now;
@@ -160,7 +160,7 @@ pub fn now() -> Now {
 
 /// Records a comparison with another machine's clock. Agreement counts as ten minutes without a
 /// jump; a mismatch restarts that wait.
-pub fn compared(is_same: bool) {
+pub(crate) fn compared(is_same: bool) {
     note_comparison(is_same);
     if is_same && let Some(watch) = &mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner) {
         watch.witnesses.vouch();
@@ -374,7 +374,7 @@ pub fn ms(span: Duration) -> i64 {
 }
 
 /// A duration in microseconds.
-pub fn us(span: Duration) -> i64 {
+pub(crate) fn us(span: Duration) -> i64 {
     i64::try_from(span.as_micros()).unwrap_or(i64::MAX)
 }
 

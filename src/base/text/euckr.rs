@@ -9,7 +9,7 @@ use encoding_rs::{EUC_KR, EncoderResult};
 
 /// The size of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Measured {
+pub(crate) struct Measured {
     /// Length in bytes. Any line break counts as 2, because some vendors send CR LF.
     pub bytes: usize,
     /// Number of characters that are in CP949 but not in KS X 1001, such as `똠`.
@@ -20,7 +20,7 @@ pub struct Measured {
 }
 
 /// Measures a text, even one that cannot be encoded.
-pub fn measure(text: &str) -> Measured {
+pub(crate) fn measure(text: &str) -> Measured {
     let mut measured = Measured {
         bytes: 0,
         outside_ksx1001: 0,
@@ -66,7 +66,7 @@ pub fn measure(text: &str) -> Measured {
 
 /// Bytes of an international SMS: one per character if all are in the GSM 7-bit alphabet (two for
 /// its extension), and otherwise two per UTF-16 unit (vendor's guide, 2026-07).
-pub fn measure_abroad(text: &str) -> usize {
+pub(crate) fn measure_abroad(text: &str) -> usize {
     text.chars()
         .map(gsm_size)
         .sum::<Option<usize>>()

@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use crate::base::clock;
 
 /// A duration as text: `40 s`, `3 min`, `2 h`, `5 days`.
-pub fn span(ms: i64) -> String {
+pub(crate) fn span(ms: i64) -> String {
     match span_parts(ms) {
         (count, Unit::Second) => format!("{count} s"),
         (count, Unit::Minute) => format!("{count} min"),
@@ -27,12 +27,12 @@ pub(crate) fn span_parts(ms: i64) -> (i64, Unit) {
 }
 
 /// A number with its singular or plural: `1 message is`, `2 messages are`.
-pub fn count(number: u32, one: &str, many: &str) -> String {
+pub(crate) fn count(number: u32, one: &str, many: &str) -> String {
     format!("{number} {}", if number == 1 { one } else { many })
 }
 
 /// A local time as short as it can be: `15:04`, `tomorrow 08:00`, `2026-12-31 15:04`.
-pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
+pub(crate) fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
     let at = clock::local(ms, zone);
     let now = clock::local(now_ms, zone);
     let clock = at.strftime("%H:%M").to_string();

@@ -3,7 +3,7 @@
 
 pub(crate) mod charset;
 pub(crate) mod encoding;
-pub mod euckr;
+pub(crate) mod euckr;
 pub(crate) mod format;
 pub(crate) mod identifier;
 pub(crate) mod invisible;

@@ -43,7 +43,7 @@ Examples:
 
 Each line of a file is a JSON object with the outbox columns: dedup_key, kind, recipient, payload, and optionally class, \
 destination, ordering_key, priority, not_before_ms, expires_at_ms, traceparent.")]
-pub struct Args {
+pub(super) struct Args {
     /// A file with one JSON object per line; - reads standard input. With --job: -- PROGRAM
     /// [ARGUMENT]..., which prints such lines
     #[arg(value_name = "FILE", conflicts_with = "key")]
@@ -97,7 +97,7 @@ pub struct Args {
     dry_run: bool,
 }
 
-pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
+pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     if args.job.job.is_some() {
         let run = args
             .job

@@ -32,13 +32,13 @@ SQLite is used instead, without a prompt or dot commands.
 
 Example:
   onceward sql 'SELECT * FROM v_problem'")]
-pub struct Args {
+pub(super) struct Args {
     /// SQL to run [default: open an interactive prompt]
     query: Option<String>,
 }
 
 /// Runs the shell. Output to a file or pipe is unchanged, and output to a terminal is escaped.
-pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
+pub(super) fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let state_dir = &context.settings.agent.state_dir;
     let access = rustix::fs::access(inbox::path(state_dir), rustix::fs::Access::READ_OK);
     if access == Err(rustix::io::Errno::ACCESS) {

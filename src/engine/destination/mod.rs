@@ -63,7 +63,7 @@ const DENIED: Backoff = Backoff {
 
 /// The sending state of one destination.
 #[derive(Clone, Debug)]
-pub struct Destination {
+pub(crate) struct Destination {
     /// The name in the settings.
     pub name: DestinationName,
     /// Workers without a job.
@@ -110,7 +110,7 @@ pub struct Destination {
 
 /// Which requests may start now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Permit {
+pub(crate) enum Permit {
     /// Up to this many messages.
     Messages(usize),
     /// One message, preferably of a kind whose last outcome was not unknown.
@@ -123,7 +123,7 @@ pub enum Permit {
 
 /// The state of a destination, as shown to operators.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum State<'a> {
+pub(crate) enum State<'a> {
     /// Sending normally.
     Open,
     /// Rate limited by the vendor: the reason and the end of the pause.
@@ -136,7 +136,7 @@ pub enum State<'a> {
 impl Destination {
     /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with a
     /// probe, and then one trial message.
-    pub fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
+    pub(crate) fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
         let gap = rate::gap(settings);
         let outcomes = if was_closed && settings.close_after_unknown > 0 {
             let reason = "it was failing when the agent last stopped";
@@ -172,7 +172,7 @@ impl Destination {
     }
 
     /// Which requests may start now.
-    pub fn permit(&self, now: Instant) -> Permit {
+    pub(crate) fn permit(&self, now: Instant) -> Permit {
         if self.paused || self.probing || self.free == 0 {
             return Permit::Nothing(None);
         }
@@ -205,7 +205,7 @@ impl Destination {
     }
 
     /// Records the start of a request for a message of this kind.
-    pub fn start_message(&mut self, kind: &str, now: Instant) {
+    pub(crate) fn start_message(&mut self, kind: &str, now: Instant) {
         self.take_worker(now);
         self.polls.started_message();
 
@@ -220,14 +220,14 @@ impl Destination {
     /// Records the start of a probe. It has its own backoff, and does not count towards the rate
     /// limit: at a slow rate, a login's token would expire before the next message may start. Only
     /// a short pause follows it.
-    pub fn start_probe(&mut self, _now: Instant) {
+    pub(crate) fn start_probe(&mut self, _now: Instant) {
         self.free -= 1;
         self.probing = true;
     }
 
     /// Records a request's outcome and frees its worker. `slow_down` is a pause that the vendor has
     /// asked for.
-    pub fn finish_message(
+    pub(crate) fn finish_message(
         &mut self,
         kind: &str,
         began: Instant,
@@ -272,7 +272,7 @@ impl Destination {
     }
 
     /// Records a probe's outcome and frees its worker.
-    pub fn finish_probe(&mut self, outcome: Result<(), &Outcome>, now: Instant) {
+    pub(crate) fn finish_probe(&mut self, outcome: Result<(), &Outcome>, now: Instant) {
         self.free += 1;
         self.probing = false;
 
@@ -309,7 +309,7 @@ impl Destination {
     }
 
     /// Ends every backoff, at an operator's request.
-    pub fn try_now(&mut self, now: Instant) {
+    pub(crate) fn try_now(&mut self, now: Instant) {
         self.slow_until = None;
         *self.lookups_in_doubt() = Comparison::default();
 
@@ -346,7 +346,7 @@ impl Destination {
     }
 
     /// The current state.
-    pub fn state(&self, now: Instant) -> State<'_> {
+    pub(crate) fn state(&self, now: Instant) -> State<'_> {
         let tripped = self
             .breakers_that_close()
             .find_map(CircuitBreaker::why_tripped);

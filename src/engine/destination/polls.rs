@@ -166,7 +166,7 @@ impl Polls {
 impl Destination {
     /// Whether a worker is free and the vendor is available. Unknown outcomes do not stop polls,
     /// because a poll can settle those messages.
-    pub fn may_poll(&self, now: Instant) -> bool {
+    pub(crate) fn may_poll(&self, now: Instant) -> bool {
         let is_slowed_down = self.slowed_down_until(now).is_some();
         self.free > 0 && !self.probing && !is_slowed_down && self.link.why_tripped().is_none()
     }
@@ -209,7 +209,7 @@ impl Destination {
     }
 
     /// If a fetch of reports is due, reserves a worker for it and returns true.
-    pub fn start_fetch(&mut self, now: Instant) -> bool {
+    pub(crate) fn start_fetch(&mut self, now: Instant) -> bool {
         let Some(reports) = &mut self.polls.reports else {
             return false;
         };
@@ -225,7 +225,7 @@ impl Destination {
     }
 
     /// Records a fetch and frees its worker. `Ok(true)` means that more reports may be waiting.
-    pub fn finish_fetch(&mut self, outcome: Result<bool, &NoReports>, now: Instant) {
+    pub(crate) fn finish_fetch(&mut self, outcome: Result<bool, &NoReports>, now: Instant) {
         self.finish_poll(now);
 
         let Some(reports) = &mut self.polls.reports else {
@@ -238,7 +238,7 @@ impl Destination {
     }
 
     /// Why the last fetch of reports failed.
-    pub fn reports_trouble(&self) -> Option<&str> {
+    pub(crate) fn reports_trouble(&self) -> Option<&str> {
         self.polls.reports.as_ref()?.trouble.as_deref()
     }
 
@@ -296,13 +296,13 @@ impl Destination {
     }
 
     /// Discards a message's lookup results, which a newer request has made obsolete.
-    pub fn forget_look_ups(&mut self, id: i64) {
+    pub(crate) fn forget_look_ups(&mut self, id: i64) {
         self.polls.never_received.retain(|(known, _)| *known != id);
     }
 
     /// Records a lookup and frees its worker. True if the vendor has reported "never received" for
     /// long enough to be trusted.
-    pub fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
+    pub(crate) fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
         self.finish_poll(now);
         self.polls.looking_up.retain(|known| *known != id);
 

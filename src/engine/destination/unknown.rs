@@ -40,7 +40,7 @@ pub(super) struct Kind {
 
 impl Destination {
     /// Whether unknown outcomes have tripped the destination's breaker.
-    pub fn is_unclear(&self) -> bool {
+    pub(crate) fn is_unclear(&self) -> bool {
         self.outcomes.why_tripped().is_some()
     }
 
@@ -55,7 +55,7 @@ impl Destination {
     }
 
     /// How long this kind's own breaker delays its messages.
-    pub fn kind_waits(&self, kind: &str, now: Instant) -> Option<Duration> {
+    pub(crate) fn kind_waits(&self, kind: &str, now: Instant) -> Option<Duration> {
         let known = self.kinds.iter().find(|known| known.name == kind)?;
 
         match known.breaker.state(now) {
@@ -67,12 +67,12 @@ impl Destination {
     }
 
     /// Kinds whose last outcome was unknown, least recently tried first.
-    pub fn unclear_kinds(&self) -> Vec<String> {
+    pub(crate) fn unclear_kinds(&self) -> Vec<String> {
         self.kinds.iter().map(|kind| kind.name.clone()).collect()
     }
 
     /// Kinds whose own breaker has tripped.
-    pub fn closed_kinds(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn closed_kinds(&self) -> impl Iterator<Item = &str> {
         self.kinds
             .iter()
             .filter(|kind| kind.breaker.why_tripped().is_some())

@@ -49,7 +49,7 @@ use std::time::Instant;
 use crossbeam_channel::{Receiver, Sender, unbounded};
 
 use self::epoch::Epoch;
-pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, WriteError};
+pub(crate) use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, WriteError};
 use self::failover::Failover;
 use self::housekeeping::Housekeeping;
 use self::opt_outs::OptOutSync;

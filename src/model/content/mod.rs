@@ -27,7 +27,7 @@ pub(crate) use self::button::{Button, Link};
 pub(crate) use self::native::Native;
 pub(crate) use self::neutral::{Neutral, channels, is_brand, is_neutral, region};
 pub(crate) use self::number::Number;
-pub use self::preview::FinalText;
+pub(crate) use self::preview::FinalText;
 pub(crate) use self::rendered::{MessageType, Rendered};
 pub(crate) use self::sms::{Limits, Sms, SmsType};
 pub(crate) use self::template::{Expanded, Template, expand, names_template};

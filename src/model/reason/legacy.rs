@@ -10,9 +10,9 @@ use super::code::ReasonCode::*;
 pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that it did not arrive";
 /// Holds a message that was fetched from a shared outbox, until the action that fetched it is
 /// applied.
-pub const FETCHED: &str = "HOLD: fetched from the shared outbox";
+pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";
 /// The detail of HOLD and CANCEL when the operator wrote no note.
-pub const NO_NOTE: &str = "no reason given";
+pub(crate) const NO_NOTE: &str = "no reason given";
 /// The audit note of an outcome that was settled on the page.
 pub(crate) const ASKED: &str = "asked the vendor";
 pub(crate) const SETTLED_SENT: &str = "the vendor has sent it";

@@ -27,7 +27,7 @@ pub(crate) mod legacy;
 #[cfg(test)]
 mod tests;
 
-pub use self::code::ReasonCode;
+pub(crate) use self::code::ReasonCode;
 pub(crate) use self::holds::Holds;
 
 /// Maximum length of a detail in an alert, in characters.

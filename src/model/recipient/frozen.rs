@@ -17,19 +17,19 @@ const RECIPIENT_LABEL: &str = "recipient: ";
 
 /// The form in which recipients are compared: `01012345678` in Korea, `12125550100` elsewhere.
 /// Other text is unchanged.
-pub fn canonical(text: &str) -> String {
+pub(crate) fn canonical(text: &str) -> String {
     in_country(text, None)
 }
 
 /// The forms under which an opt-out may be stored: with and without the payload's `country`.
-pub fn forms(text: &str, country: Option<&str>) -> Vec<String> {
+pub(crate) fn forms(text: &str, country: Option<&str>) -> Vec<String> {
     let mut forms = vec![canonical(text), in_country(text, country)];
     forms.dedup();
     forms
 }
 
 /// Like [`canonical`], but a number without a country code belongs to the payload's `country`.
-pub fn in_country(text: &str, country: Option<&str>) -> String {
+pub(crate) fn in_country(text: &str, country: Option<&str>) -> String {
     let Some(digits) = digits_of(text) else {
         return text.to_owned();
     };
@@ -127,13 +127,13 @@ fn calling_code(digits: &str) -> &str {
 }
 
 /// A registered sender number.
-pub fn sender(text: &str) -> Result<String, String> {
+pub(crate) fn sender(text: &str) -> Result<String, String> {
     digits(&domestic(&without_marks(text))).map_err(|why| format!("from: {why}"))
 }
 
 /// A recipient in the vendor's format. A foreign number loses its calling code, which the payload's
 /// `country` gives, but keeps a leading 0, which is part of the number in some countries.
-pub fn recipient(text: &str, country: Option<&str>) -> Result<String, String> {
+pub(crate) fn recipient(text: &str, country: Option<&str>) -> Result<String, String> {
     parse_recipient(text, country).map_err(|why| format!("{RECIPIENT_LABEL}{why}"))
 }
 
@@ -188,7 +188,7 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
 }
 
 /// Checks that the text is a plausible phone number, in any spelling.
-pub fn check(text: &str) -> Result<(), String> {
+pub(crate) fn check(text: &str) -> Result<(), String> {
     let number = canonical(text);
 
     // A canonical number without a leading 0 starts with a foreign calling code.
@@ -203,7 +203,7 @@ pub fn check(text: &str) -> Result<(), String> {
 
 /// A recipient as `enqueue` stores it, in one form per number: domestic, or with `+` and the
 /// calling code.
-pub fn stored(text: &str, country: Option<&str>) -> Result<String, String> {
+pub(crate) fn stored(text: &str, country: Option<&str>) -> Result<String, String> {
     let number = recipient(text, country)?;
     Ok(match abroad(country) {
         None => number,
@@ -212,7 +212,7 @@ pub fn stored(text: &str, country: Option<&str>) -> Result<String, String> {
 }
 
 /// The `country` of a payload. Most payloads lack the word, and are not parsed.
-pub fn country(payload: &str) -> Option<String> {
+pub(crate) fn country(payload: &str) -> Option<String> {
     // JSON may write any letter as an escape.
     if !payload.contains("\"country\"") && !payload.contains("\\u") {
         return None;
@@ -226,7 +226,7 @@ pub fn country(payload: &str) -> Option<String> {
 }
 
 /// The calling code without `+`, unless it is Korea's own.
-pub fn abroad(country: Option<&str>) -> Option<&str> {
+pub(crate) fn abroad(country: Option<&str>) -> Option<&str> {
     country
         .map(|country| country.trim_start_matches('+'))
         .filter(|country| *country != "82")

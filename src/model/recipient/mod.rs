@@ -5,7 +5,7 @@
 //! an opt-out covers all of them. No error repeats its input.
 
 mod forms;
-pub mod frozen;
+pub(crate) mod frozen;
 mod payload;
 mod phone;
 mod plan;
@@ -25,7 +25,7 @@ pub(crate) use self::payload::{
 };
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
-pub use self::region::Region;
+pub(crate) use self::region::Region;
 pub(crate) use self::search::RecipientSearch;
 
 /// Maximum length of a recipient in characters, as in the schema.

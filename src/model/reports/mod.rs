@@ -14,7 +14,7 @@ mod vendor;
 
 use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
 
-pub use self::vendor::Resemblance;
+pub(crate) use self::vendor::Resemblance;
 pub(crate) use self::vendor::{
     AwaitedReport, Balance, LookupQuery, OptOutScope, Progress, VendorOptOut, VendorReport,
 };

@@ -45,7 +45,7 @@ pub(crate) enum Progress {
 
 impl Progress {
     /// What the report says about its own channel.
-    pub fn delivery(self) -> Option<Delivery> {
+    pub(crate) fn delivery(self) -> Option<Delivery> {
         match self {
             Self::Delivered => Some(Delivery::Delivered),
             Self::Failed | Self::FailedOn(_) => Some(Delivery::Undelivered),
@@ -116,12 +116,12 @@ pub(crate) struct OptOutScope {
 
 impl OptOutScope {
     /// A call to the 080 number in a Korean advertisement.
-    pub const ADVERTISING: Self = Self {
+    pub(crate) const ADVERTISING: Self = Self {
         channel: "",
         class: Some(Class::Advertising),
     };
     /// A STOP reply.
-    pub const TEXTS: Self = Self {
+    pub(crate) const TEXTS: Self = Self {
         channel: "sms",
         class: None,
     };

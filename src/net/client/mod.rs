@@ -35,7 +35,7 @@ pub(crate) mod date;
 mod guard;
 mod reasons;
 mod resolver;
-pub mod tls;
+pub(crate) mod tls;
 mod verifier;
 
 use std::collections::BTreeSet;
@@ -48,7 +48,7 @@ use ureq::http::{Method, Request, Uri};
 use ureq::{Agent, AsSendBody, Error, Proxy, ProxyProtocol};
 
 use self::addresses::Dialler;
-pub use self::answer::Answer;
+pub(crate) use self::answer::Answer;
 use self::certificate::ClientCertificate;
 pub(crate) use self::client_auth::Demand;
 use self::guard::{Call, Guard};

@@ -169,7 +169,7 @@ fn is_closed(kind: ErrorKind) -> bool {
 }
 
 /// The text of an I/O error that TLS caused, or `None` for any other error.
-pub fn tls_reason(error: &std::io::Error) -> Option<String> {
+pub(crate) fn tls_reason(error: &std::io::Error) -> Option<String> {
     rustls_error(error).map(describe)
 }
 

@@ -20,7 +20,7 @@ use crate::store::inbox::{self, Login, StoredLogin};
 
 const LINK_LIFETIME_MS: i64 = 10 * 60_000;
 /// The default lifetime of a browser session.
-pub const BROWSER_MS: i64 = 30 * 86_400_000;
+pub(crate) const BROWSER_MS: i64 = 30 * 86_400_000;
 /// The lifetimes that `--for` accepts. Browsers keep no cookie for longer than 400 days. The
 /// minimum refuses `6m`, which means minutes but is typed for months.
 const LIFETIMES_MS: std::ops::RangeInclusive<i64> = 3_600_000..=400 * 86_400_000;
@@ -36,7 +36,7 @@ const NONCE_BYTES: usize = 16;
 /// A link that logs one browser in.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
-pub struct CreateLogin {
+pub(crate) struct CreateLogin {
     /// Create a read-only login
     #[arg(long)]
     pub read_only: bool,
@@ -97,7 +97,7 @@ impl CreateLogin {
 
 /// The answer to [`OpenPage`] and [`CreateLogin`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Link {
+pub(crate) struct Link {
     /// The URL to open in a browser.
     pub url: String,
 }
@@ -206,6 +206,6 @@ pub(crate) fn lifetime_ms(code: &str) -> i64 {
 }
 
 /// SHA-256 in hexadecimal digits.
-pub fn digest_of(text: &str) -> String {
+pub(crate) fn digest_of(text: &str) -> String {
     hex::encode(digest(&SHA256, text.as_bytes()).as_ref())
 }

@@ -23,7 +23,7 @@ pub fn this_user() -> String {
 /// The user at the other end of a local socket, according to the kernel. The self-reported
 /// `own_word` is used if the kernel cannot tell, and for root and the agent's user, who could write
 /// anything into the database.
-pub fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
+pub(crate) fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
     let reported = own_word.map(|text| {
         text.chars()
             .filter(|letter| matches!(letter, ' '..='~'))

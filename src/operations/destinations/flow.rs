@@ -35,7 +35,7 @@ pub struct Resume {
 /// Probes a closed destination now instead of after its backoff, and reports the result.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Probe {
+pub(crate) struct Probe {
     /// Limits the probe to this destination.
     pub destination: Option<String>,
 }

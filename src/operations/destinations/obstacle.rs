@@ -12,7 +12,7 @@ use crate::operations::{Operator, Refusal};
 use crate::store::inbox::{self, DestinationRow};
 
 /// A snapshot of the state of all destinations.
-pub struct Obstacles<'a> {
+pub(crate) struct Obstacles<'a> {
     pub(crate) operator: &'a Operator,
     pub(crate) all: Vec<DestinationRow>,
     problems: Vec<Problem>,
@@ -21,7 +21,7 @@ pub struct Obstacles<'a> {
 
 impl<'a> Obstacles<'a> {
     /// Reads the current state.
-    pub fn now(operator: &'a Operator) -> Result<Self, Refusal> {
+    pub(crate) fn now(operator: &'a Operator) -> Result<Self, Refusal> {
         let reader = operator.read()?;
         let problems = operator.survey(&reader).blocking()?;
         Ok(Self {
@@ -47,13 +47,13 @@ impl<'a> Obstacles<'a> {
     }
 
     /// The first reason why all sending is stopped.
-    pub fn stopped(&self) -> Option<String> {
+    pub(crate) fn stopped(&self) -> Option<String> {
         self.stops().into_iter().next()
     }
 
     /// The faults that can stop all sending, each with its name and, if it is active, an
     /// explanation. Excludes pauses.
-    pub fn causes(&self) -> [(&'static str, Option<String>); 4] {
+    pub(crate) fn causes(&self) -> [(&'static str, Option<String>); 4] {
         use ProblemKind::*;
         let why = |kinds: &[ProblemKind]| self.find(kinds, "").map(Problem::explanation);
         [
@@ -65,7 +65,7 @@ impl<'a> Obstacles<'a> {
     }
 
     /// Every reason why all sending is stopped.
-    pub fn stops(&self) -> Vec<String> {
+    pub(crate) fn stops(&self) -> Vec<String> {
         let mut stops = Vec::new();
         if self.operator.is_shutting_down() {
             stops.push("The agent is stopping, and is waiting for requests in flight.".to_owned());
@@ -78,7 +78,7 @@ impl<'a> Obstacles<'a> {
     }
 
     /// The status of a destination, without its message counts.
-    pub fn of(&self, name: &str) -> DestinationStatus {
+    pub(crate) fn of(&self, name: &str) -> DestinationStatus {
         let open = DestinationStatus {
             name: name.to_owned(),
             state: DestinationCondition::Open.as_str().into(),
@@ -166,7 +166,7 @@ impl<'a> Obstacles<'a> {
     }
 
     /// The start time and note of a global pause.
-    pub fn all_paused(&self) -> Option<(i64, Option<String>)> {
+    pub(crate) fn all_paused(&self) -> Option<(i64, Option<String>)> {
         let all = self
             .all
             .iter()
@@ -175,12 +175,12 @@ impl<'a> Obstacles<'a> {
     }
 
     /// Describes the pause of a destination (or `ALL`), if it is paused.
-    pub fn pause(&self, name: &str) -> Option<String> {
+    pub(crate) fn pause(&self, name: &str) -> Option<String> {
         self.find(&[ProblemKind::Paused], name).map(Problem::text)
     }
 
     /// Whether a destination is the sandbox vendor.
-    pub fn is_practice(&self, name: &str) -> bool {
+    pub(crate) fn is_practice(&self, name: &str) -> bool {
         self.operator
             .settings
             .destination(name)
@@ -201,7 +201,7 @@ impl<'a> Obstacles<'a> {
     }
 
     /// Formats a time in the agent's zone.
-    pub fn time(&self, ms: i64) -> String {
+    pub(crate) fn time(&self, ms: i64) -> String {
         words::time(ms, self.now_ms, &self.operator.settings.agent.timezone)
     }
 }

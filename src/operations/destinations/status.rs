@@ -38,7 +38,7 @@ pub struct DestinationStatus {
 }
 
 /// The upper bounds of the `by_age` buckets, in seconds.
-pub const AGES_S: [i64; 6] = [60, 600, 3_600, 6 * 3_600, 86_400, 3 * 86_400];
+pub(crate) const AGES_S: [i64; 6] = [60, 600, 3_600, 6 * 3_600, 86_400, 3 * 86_400];
 
 impl DestinationStatus {
     pub(crate) fn condition(&self) -> Option<DestinationCondition> {

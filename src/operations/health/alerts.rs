@@ -12,7 +12,7 @@ const QUEUED: &str = "the service has only queued the test alert (status 202), s
 /// Sends test alerts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct TryAlerts {}
+pub(crate) struct TryAlerts {}
 
 impl Request for TryAlerts {
     const NAME: &'static str = "try_alerts";

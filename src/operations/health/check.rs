@@ -29,7 +29,7 @@ use crate::store::outbox::sqlite;
 /// only it may read some secrets.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Check {
+pub(crate) struct Check {
     /// Limits the check to this destination.
     pub destination: Option<String>,
     /// The settings file that the caller expects the agent to use.

@@ -31,7 +31,7 @@ pub(crate) struct Backlog {
 
 /// The cached count of a large backlog, and its expiry.
 #[derive(Debug, Default)]
-pub struct LastCount(Mutex<Option<(Instant, Backlog)>>);
+pub(crate) struct LastCount(Mutex<Option<(Instant, Backlog)>>);
 
 /// The cached counts of a busy day, and their expiry.
 #[derive(Debug, Default)]

@@ -35,7 +35,7 @@ use crate::store::outbox::sqlite;
 /// All metrics.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Metrics {}
+pub(crate) struct Metrics {}
 
 impl Request for Metrics {
     const NAME: &'static str = "metrics";

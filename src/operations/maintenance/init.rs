@@ -33,7 +33,7 @@ const FOLDERS: [(&str, u32); 2] = [("outbox", 0o2770), ("inbox", 0o700)];
 /// Which databases were created. A new inbox beside an existing outbox means that the inbox was
 /// lost, and needs `adopt`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Made {
+pub(crate) struct Made {
     /// `inbox.db`
     pub inbox: bool,
     /// `outbox.db`
@@ -312,7 +312,7 @@ pub(crate) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusa
 }
 
 /// Creates a folder with exactly this mode, unless it exists.
-pub fn make_folder(path: &Path, mode: u32) -> Result<(), Refusal> {
+pub(crate) fn make_folder(path: &Path, mode: u32) -> Result<(), Refusal> {
     if path.is_dir() {
         return Ok(());
     }
@@ -398,7 +398,7 @@ pub(crate) fn remove(path: &Path) -> Result<(), Refusal> {
 }
 
 /// The error for a file or folder that cannot be created.
-pub fn cannot(path: &Path, error: &std::io::Error) -> Refusal {
+pub(crate) fn cannot(path: &Path, error: &std::io::Error) -> Refusal {
     let kind = match error.kind() {
         std::io::ErrorKind::PermissionDenied => Kind::NotPermitted,
         _ => Kind::CannotCreate,

@@ -21,11 +21,11 @@ const TRUNCATE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Deletes texts, numbers and keys whose retention period has ended.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Purge {}
+pub(crate) struct Purge {}
 
 /// The answer to [`Purge`].
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Purged {
+pub(crate) struct Purged {
     /// Messages whose text and number were deleted.
     pub wiped: usize,
     /// Messages that were deleted entirely, including their keys.

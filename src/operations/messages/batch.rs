@@ -122,7 +122,7 @@ pub struct Unchanged {
 }
 
 /// An action to apply to messages.
-pub struct Changes<'a> {
+pub(crate) struct Changes<'a> {
     /// Reads and writes the inbox.
     pub operator: &'a Operator,
     /// The entry for the audit log.
@@ -135,7 +135,7 @@ pub struct Changes<'a> {
 
 impl Changes<'_> {
     /// Applies the action to messages by id or key.
-    pub fn named(
+    pub(crate) fn named(
         &self,
         names: &[String],
         source: Option<&str>,

@@ -58,7 +58,7 @@ impl Choice {
 impl Telling<'_> {
     /// The actions that the message's state allows. A message with an unknown outcome is resent
     /// only on explicit request.
-    pub fn choices(&self) -> Vec<Choice> {
+    pub(crate) fn choices(&self) -> Vec<Choice> {
         let id = &self.record.message.message_id;
         let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
 

@@ -9,7 +9,7 @@ use super::known::Stored;
 use crate::base::{clock, disk};
 use crate::config::Settings;
 use crate::ingest::new_message::Accepted;
-pub use crate::ingest::new_message::NewMessage;
+pub(crate) use crate::ingest::new_message::NewMessage;
 use crate::ingest::render;
 use crate::ingest::validate::FieldError;
 use crate::model::content::{FinalText, typed_break};

@@ -12,7 +12,7 @@ use crate::store::inbox::{self, Record};
 use crate::store::outbox::shared::SharedRow;
 
 /// The caveat when a message is not found in a copied inbox.
-pub const MAY_MISS: &str = "Messages created after this copy was made are missing from it";
+pub(crate) const MAY_MISS: &str = "Messages created after this copy was made are missing from it";
 
 /// Where a message was found.
 pub enum Found {

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 
 use super::named::MAY_MISS;
-pub use super::summary::Summary;
+pub(crate) use super::summary::Summary;
 use super::summary::with_opt_outs;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;

@@ -87,7 +87,7 @@ pub(super) fn hours_begin_ms(record: &Record, policy: &Policy) -> Option<i64> {
 
 /// Checks that a message can be sent under the current settings. Returns its new destination if it
 /// has to be rerouted.
-pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
+pub(crate) fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
     check_sendable(record, operator).map_err(|remark| remark.text)
 }
 

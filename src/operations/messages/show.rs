@@ -9,7 +9,7 @@ use super::successor::Successor;
 use super::summary::{Summary, with_opt_outs};
 use crate::base::clock;
 use crate::ingest::render;
-pub use crate::model::content::FinalText;
+pub(crate) use crate::model::content::FinalText;
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;

@@ -4,7 +4,7 @@
 use rusqlite::Connection;
 
 use super::change::way_to_send;
-pub use super::choices::Choice;
+pub(crate) use super::choices::Choice;
 use super::correction::Caution;
 use super::list_origin::is_kept_by_job;
 use super::sendable::can_go;
@@ -30,7 +30,7 @@ use crate::store::inbox::{self, Record};
 use crate::store::outbox::OWN;
 
 /// A message, and what is needed to explain it.
-pub struct Telling<'a> {
+pub(crate) struct Telling<'a> {
     /// Provides the settings.
     pub operator: &'a Operator,
     /// The state of the destinations.
@@ -43,7 +43,7 @@ pub struct Telling<'a> {
 
 impl Telling<'_> {
     /// What happened, and what happens next.
-    pub fn sentences(&self) -> Result<(String, String), Refusal> {
+    pub(crate) fn sentences(&self) -> Result<(String, String), Refusal> {
         let record = self.record;
         let since = self.obstacles.time(record.updated_at_ms);
         let at = self.obstacles.at(record.updated_at_ms);

@@ -16,16 +16,17 @@ use serde::{Deserialize, Serialize};
 
 pub use self::add::AddOptOuts;
 pub(crate) use self::add::ImportOptOuts;
-pub use self::list::{ListOptOuts, OptOutPage};
+pub use self::list::ListOptOuts;
+pub(crate) use self::list::OptOutPage;
 pub use self::remove::RemoveOptOuts;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
-pub use crate::policy::consent::OptOut as Covers;
+pub(crate) use crate::policy::consent::OptOut as Covers;
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
 use crate::store::inbox::By;
 use crate::store::outbox::sqlite;
-pub use crate::store::outbox::suppress::Listed;
+pub(crate) use crate::store::outbox::suppress::Listed;
 use crate::store::outbox::suppress::search::Matches;
 
 /// The response to [`AddOptOuts`] and [`RemoveOptOuts`].

@@ -19,7 +19,7 @@ use crate::store::outbox::sqlite::waiting;
 /// Creates the outbox tables in an application's database, and registers it as a source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct AddSource {
+pub(crate) struct AddSource {
     /// The source's name. It scopes the deduplication keys, so it can never change.
     pub name: String,
     /// The absolute path of the application's database.

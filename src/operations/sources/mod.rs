@@ -15,7 +15,7 @@ pub(crate) mod unreadable;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::add::AddSource;
+pub(crate) use self::add::AddSource;
 use self::status::SourceStatus;
 use super::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::sources::followed_path::followed_file;
@@ -26,7 +26,7 @@ use crate::store::outbox::OWN;
 /// sent.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
-pub struct RemoveSource {
+pub(crate) struct RemoveSource {
     /// Name of the source
     pub name: String,
 }
@@ -34,7 +34,7 @@ pub struct RemoveSource {
 /// Lists the outboxes, and the agents that share them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ListSources {}
+pub(crate) struct ListSources {}
 
 impl Request for RemoveSource {
     const NAME: &'static str = "remove_source";

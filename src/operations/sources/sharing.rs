@@ -19,7 +19,7 @@ pub(crate) const BULK_TIMEOUT: Duration = Duration::from_secs(540);
 /// Gives the messages of an agent that never comes back to this one.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
-pub struct Reassign {
+pub(crate) struct Reassign {
     /// Name of the PostgreSQL source
     #[arg(value_name = "NAME")]
     pub source: String,

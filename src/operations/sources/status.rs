@@ -135,7 +135,10 @@ pub(in crate::operations) fn sources(
 }
 
 /// The status of the SQLite outboxes only, so that no database server is queried.
-pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatus>, Refusal> {
+pub(crate) fn files(
+    operator: &Operator,
+    reader: &Connection,
+) -> Result<Vec<SourceStatus>, Refusal> {
     let files = operator
         .known_sources(reader, Timeout::Short)?
         .into_iter()

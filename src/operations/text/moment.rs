@@ -20,7 +20,7 @@ pub fn moment(text: &str, towards: Towards, zone: &TimeZone) -> Result<i64, Refu
 }
 
 /// Parses a time, and refuses one in the past.
-pub fn future(text: &str, zone: &TimeZone) -> Result<i64, Refusal> {
+pub(crate) fn future(text: &str, zone: &TimeZone) -> Result<i64, Refusal> {
     let begun_ms = clock::wall_ms();
     let ms = moment(text, Towards::Future, zone)?;
     if ms < begun_ms {

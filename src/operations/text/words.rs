@@ -1,12 +1,12 @@
 //! Phrases for the texts of commands.
 
 pub(crate) use crate::base::text::format::span_parts;
-pub use crate::base::text::format::{count, span, time};
+pub(crate) use crate::base::text::format::{count, span, time};
 use crate::model::reason;
 use crate::store::outbox::OWN;
 
 /// Lists alternatives: `A`, `A or B`, `A, B or C`.
-pub fn any_of<T: ToString>(all: &[T]) -> String {
+pub(crate) fn any_of<T: ToString>(all: &[T]) -> String {
     let all: Vec<String> = all.iter().map(ToString::to_string).collect();
     match all.as_slice() {
         [many @ .., one, last] => [many, &[format!("{one} or {last}")]].concat().join(", "),
@@ -16,12 +16,12 @@ pub fn any_of<T: ToString>(all: &[T]) -> String {
 
 /// A reason without its code: `WINDOW: advertising goes out from ...` becomes
 /// `advertising goes out from ...`.
-pub fn reason(text: &str) -> &str {
+pub(crate) fn reason(text: &str) -> &str {
     reason::detail(text).trim_end_matches('.')
 }
 
 /// An outbox: `outbox.db`, or `the outbox of shop`.
-pub fn outbox(source: &str) -> String {
+pub(crate) fn outbox(source: &str) -> String {
     if source == OWN {
         "outbox.db".into()
     } else {
@@ -30,12 +30,12 @@ pub fn outbox(source: &str) -> String {
 }
 
 /// The host name at the start of an agent's id.
-pub fn host(agent: &str) -> &str {
+pub(crate) fn host(agent: &str) -> &str {
     agent.split(':').next().unwrap_or(agent)
 }
 
 /// A whole sentence: `it is held` becomes `It is held.`
-pub fn sentence(text: &str) -> String {
+pub(crate) fn sentence(text: &str) -> String {
     let mut rest = text.chars();
     let first = rest
         .next()
@@ -46,7 +46,7 @@ pub fn sentence(text: &str) -> String {
 
 /// Masks a number as `010****78`: enough to recognise it, not to call it. Many shops ask customers
 /// for their last four digits as a proof of who they are, so these are not shown.
-pub fn masked(recipient: &str) -> String {
+pub(crate) fn masked(recipient: &str) -> String {
     let all: Vec<char> = recipient.chars().collect();
     match all.len() {
         0 => String::new(),

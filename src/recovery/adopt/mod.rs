@@ -42,11 +42,11 @@ const ROWS_PER_TURN: u32 = 256;
 /// Adopts restored or copied databases.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Adopt {}
+pub(crate) struct Adopt {}
 
 /// The answer to [`Adopt`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Adopted {
+pub(crate) struct Adopted {
     /// What was done and what comes next, in a few sentences.
     pub text: String,
     /// Outboxes that this agent has taken over.

@@ -42,7 +42,7 @@ pub(crate) enum Receipt {
 
 /// Why a hook did not accept an alert.
 #[derive(Debug)]
-pub struct DeliveryError {
+pub(super) struct DeliveryError {
     /// The cause, for the log. It contains no secret.
     pub reason: String,
     /// Whether repeating the request cannot succeed.
@@ -77,7 +77,7 @@ fn is_permanent(status: u16) -> bool {
 }
 
 /// An alert channel.
-pub enum Hook {
+pub(super) enum Hook {
     /// The agent's log.
     Log,
     /// A Slack-compatible webhook and its URL.
@@ -89,7 +89,7 @@ pub enum Hook {
 
 impl Hook {
     /// The log and the configured hooks.
-    pub fn all(alert: &AlertSettings) -> Result<Vec<Self>, String> {
+    pub(super) fn all(alert: &AlertSettings) -> Result<Vec<Self>, String> {
         let mut all = vec![Self::Log];
         if let Some(url) = &alert.webhook {
             all.push(Self::Webhook(Box::new(client(alert)?), url.clone()));
@@ -101,7 +101,7 @@ impl Hook {
     }
 
     /// The hook's name in the settings and in `inbox.db`.
-    pub fn name(&self) -> &'static str {
+    pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Log => "log",
             Self::Webhook(..) => "webhook",
@@ -110,7 +110,7 @@ impl Hook {
     }
 
     /// How many of these alerts go into one delivery. At least the first does.
-    pub fn how_many_fit<'a>(
+    pub(super) fn how_many_fit<'a>(
         &self,
         alerts: impl Iterator<Item = &'a Alert>,
         language: Language,

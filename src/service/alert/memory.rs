@@ -22,7 +22,7 @@ use crate::base::clock::ms;
 
 /// Delay before "Resolved", because a problem can briefly disappear after a restart.
 const RESOLVED_AFTER: Duration = Duration::from_secs(60);
-pub const REPEAT_EVERY: Duration = Duration::from_secs(24 * 3_600);
+pub(super) const REPEAT_EVERY: Duration = Duration::from_secs(24 * 3_600);
 /// The name under which summaries of outages are remembered.
 const OUTAGE: &str = "outage";
 const SUMMARIES_MAX: usize = 10;
@@ -30,11 +30,11 @@ const SUMMARIES_MAX: usize = 10;
 const EARLY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// When each unreported start or end of a problem was first seen.
-pub type FirstSeen = BTreeMap<String, Instant>;
+pub(super) type FirstSeen = BTreeMap<String, Instant>;
 
 /// An ongoing problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Lasting {
+pub(super) struct Lasting {
     /// Identifies the problem in the history, and so must be stable.
     pub name: String,
     pub alert: Alert,
@@ -50,7 +50,7 @@ pub struct Lasting {
 
 /// A hook's alert history, stored in `inbox.db`.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Memory {
+pub(super) struct Memory {
     /// The number of the last status change examined.
     pub seen: i64,
     /// Why the last delivery failed.
@@ -110,7 +110,7 @@ struct Known {
 
 /// An alert that is due.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct News {
+pub(super) struct News {
     name: String,
     pub alert: Alert,
     /// Set for a problem that lasts: what to say when it ends.
@@ -121,7 +121,7 @@ pub struct News {
 }
 
 /// A group of messages whose alert is due, if any of them is still in trouble.
-pub struct DueGroup {
+pub(super) struct DueGroup {
     pub name: String,
     /// The change number from which to count.
     pub after: Option<i64>,
@@ -133,7 +133,7 @@ pub struct DueGroup {
 
 impl News {
     /// An alert about something that has happened, and will not be reported as resolved.
-    pub fn event(name: String, alert: Alert) -> Self {
+    pub(super) fn event(name: String, alert: Alert) -> Self {
         Self {
             name,
             alert,
@@ -144,7 +144,7 @@ impl News {
         }
     }
 
-    pub fn of_group(group: &DueGroup, alert: Alert) -> Self {
+    pub(super) fn of_group(group: &DueGroup, alert: Alert) -> Self {
         Self {
             is_early: group.is_early,
             ..Self::event(group.name.clone(), alert)
@@ -189,7 +189,7 @@ impl Known {
 
 impl Memory {
     /// Notes that messages of a group got into trouble after the change number `after`.
-    pub fn add(&mut self, name: String, messages: u32, after: i64) {
+    pub(super) fn add(&mut self, name: String, messages: u32, after: i64) {
         let known = self.known.entry(name).or_default();
         if known.untold == 0 {
             known.after = Some(after);
@@ -198,7 +198,7 @@ impl Memory {
     }
 
     /// The groups of messages whose alerts are due.
-    pub fn due_groups(&self, interval: Duration, now_ms: i64) -> Vec<DueGroup> {
+    pub(super) fn due_groups(&self, interval: Duration, now_ms: i64) -> Vec<DueGroup> {
         let mut due = Vec::new();
         for (name, known) in &self.known {
             if known.untold > 0 && known.is_quiet(interval, now_ms) {
@@ -214,7 +214,7 @@ impl Memory {
     }
 
     /// The groups whose alerts wait for their interval, each with the end of that.
-    pub fn waiting_groups(&self, interval: Duration, now_ms: i64) -> Vec<(DueGroup, i64)> {
+    pub(super) fn waiting_groups(&self, interval: Duration, now_ms: i64) -> Vec<(DueGroup, i64)> {
         let mut waiting = Vec::new();
         for (name, known) in &self.known {
             if let Some(told_ms) = known.told_ms
@@ -233,23 +233,23 @@ impl Memory {
         waiting
     }
 
-    pub fn allows_early_alert(&self, now_ms: i64) -> bool {
+    pub(super) fn allows_early_alert(&self, now_ms: i64) -> bool {
         self.early_ms
             .is_none_or(|early_ms| (now_ms - early_ms).abs() >= ms(EARLY_INTERVAL))
     }
 
     /// Whether an alert of this name is pending, or was delivered recently.
-    pub fn knows(&self, name: &str) -> bool {
+    pub(super) fn knows(&self, name: &str) -> bool {
         self.known.contains_key(name)
     }
 
     /// Drops the pending alert of a group whose messages have all been dealt with.
-    pub fn withdraw(&mut self, name: &str) {
+    pub(super) fn withdraw(&mut self, name: &str) {
         self.known.remove(name);
     }
 
     /// Records a problem that was reported while no agent ran, so that its end is reported too.
-    pub fn add_reported(&mut self, name: &str, korean_title: &str) {
+    pub(super) fn add_reported(&mut self, name: &str, korean_title: &str) {
         let known = self.known.entry(name.to_owned()).or_default();
         known.lasts = true;
         known.resolved = name.to_owned();
@@ -257,7 +257,7 @@ impl Memory {
     }
 
     /// Adds the summary of an outage. If that outage's summary is still pending, it is replaced.
-    pub fn add_summary(&mut self, began_ms: i64, alert: Alert) {
+    pub(super) fn add_summary(&mut self, began_ms: i64, alert: Alert) {
         let is_new = self.last_outage_ms.replace(began_ms) != Some(began_ms);
         if is_new && self.summaries.len() < SUMMARIES_MAX {
             self.summaries.push(String::new());
@@ -296,7 +296,7 @@ impl Memory {
 
     /// The alerts about outages and problems that are due. `lasting` must list every ongoing
     /// problem.
-    pub fn news(
+    pub(super) fn news(
         &mut self,
         lasting: &[Lasting],
         interval: Duration,
@@ -378,7 +378,7 @@ impl Memory {
     }
 
     /// Records that these alerts were delivered.
-    pub fn heard(&mut self, news: &[News], interval: Duration, now_ms: i64) {
+    pub(super) fn heard(&mut self, news: &[News], interval: Duration, now_ms: i64) {
         let summaries = news.iter().filter(|one| one.name == OUTAGE).count();
         self.summaries.drain(..summaries.min(self.summaries.len()));
         self.korean_summaries

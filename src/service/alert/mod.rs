@@ -38,7 +38,7 @@ use crate::store::inbox;
 const POLL_EVERY: Duration = Duration::from_secs(5);
 
 /// The alert threads.
-pub struct Alerts {
+pub(crate) struct Alerts {
     stop: Option<Sender<()>>,
     /// By the name of the hook.
     notifiers: BTreeMap<&'static str, JoinHandle<FirstSeen>>,
@@ -51,7 +51,7 @@ pub(crate) struct Delays(BTreeMap<&'static str, FirstSeen>);
 
 impl Alerts {
     /// Starts a thread for each hook.
-    pub fn start(settings: &Settings, dispatcher: &ToDispatcher) -> Result<Self, String> {
+    pub(crate) fn start(settings: &Settings, dispatcher: &ToDispatcher) -> Result<Self, String> {
         Self::resume(settings, dispatcher, Delays::default())
     }
 
@@ -122,7 +122,7 @@ impl Alerts {
     }
 
     /// Asks the threads to stop. Dropping `self` waits for them.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.stop = None;
     }
 

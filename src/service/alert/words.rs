@@ -16,7 +16,7 @@ use crate::store::inbox::{Explained, NewTrouble};
 
 /// The text of one alert.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Alert {
+pub(super) struct Alert {
     /// What has happened, in English sentences.
     pub text: String,
     /// What has happened, and what staff can do, in Korean sentences.
@@ -28,7 +28,7 @@ pub struct Alert {
 
 /// Where the reader of an alert goes next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Next {
+pub(super) enum Next {
     Nothing,
     /// The page shows the trouble.
     Page,

@@ -11,7 +11,7 @@ use super::{DbError, guard, is_busy, other, side_files};
 use crate::base::clock;
 
 /// How long to wait for another connection's lock.
-pub const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The page size of a new `inbox.db`. A commit writes a whole page for each table and index that it
 /// touches, mostly to change a few bytes. So pages are as small as they can be while a few typical
@@ -34,7 +34,7 @@ pub enum Use {
 }
 
 /// Checks that the file exists and is not empty, without opening it.
-pub fn check_file(path: &Path) -> Result<(), DbError> {
+pub(crate) fn check_file(path: &Path) -> Result<(), DbError> {
     match std::fs::metadata(path) {
         Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, super::damage::EMPTY)),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {

@@ -88,7 +88,7 @@ impl DbError {
 }
 
 /// Whether an error concerns the whole database (locked, full, corrupt) rather than one row.
-pub fn is_about_the_file(error: &rusqlite::Error) -> bool {
+pub(crate) fn is_about_the_file(error: &rusqlite::Error) -> bool {
     use ErrorCode::*;
     matches!(
         error.sqlite_error_code(),

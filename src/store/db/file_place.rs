@@ -15,7 +15,7 @@ use super::{DbError, guard};
 pub(crate) const UNEXAMINED: &str = "cannot be examined";
 
 /// The device and inode of a file, read without opening it.
-pub fn place(path: &Path) -> Option<(u64, u64)> {
+pub(crate) fn place(path: &Path) -> Option<(u64, u64)> {
     examine(path).ok()?
 }
 
@@ -43,7 +43,7 @@ pub(super) fn unexamined(error: &io::Error) -> String {
 
 /// Detects that an open database was moved, replaced or deleted, which would lose further writes.
 #[derive(Debug)]
-pub struct FilePlace {
+pub(crate) struct FilePlace {
     pub(super) path: PathBuf,
     /// Empty until the file could be examined. Then `None` if it was absent.
     id: OnceLock<Option<(u64, u64)>>,
@@ -51,7 +51,7 @@ pub struct FilePlace {
 
 impl FilePlace {
     /// Records the identity of a file that was just opened.
-    pub fn of(path: &Path) -> Self {
+    pub(crate) fn of(path: &Path) -> Self {
         Self {
             path: path.to_owned(),
             id: examine(path).map(OnceLock::from).unwrap_or_default(),
@@ -60,7 +60,7 @@ impl FilePlace {
 
     /// Fails if the path now names another file or none, or cannot be examined. In an agent, it also
     /// fails if a `-wal` or `-shm` file was replaced.
-    pub fn check(&self) -> Result<(), String> {
+    pub(crate) fn check(&self) -> Result<(), String> {
         match self.then_and_now().map_err(|error| unexamined(&error))? {
             [then, now] if then == now => guard::check(&self.path),
             [_, None] => Err(

@@ -11,7 +11,7 @@ use super::{beside, lock_list, place};
 
 /// Describes the other processes that lock the database, as
 /// `; held by pid 12 [sqlite3] (write lock)`. Empty if none is visible.
-pub fn in_words(path: &Path) -> String {
+pub(crate) fn in_words(path: &Path) -> String {
     let list = lock_list::read();
     let mut holders = parse(&list, place(path), place(&beside(path, "-shm")));
     holders.retain(|(pid, _)| *pid != std::process::id());
@@ -57,7 +57,7 @@ fn read_locks_on(list: &str, file: Id) -> Vec<u32> {
 }
 
 /// The process that holds a `flock` on a directory, such as `pid 12 [onceward]`.
-pub fn of_folder(path: &Path) -> Option<String> {
+pub(crate) fn of_folder(path: &Path) -> Option<String> {
     let list = lock_list::read();
     let folder = place(path)?;
 

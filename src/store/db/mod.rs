@@ -19,14 +19,14 @@ pub(crate) mod dropped_sync;
 mod error;
 mod file_place;
 pub(crate) mod guard;
-pub mod holder;
+pub(crate) mod holder;
 pub(crate) mod location;
 mod lock_list;
 pub(crate) mod lockout;
 mod lossy;
 pub(crate) mod migrate;
 mod named_row;
-pub mod pool;
+pub(crate) mod pool;
 mod raw_text;
 pub(crate) mod read_only;
 pub(crate) mod scrub;
@@ -42,15 +42,17 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode};
 
 pub(crate) use self::connection::open_for_shell;
-pub use self::connection::{BUSY_TIMEOUT, Use, check_file, create, open};
+pub(crate) use self::connection::{BUSY_TIMEOUT, check_file};
 pub(crate) use self::connection::{
     FORMER_PAGE_BYTES, INBOX_PAGE_BYTES, OUTBOX_PAGE_BYTES, create_with_pages, is_writable,
     stays_locked,
 };
+pub use self::connection::{Use, create, open};
 use self::connection::{open_unguarded, prepare_own};
-pub use self::error::{DbError, is_about_the_file, other};
+pub(crate) use self::error::is_about_the_file;
+pub use self::error::{DbError, other};
 pub(crate) use self::error::{is_busy, simulated_disk_full};
-pub use self::file_place::{FilePlace, place};
+pub(crate) use self::file_place::{FilePlace, place};
 pub(crate) use self::file_place::{UNEXAMINED, exists};
 pub(crate) use self::lossy::Lossy;
 pub(crate) use self::named_row::NamedRow;
@@ -69,7 +71,7 @@ pub(crate) use from_row;
 
 /// Copies the WAL into the database and truncates it. Fails as locked while a reader still uses the
 /// WAL.
-pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
+pub(crate) fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
     let is_busy = connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
     if is_busy {
         let busy = rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_BUSY);

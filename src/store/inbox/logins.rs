@@ -20,7 +20,7 @@ const ID_LENGTH: usize = 8;
 /// A link or a browser session, without its secret.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct StoredLogin {
+pub(crate) struct StoredLogin {
     /// The login's id, which stays the same when the link becomes a session.
     pub id: String,
     /// The name in the audit log.
@@ -101,7 +101,11 @@ impl Turn<'_> {
 }
 
 /// The unexpired session with the digest `browser`.
-pub fn login(inbox: &Connection, browser: &str, now_ms: i64) -> rusqlite::Result<Option<Login>> {
+pub(crate) fn login(
+    inbox: &Connection,
+    browser: &str,
+    now_ms: i64,
+) -> rusqlite::Result<Option<Login>> {
     let session = find_login(inbox, browser, now_ms)?.filter(|login| !login.is_link);
     Ok(session.map(|login| Login {
         who: login.who,

@@ -46,58 +46,63 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
-pub use self::actions::manual::Move;
+pub(crate) use self::actions::manual::Move;
 pub use self::destinations::DestinationState;
-pub use self::events::EventWebhookStatus;
-pub use self::history::By;
+pub(crate) use self::events::EventWebhookStatus;
+pub(crate) use self::history::By;
 pub(crate) use self::history::{Did, Fact};
-pub use self::logins::{Login, StoredLogin, login};
+pub(crate) use self::logins::Login;
+pub(crate) use self::logins::{StoredLogin, login};
 pub(crate) use self::meta_keys::Meta;
 use self::meta_keys::{meta, remove_meta, set_meta};
 pub(crate) use self::privacy::remnants::Erasure;
-pub use self::privacy::retention::forgotten_before_ms;
+pub(crate) use self::privacy::retention::forgotten_before_ms;
 pub(crate) use self::privacy::retention::is_retained;
 pub(crate) use self::problems::alerts::{Explained, explained_trouble, trouble_between};
-pub use self::problems::alerts::{NewTrouble, heard};
-pub use self::queries::counters::taken_over;
-pub use self::queries::filter::{Filter, has_key, named};
+pub(crate) use self::problems::alerts::{NewTrouble, heard};
+pub(crate) use self::queries::counters::taken_over;
+pub use self::queries::filter::Filter;
 pub(crate) use self::queries::filter::{Refinement, Selection};
-pub use self::queries::overview::{
-    DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations,
-    ended_on, loads, sources, wait_for_clock,
+pub(crate) use self::queries::filter::{has_key, named};
+pub(crate) use self::queries::overview::{
+    DestinationRow, ages, count, deadlines, delivered_on, destinations, ended_on, loads, sources,
+    wait_for_clock,
 };
-pub use self::queries::record::{
-    Attempt, AuditEntry, KeptReport, Record, actions, ahead, attempts, first_in_line,
-    other_content, records, reports,
+pub(crate) use self::queries::overview::{Load, SourceState};
+pub(crate) use self::queries::record::{Attempt, AuditEntry, KeptReport};
+pub use self::queries::record::{Record, records};
+pub(crate) use self::queries::record::{
+    actions, ahead, attempts, first_in_line, other_content, reports,
 };
-pub use self::queue::changes::{
-    StatusChange, changes_after, last_change, last_changes_of, reason_in_outbox,
-};
+pub use self::queue::changes::{StatusChange, changes_after};
+pub(crate) use self::queue::changes::{last_change, last_changes_of, reason_in_outbox};
 pub use self::queue::claim::NextStatus;
+pub(crate) use self::queue::due::Waiting;
+pub(crate) use self::queue::due::next_due_ms;
 pub(crate) use self::queue::due::queue_heads;
-pub use self::queue::due::{Waiting, next_due_ms};
 pub(crate) use self::queue::epoch::last_row;
-pub use self::queue::holds::on_hold;
+pub(crate) use self::queue::holds::on_hold;
 pub(crate) use self::queue::holds::{has_restore_holds, held_for};
 pub(crate) use self::queue::ingest::known_key;
-pub use self::queue::ingest::{Arrival, InitialStatus, new_message_id};
+pub(crate) use self::queue::ingest::new_message_id;
+pub use self::queue::ingest::{Arrival, InitialStatus};
 pub(crate) use self::queue::keys::{BINARY_KEY_PREFIX, by_key_after};
 pub(crate) use self::queue::lost_keys::has_lost_keys;
 pub(crate) use self::queue::signal::Signal;
 pub(crate) use self::recovery::adopt::last_adoption_ms;
-pub use self::recovery::adopt::unfinished;
+pub(crate) use self::recovery::adopt::unfinished;
+pub(crate) use self::recovery::identity::Witness;
 pub(crate) use self::recovery::identity::{
     RESTORE_TOKEN, Witnessed, adopted_up_to, machine, predates_adoption, restore_token,
     set_restore_token,
 };
-pub use self::recovery::identity::{
-    Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
-};
-pub use self::results::account::AccountBalance;
+pub use self::recovery::identity::{agent_id, path, set_agent_id};
+pub(crate) use self::recovery::identity::{mark_as_copy, needs_adopt, new_agent_id, witness_dir};
+pub(crate) use self::results::account::AccountBalance;
 pub(crate) use self::results::account::{AccountFacts, AccountState};
 pub(crate) use self::results::lookups::{LookupFindings, related_ids};
-pub use self::results::reports::ReportsTaken;
-pub use self::shared::ownership::{
+pub(crate) use self::results::reports::ReportsTaken;
+pub(crate) use self::shared::ownership::{
     MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from,
 };
 pub(crate) use self::sources::{OWN, SourceKind};
@@ -131,7 +136,7 @@ const FILE_REPLACED: &str =
     "the database was replaced while the agent was running. Restart the agent to use the new file";
 
 /// The value of `tally.day` in the rows that hold all-time totals. These totals never decrease.
-pub const EVER: &str = "";
+pub(crate) const EVER: &str = "";
 
 const ADD_TO_TALLY: &str =
     "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)

@@ -12,14 +12,14 @@
 pub(crate) mod batches;
 pub(crate) mod drift;
 pub(crate) mod follow;
-pub mod opt_outs;
+pub(crate) mod opt_outs;
 #[cfg(feature = "postgres")]
-pub mod postgres;
+pub(crate) mod postgres;
 pub(crate) mod requests;
 pub(crate) mod shared;
-pub mod sqlite;
-pub mod suppress;
-pub mod waker;
+pub(crate) mod sqlite;
+pub(crate) mod suppress;
+pub(crate) mod waker;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};

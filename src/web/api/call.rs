@@ -24,16 +24,16 @@ pub(super) struct Call<'a> {
 
 impl Call<'_> {
     /// The path's first parameter: the message, destination or limit that the request is about.
-    pub fn subject(&self) -> String {
+    pub(super) fn subject(&self) -> String {
         self.arguments[0].to_owned()
     }
 
-    pub fn text(&self, name: &str) -> Option<String> {
+    pub(super) fn text(&self, name: &str) -> Option<String> {
         self.head.parameter(name).map(Into::into)
     }
 
     /// A boolean query parameter. Its name alone means true.
-    pub fn flag(&self, name: &str) -> Result<bool, Refusal> {
+    pub(super) fn flag(&self, name: &str) -> Result<bool, Refusal> {
         let value = self.head.parameter(name);
         match value.map(|value| value.to_ascii_lowercase()).as_deref() {
             Some("" | "true" | "t" | "1" | "yes" | "y" | "on") => Ok(true),
@@ -42,7 +42,7 @@ impl Call<'_> {
         }
     }
 
-    pub fn language(&self) -> Result<Language, Refusal> {
+    pub(super) fn language(&self) -> Result<Language, Refusal> {
         match self.head.parameter("lang").as_deref() {
             None | Some("en") => Ok(Language::En),
             Some("ko") => Ok(Language::Ko),
@@ -51,7 +51,7 @@ impl Call<'_> {
     }
 
     /// The JSON body. An empty one is an object without fields.
-    pub fn fields<T: DeserializeOwned>(&self) -> Result<T, Refusal> {
+    pub(super) fn fields<T: DeserializeOwned>(&self) -> Result<T, Refusal> {
         match self.body.trim_ascii() {
             // PHP encodes an empty object as `[]`.
             b"" | b"[]" => Ok(ingest::json::parse(b"{}")?),
@@ -64,15 +64,15 @@ impl Call<'_> {
         }
     }
 
-    pub fn ask<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
+    pub(super) fn ask<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
         request.answer(self.operator, self.who)
     }
 
-    pub fn note_unused(&self, inputs: Vec<UnusedInput>) {
+    pub(super) fn note_unused(&self, inputs: Vec<UnusedInput>) {
         let _ = self.ask(&NoteUnused(inputs));
     }
 
-    pub fn reply<R: Request>(&self, request: &R) -> Result<Answer, Refusal> {
+    pub(super) fn reply<R: Request>(&self, request: &R) -> Result<Answer, Refusal> {
         Ok(json(200, &self.ask(request)?))
     }
 }

@@ -47,7 +47,7 @@ pub(super) struct Content {
 }
 
 impl Content {
-    pub fn of<T: JsonSchema>(media_type: &'static str, description: &'static str) -> Self {
+    pub(super) fn of<T: JsonSchema>(media_type: &'static str, description: &'static str) -> Self {
         Self {
             media_type,
             description,
@@ -59,7 +59,11 @@ impl Content {
 impl Route {
     /// A route with the responses that all routes share. `endpoint` is the method and the path:
     /// `"GET /v1/status"`.
-    pub fn new(endpoint: &'static str, operation_id: &'static str, handler: Handler) -> Self {
+    pub(super) fn new(
+        endpoint: &'static str,
+        operation_id: &'static str,
+        handler: Handler,
+    ) -> Self {
         let (method, path) = endpoint.split_once(' ').expect("a method and a path");
 
         Self {
@@ -83,22 +87,26 @@ impl Route {
         .refuses(503, "The agent is temporarily unavailable.")
     }
 
-    pub fn summary(self, summary: &'static str) -> Self {
+    pub(super) fn summary(self, summary: &'static str) -> Self {
         Self { summary, ..self }
     }
 
-    pub fn without_token(self) -> Self {
+    pub(super) fn without_token(self) -> Self {
         Self {
             needs_token: false,
             ..self
         }
     }
 
-    pub fn parameter<T: JsonSchema>(self, name: &'static str, description: &'static str) -> Self {
+    pub(super) fn parameter<T: JsonSchema>(
+        self,
+        name: &'static str,
+        description: &'static str,
+    ) -> Self {
         self.parameter_with(name, description, SchemaGenerator::subschema_for::<T>)
     }
 
-    pub fn parameter_with(
+    pub(super) fn parameter_with(
         mut self,
         name: &'static str,
         description: &'static str,
@@ -113,27 +121,27 @@ impl Route {
     }
 
     /// A JSON body. It is optional if `T` has no required field.
-    pub fn body<T: JsonSchema>(self) -> Self {
+    pub(super) fn body<T: JsonSchema>(self) -> Self {
         self.body_as(Content::of::<T>(JSON, ""))
             .returns_text(413, "The body is too large.")
             .refuses(422, "The body is invalid.")
     }
 
-    pub fn body_as(mut self, content: Content) -> Self {
+    pub(super) fn body_as(mut self, content: Content) -> Self {
         self.bodies.push(content);
         self
     }
 
-    pub fn returns<T: JsonSchema>(self, status: u16, description: &'static str) -> Self {
+    pub(super) fn returns<T: JsonSchema>(self, status: u16, description: &'static str) -> Self {
         self.response(status, Content::of::<T>(JSON, description))
     }
 
-    pub fn returns_text(self, status: u16, description: &'static str) -> Self {
+    pub(super) fn returns_text(self, status: u16, description: &'static str) -> Self {
         self.response(status, Content::of::<String>("text/plain", description))
     }
 
     /// Adds a CSV response, and the parameter that [`Call::language`] reads.
-    pub fn returns_csv(self, description: &'static str) -> Self {
+    pub(super) fn returns_csv(self, description: &'static str) -> Self {
         self.parameter_with(
             "lang",
             "The language of the file.",
@@ -142,7 +150,7 @@ impl Route {
         .response(200, Content::of::<String>("text/csv", description))
     }
 
-    pub fn refuses(self, status: u16, description: &'static str) -> Self {
+    pub(super) fn refuses(self, status: u16, description: &'static str) -> Self {
         self.returns::<Refusal>(status, description)
     }
 
@@ -152,7 +160,7 @@ impl Route {
     }
 
     /// The values of the path's parameters, if the segments match the path.
-    pub fn arguments<'a>(&self, segments: &'a [Cow<'_, str>]) -> Option<Vec<&'a str>> {
+    pub(super) fn arguments<'a>(&self, segments: &'a [Cow<'_, str>]) -> Option<Vec<&'a str>> {
         let mut patterns = self.path.split('/');
         let mut arguments = Vec::new();
 

@@ -1,6 +1,6 @@
 //! Icons of 20 px. States that need attention are solid discs, and most others are lines in a ring.
 
-pub fn svg(name: &str) -> String {
+pub(super) fn svg(name: &str) -> String {
     const RING: &str = r#"<circle cx="10" cy="10" r="7.75"/>"#;
     const DISC: &str = r#"<circle class="full" cx="10" cy="10" r="8.75"/>"#;
 

@@ -206,13 +206,13 @@ const PAGES: &[(&str, Handler, Handler)] = &[
 ];
 
 /// Whether a path belongs to the page.
-pub fn is_at(path: &str) -> bool {
+pub(super) fn is_at(path: &str) -> bool {
     PAGES.iter().any(|(known, ..)| *known == path)
         || STATIC_FILES.iter().any(|(known, ..)| *known == path)
         || login::link_code(path).is_some()
 }
 
-pub fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
+pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
     let answer = match STATIC_FILES.iter().find(|(path, ..)| *path == head.path()) {
         Some((_, kind, text)) => Answer::new(200, &format!("{kind}; charset=utf-8"), *text),
         None => page(operator, head, body),

@@ -39,7 +39,7 @@ impl Words {
     }
 
     /// A stored reason as a sentence without its full stop.
-    pub fn reason(&self, stored: Option<&str>) -> String {
+    pub(super) fn reason(&self, stored: Option<&str>) -> String {
         match stored {
             None | Some("") => self
                 .say("No reason was given", "기록된 사유가 없습니다")
@@ -52,7 +52,7 @@ impl Words {
         }
     }
 
-    pub fn explain(&self, reason: Reason<'_>) -> String {
+    pub(super) fn explain(&self, reason: Reason<'_>) -> String {
         use ReasonCode::{InvalidJson, InvalidPayload, MissingField, Other};
         if self.ko && names_replacement(reason) {
             return "고친 메시지로 대체했습니다".to_owned();
@@ -86,7 +86,7 @@ impl Words {
 
     /// Why the vendor rejected a message, without saying that it did. `None` if the stored reason
     /// adds nothing to that.
-    pub fn rejection(&self, stored: Option<&str>) -> Option<String> {
+    pub(super) fn rejection(&self, stored: Option<&str>) -> Option<String> {
         let reason = Reason::parse(stored?);
         match reason.code {
             ReasonCode::Settle | ReasonCode::Lookup | ReasonCode::Other => None,

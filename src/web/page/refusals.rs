@@ -13,7 +13,7 @@ use crate::operations::{Kind, Refusal};
 impl Words {
     /// Explains an error without a code. The page's own errors are already in the reader's
     /// language.
-    pub fn refusal(&self, refusal: &Refusal) -> String {
+    pub(super) fn refusal(&self, refusal: &Refusal) -> String {
         if !self.ko && refusal.field.as_deref() == Some("month") {
             return "The month must be from 2000-01 to 2999-12, written as in 2026-12.".into();
         }

@@ -8,7 +8,7 @@ use crate::base::clock;
 use crate::operations::text::words;
 
 impl Words {
-    pub fn time(&self, ms: i64, form: &str) -> String {
+    pub(super) fn time(&self, ms: i64, form: &str) -> String {
         clock::local(ms, &self.zone).strftime(form).to_string()
     }
 
@@ -17,7 +17,7 @@ impl Words {
     }
 
     /// `17 Dec`, and in another year `5 Jan 2027`.
-    pub fn date(&self, date: Date) -> String {
+    pub(super) fn date(&self, date: Date) -> String {
         let is_this_year = date.year() == clock::local(self.now_ms, &self.zone).year();
         let form = if is_this_year {
             self.say("%-d %b", "%-m월 %-d일")
@@ -27,12 +27,12 @@ impl Words {
         date.strftime(form).to_string()
     }
 
-    pub fn day(&self, ms: i64) -> String {
+    pub(super) fn day(&self, ms: i64) -> String {
         self.date(clock::local(ms, &self.zone).date())
     }
 
     /// `Thu 17 Dec`.
-    pub fn weekday_and_date(&self, date: Date) -> String {
+    pub(super) fn weekday_and_date(&self, date: Date) -> String {
         const KOREAN: [&str; 7] = ["월", "화", "수", "목", "금", "토", "일"];
 
         let korean = KOREAN[date.weekday().to_monday_zero_offset() as usize];
@@ -42,7 +42,7 @@ impl Words {
     }
 
     /// `Thu 17 Dec 11:00`. An appointment without a time is stored as its midnight.
-    pub fn booked(&self, at: DateTime) -> String {
+    pub(super) fn booked(&self, at: DateTime) -> String {
         let day = self.weekday_and_date(at.date());
         if at.time() == Time::MIN {
             day
@@ -52,13 +52,13 @@ impl Words {
     }
 
     /// Whether an appointment is still to come. One without a time counts for its whole day.
-    pub fn is_ahead(&self, appointment: DateTime) -> bool {
+    pub(super) fn is_ahead(&self, appointment: DateTime) -> bool {
         let now = clock::local(self.now_ms, &self.zone).datetime();
         appointment > now || appointment == now.date().to_datetime(Time::MIN)
     }
 
     /// `16:43`, `17 Dec 08:00`.
-    pub fn at(&self, ms: i64) -> String {
+    pub(super) fn at(&self, ms: i64) -> String {
         let time = self.time(ms, "%H:%M");
         if self.is_today(ms) {
             time
@@ -68,7 +68,7 @@ impl Words {
     }
 
     /// `Today 16:43`, `17 Dec 08:00`.
-    pub fn day_at(&self, ms: i64) -> String {
+    pub(super) fn day_at(&self, ms: i64) -> String {
         let day = if self.is_today(ms) {
             self.say("Today ", "오늘 ")
         } else {
@@ -78,7 +78,7 @@ impl Words {
     }
 
     /// `Appointment Wed 30 Dec 11:00`, from what a sheet row has.
-    pub fn appointment(&self, stored: &str) -> String {
+    pub(super) fn appointment(&self, stored: &str) -> String {
         let Ok(at) = stored.parse().map(|at| self.booked(at)) else {
             return String::new();
         };
@@ -86,7 +86,7 @@ impl Words {
     }
 
     /// `34 min`.
-    pub fn span(&self, ms: i64) -> String {
+    pub(super) fn span(&self, ms: i64) -> String {
         if self.ko {
             self.long_span(ms)
         } else {
@@ -95,7 +95,7 @@ impl Words {
     }
 
     /// `34 minutes`.
-    pub fn long_span(&self, ms: i64) -> String {
+    pub(super) fn long_span(&self, ms: i64) -> String {
         let (count, unit) = words::span_parts(ms);
         let unit = match unit {
             Unit::Second => self.say("second", "초"),
@@ -108,7 +108,7 @@ impl Words {
     }
 
     /// The agent's zone: `Times in Seoul`.
-    pub fn zone(&self) -> String {
+    pub(super) fn zone(&self) -> String {
         let city = self
             .zone
             .iana_name()

@@ -22,14 +22,14 @@ use crate::store::inbox::Load;
 use crate::store::inbox::queries::later::Later;
 
 /// Ends a text with one full stop, unless it ends with `?` or `!`.
-pub fn full_stop(text: &str) -> String {
+pub(super) fn full_stop(text: &str) -> String {
     let text = text.trim_end_matches('.');
     let stop = if text.ends_with(['?', '!']) { "" } else { "." };
     format!("{text}{}", stop)
 }
 
 /// Whether its key is a hash that means nothing to a person.
-pub fn has_generated_key(message: &Summary) -> bool {
+pub(super) fn has_generated_key(message: &Summary) -> bool {
     let hash = message
         .dedup_key
         .strip_prefix(SingleMessage::KIND)
@@ -40,14 +40,14 @@ pub fn has_generated_key(message: &Summary) -> bool {
 
 /// The key that the application gave a message, without the suffix of a conflict. `None` if the key
 /// was generated.
-pub fn key_of(message: &Summary) -> Option<&str> {
+pub(super) fn key_of(message: &Summary) -> Option<&str> {
     let key = message.dedup_key.as_str();
     (!has_generated_key(message)).then(|| original_key(key).unwrap_or(key))
 }
 
 /// The language, time zone and current time of a request.
 #[derive(Clone, Debug)]
-pub struct Words {
+pub(super) struct Words {
     pub ko: bool,
     pub zone: TimeZone,
     pub now_ms: i64,
@@ -57,7 +57,7 @@ pub struct Words {
 impl Object for Words {}
 
 impl Words {
-    pub fn say<'a>(&self, english: &'a str, korean: &'a str) -> &'a str {
+    pub(super) fn say<'a>(&self, english: &'a str, korean: &'a str) -> &'a str {
         self.language().say(english, korean)
     }
 
@@ -70,7 +70,7 @@ impl Words {
     }
 
     /// Distinguishes a message from others to the same customer. Most keys begin with the kind.
-    pub fn label(&self, message: &Summary) -> String {
+    pub(super) fn label(&self, message: &Summary) -> String {
         if has_generated_key(message) {
             let row = message
                 .sheet_row
@@ -101,7 +101,7 @@ impl Words {
     }
 
     /// Names a message in a row that has room for one name.
-    pub fn key_or_kind(&self, message: &Summary) -> String {
+    pub(super) fn key_or_kind(&self, message: &Summary) -> String {
         if has_generated_key(message) {
             self.kind(message).to_owned()
         } else {
@@ -110,14 +110,14 @@ impl Words {
     }
 
     /// What a message is about: its list, or else its kind.
-    pub fn kind<'a>(&self, message: &'a Summary) -> &'a str {
+    pub(super) fn kind<'a>(&self, message: &'a Summary) -> &'a str {
         message
             .batch()
             .unwrap_or_else(|| self.kind_name(&message.kind))
     }
 
     /// Translates the kinds that Onceward itself gives.
-    pub fn kind_name<'a>(&self, kind: &'a str) -> &'a str {
+    pub(super) fn kind_name<'a>(&self, kind: &'a str) -> &'a str {
         match kind {
             DEFAULT_KIND => self.say("List", "명단 발송"),
             SingleMessage::KIND => self.say("Single message", "한 건 보내기"),
@@ -127,7 +127,7 @@ impl Words {
 
     /// A name from the audit log. The creator of a login follows its name so that nobody can pose
     /// as another, but root always could.
-    pub fn person<'a>(&self, who: &'a str) -> &'a str {
+    pub(super) fn person<'a>(&self, who: &'a str) -> &'a str {
         match who {
             "root" => self.say("Administrator", "서버 담당자"),
             who => who.strip_suffix(" (root)").unwrap_or(who),
@@ -135,7 +135,7 @@ impl Words {
     }
 
     /// The icon and the name of a message's state.
-    pub fn state(
+    pub(super) fn state(
         &self,
         status: Status,
         delivery: Option<Delivery>,
@@ -158,7 +158,7 @@ impl Words {
     }
 
     /// Why a message waits, if all sending is stopped.
-    pub fn all_stopped(&self, overview: &Overview) -> Option<&'static str> {
+    pub(super) fn all_stopped(&self, overview: &Overview) -> Option<&'static str> {
         let is_stopped = overview.fault.is_some() || overview.paused_at_ms.is_some();
         is_stopped.then(|| {
             self.say(
@@ -219,7 +219,7 @@ impl Words {
 
     /// A destination's icon and state: `No connection since 16:08, next try 16:43`,
     /// `Stopped since 16:08: wrong price`.
-    pub fn destination(&self, one: &DestinationStatus) -> (&'static str, String) {
+    pub(super) fn destination(&self, one: &DestinationStatus) -> (&'static str, String) {
         let reason = one.reason.as_deref().unwrap_or_default();
         let is_unclear = matches!(
             one.reason_code,
@@ -290,7 +290,7 @@ impl Words {
     }
 
     /// Why a message waits, and until when.
-    pub fn waits(&self, message: &Summary, overview: &Overview) -> String {
+    pub(super) fn waits(&self, message: &Summary, overview: &Overview) -> String {
         use WaitReason::*;
         if message.opted_out && message.agent.is_none() {
             return self
@@ -366,7 +366,7 @@ impl Words {
     }
 
     /// Warns that the list may be incomplete.
-    pub fn unread(&self, outboxes: &[String]) -> String {
+    pub(super) fn unread(&self, outboxes: &[String]) -> String {
         let names = outboxes.join(", ");
         say!(
             self,
@@ -375,7 +375,7 @@ impl Words {
         )
     }
 
-    pub fn elsewhere(&self, agent: &str) -> String {
+    pub(super) fn elsewhere(&self, agent: &str) -> String {
         let host = words::host(agent);
         say!(
             self,
@@ -385,7 +385,7 @@ impl Words {
     }
 
     /// What has happened to a message, for its row in a list.
-    pub fn happened(&self, message: &Summary, overview: &Overview) -> String {
+    pub(super) fn happened(&self, message: &Summary, overview: &Overview) -> String {
         let at_ms = message.asked_at_ms.unwrap_or(message.updated_at_ms);
         let at = self.time(at_ms, "%H:%M");
 

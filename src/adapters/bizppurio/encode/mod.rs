@@ -40,7 +40,7 @@ const TYPES: [(Channel, &[&str]); 4] = [
     (Channel::Talktalk, &["ntalk"]),
 ];
 
-pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, Unfit> {
+pub(crate) fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, Unfit> {
     let message = &*super::neutral::to_native(settings, message)?;
     let refkey = message.message_id.as_str();
     if refkey.len() > REFKEY_BYTES_MAX {

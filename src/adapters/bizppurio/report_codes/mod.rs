@@ -10,7 +10,7 @@ use crate::model::reports::{Delivery, OptOutScope, Progress};
 
 /// A result code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ReportCode {
+pub(crate) struct ReportCode {
     /// The number.
     pub code: u16,
     /// `None` if delivery is uncertain, as after a timeout beyond the vendor.
@@ -82,7 +82,7 @@ const UNCERTAIN: Option<Delivery> = None;
 
 /// The result codes, sorted: one for each number in the table's ranges. An operator has to look up
 /// an unlisted code.
-pub const REPORT_CODES: &[ReportCode] = &{
+pub(crate) const REPORT_CODES: &[ReportCode] = &{
     let mut rows = [ReportCode {
         code: 0,
         delivery: UNCERTAIN,
@@ -142,7 +142,7 @@ pub(super) fn rows() -> Vec<CodeRow> {
 }
 
 /// Finds a report's result code in [`REPORT_CODES`].
-pub fn look_up(code: &str) -> Option<&'static ReportCode> {
+pub(crate) fn look_up(code: &str) -> Option<&'static ReportCode> {
     let code: u16 = code.trim().parse().ok()?;
     REPORT_CODES
         .binary_search_by_key(&code, |row| row.code)

@@ -40,7 +40,7 @@ const NO_CERTIFICATE: &str =
 const NO_ROUTE: &str =
     "status 404 without JSON: `url` may be wrong, or a proxy has no route to the vendor";
 
-pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
+pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     let status = answer.status;
     let body = &Body::of(answer);
     let named_code = body.code(settings.vendor_code.as_deref());

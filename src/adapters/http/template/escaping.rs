@@ -4,7 +4,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
 
 /// Characters to percent-encode in a form or URL. Unreserved ones are exempt, because some servers
 /// do not decode them.
-pub const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
+pub(crate) const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
     .remove(b'_')
@@ -12,7 +12,7 @@ pub const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
 
 /// How inserted values are escaped, decided by the content type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Escaping {
+pub(crate) enum Escaping {
     /// JSON strings, objects and arrays.
     Json,
     /// Percent-encoded (`application/x-www-form-urlencoded`).
@@ -25,7 +25,7 @@ pub enum Escaping {
 
 impl Escaping {
     /// Chooses by media type, ignoring its parameters.
-    pub fn of(content_type: &str) -> Self {
+    pub(crate) fn of(content_type: &str) -> Self {
         let media = media_type(content_type);
         match media.as_str() {
             "application/json" | "text/json" => Escaping::Json,

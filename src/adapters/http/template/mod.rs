@@ -40,7 +40,7 @@ use minijinja::{
 use percent_encoding::utf8_percent_encode;
 
 pub(crate) use self::escaping::Target;
-pub use self::escaping::{ENCODED, Escaping};
+pub(crate) use self::escaping::{ENCODED, Escaping};
 use self::filters::Setup;
 use self::marks::{Kind, MARKS};
 use self::multipart::Parts;

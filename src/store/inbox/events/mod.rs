@@ -20,7 +20,7 @@ use rusqlite::{Connection, Row, params};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::cursor::{Cursor, Feed, InvalidCursor, Position};
-pub use self::progress::EventWebhookStatus;
+pub(crate) use self::progress::EventWebhookStatus;
 pub(crate) use self::progress::{Gap, Progress};
 pub(crate) use self::retention::EventRetention;
 use crate::model::reason::{self, ReasonCode};

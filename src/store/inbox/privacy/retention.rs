@@ -109,7 +109,10 @@ impl Step {
 
 /// The time before which retention has deleted finished messages. It is derived from the table
 /// `day`, not from the clock.
-pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<i64> {
+pub(crate) fn forgotten_before_ms(
+    inbox: &Connection,
+    wiped_after: Duration,
+) -> rusqlite::Result<i64> {
     if let Some(before_ms) = meta_number(inbox, Meta::ForgottenBefore)? {
         return Ok(before_ms);
     }

@@ -24,7 +24,7 @@ const TEMPLATES_MAX: usize = 3;
 
 /// A group of messages with the same problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct NewTrouble {
+pub(crate) struct NewTrouble {
     /// The status of these messages. SENT here means that the vendor accepted them, but reported
     /// them as undelivered.
     pub status: Status,
@@ -188,7 +188,7 @@ fn missing_template(reason: Reason<'_>) -> Option<&str> {
 }
 
 /// The state that [`Turn::note_heard`] stored for a hook.
-pub fn heard(inbox: &Connection, hook: &str) -> rusqlite::Result<Option<String>> {
+pub(crate) fn heard(inbox: &Connection, hook: &str) -> rusqlite::Result<Option<String>> {
     meta(inbox, Meta::Alerts.of(hook))
 }
 

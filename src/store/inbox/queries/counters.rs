@@ -19,7 +19,7 @@ const LABELS: Meta = Meta::CounterLabels;
 pub(crate) const OTHER: &str = "OTHER";
 
 /// How many messages the agent has ever ingested.
-pub fn taken_over(inbox: &Connection) -> rusqlite::Result<i64> {
+pub(crate) fn taken_over(inbox: &Connection) -> rusqlite::Result<i64> {
     inbox
         .prepare_cached(
             "SELECT max(coalesce((SELECT max(id) FROM inbox), 0),

@@ -148,7 +148,7 @@ impl Deref for Selection {
 
 /// One page of matches.
 #[derive(Debug, Default)]
-pub struct Matches {
+pub(crate) struct Matches {
     /// Values of `inbox.id`, newest first.
     pub ids: Vec<i64>,
     /// The value to pass as `before` to get the next page. It is also set when a scan times out,
@@ -640,7 +640,11 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
 
 /// The `inbox.id` of the message whose message id is `name`, or else of each message whose key is
 /// `name` (one per source).
-pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::Result<Vec<i64>> {
+pub(crate) fn named(
+    inbox: &Connection,
+    name: &str,
+    source: Option<&str>,
+) -> rusqlite::Result<Vec<i64>> {
     let by_id = inbox
         .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
         .query_row([name], |row| row.lossy(0))
@@ -658,7 +662,7 @@ pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::
 }
 
 /// Whether the inbox has this key.
-pub fn has_key(inbox: &Connection, source: &str, dedup_key: &str) -> rusqlite::Result<bool> {
+pub(crate) fn has_key(inbox: &Connection, source: &str, dedup_key: &str) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT EXISTS (SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key = ?2)")?
         .query_row([source, dedup_key], |row| row.lossy(0))

@@ -7,7 +7,7 @@ use crate::store::db::Lossy;
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
 
 /// How many messages are in each state.
-pub fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {
+pub(crate) fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {
     inbox
         .prepare("SELECT status, count(*) AS count FROM inbox GROUP BY status")?
         .query_map([], |row| Ok((row.lossy("status")?, row.lossy("count")?)))?
@@ -15,7 +15,7 @@ pub fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {
 }
 
 /// Messages that the vendor has accepted more than once.
-pub fn sent_twice(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
+pub(crate) fn sent_twice(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
     ids(
         inbox,
         "SELECT message_id FROM inbox WHERE id IN (
@@ -24,7 +24,7 @@ pub fn sent_twice(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
 }
 
 /// One message id for each `ordering_key` whose unfinished messages are all blocked.
-pub fn stuck(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
+pub(crate) fn stuck(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
     ids(
         inbox,
         &format!("SELECT message_id FROM inbox
@@ -41,7 +41,7 @@ fn ids(inbox: &Connection, sql: &str) -> rusqlite::Result<Vec<String>> {
 }
 
 /// The state that a message's outbox row should show.
-pub struct Entry {
+pub(crate) struct Entry {
     /// The id in the inbox.
     pub message_id: String,
     /// The status in the inbox.
@@ -52,7 +52,7 @@ pub struct Entry {
 
 /// The message for an outbox row. Prefers a match by id to one by key, because a key conflict is a
 /// separate message.
-pub fn entry(
+pub(crate) fn entry(
     inbox: &Connection,
     source: &str,
     dedup_key: &str,

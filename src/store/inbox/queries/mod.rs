@@ -5,7 +5,7 @@ pub(crate) mod attention;
 pub(crate) mod counters;
 pub(super) mod filter;
 pub(crate) mod later;
-pub mod ledger;
+pub(crate) mod ledger;
 pub(crate) mod overview;
 mod period;
 pub(crate) mod record;

@@ -49,7 +49,7 @@ impl Load {
 
 /// A destination's stored state and pause.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DestinationRow {
+pub(crate) struct DestinationRow {
     /// The name. `ALL` means every destination.
     pub name: String,
     /// When it was paused, UTC milliseconds.
@@ -86,7 +86,7 @@ pub struct SourceState {
 }
 
 /// Message counts by destination.
-pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, Load)>> {
+pub(crate) fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, Load)>> {
     let mut loads: Vec<(String, Load)> = inbox
         .prepare_cached(
             // A retry moves `due_ms` forward, which would hide how long a message has waited. So
@@ -155,7 +155,7 @@ pub(super) fn undelivered_since(failure: &str, now_ms: i64) -> String {
 }
 
 /// How many messages wait only because the clock may be wrong.
-pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> {
+pub(crate) fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> {
     wait_for_clock_up_to(inbox, now_ms, u32::MAX)
 }
 
@@ -179,7 +179,7 @@ pub(crate) fn wait_for_clock_up_to(
 }
 
 /// Counts the messages with this status by destination. Slow for SENT, which has no index.
-pub fn count(inbox: &Connection, status: Status) -> rusqlite::Result<Vec<(String, u32)>> {
+pub(crate) fn count(inbox: &Connection, status: Status) -> rusqlite::Result<Vec<(String, u32)>> {
     // A literal, not a parameter, so that SQLite can use a partial index.
     count_where(inbox, &format!("status = '{status}'"))
 }
@@ -194,7 +194,11 @@ fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(Str
 }
 
 /// The ages of a destination's due messages in milliseconds, oldest first.
-pub fn ages(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Result<Vec<i64>> {
+pub(crate) fn ages(
+    inbox: &Connection,
+    destination: &str,
+    now_ms: i64,
+) -> rusqlite::Result<Vec<i64>> {
     inbox
         .prepare_cached(
             "SELECT ?2 - min(not_before_ms, ?2) AS age FROM inbox INDEXED BY inbox_due
@@ -211,7 +215,7 @@ impl DestinationRow {
 }
 
 /// Every stored destination, and `ALL` if it was ever paused.
-pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>> {
+pub(crate) fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>> {
     inbox
         .prepare_cached(
             "SELECT name, paused_at_ms, paused_note, state, reason, since_ms, until_ms, reports FROM destination",
@@ -245,7 +249,7 @@ impl SourceState {
 }
 
 /// All registered sources.
-pub fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
+pub(crate) fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
     inbox
         .prepare_cached("SELECT name, path, state, reason, since_ms FROM source ORDER BY added_at_ms, name")?
         .query_map([], |row| {
@@ -258,7 +262,10 @@ pub fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
 
 /// Finished messages by destination and status, for a local date or
 /// [`EVER`](crate::store::inbox::EVER).
-pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, Status, u32)>> {
+pub(crate) fn ended_on(
+    inbox: &Connection,
+    day: &str,
+) -> rusqlite::Result<Vec<(String, Status, u32)>> {
     inbox
         .prepare_cached(
             "SELECT destination, status, count FROM tally WHERE day = ?1 AND count > 0 AND status <> 'DELIVERED' ORDER BY count DESC",
@@ -268,7 +275,7 @@ pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, 
 }
 
 /// How many messages were reported as delivered on a local date.
-pub fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
+pub(crate) fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
     inbox
         .prepare_cached(
             "SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'DELIVERED'",
@@ -278,7 +285,10 @@ pub fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
 
 /// How many PENDING messages expire before `before_ms`, and the earliest deadline, UTC
 /// milliseconds.
-pub fn deadlines(inbox: &Connection, before_ms: i64) -> rusqlite::Result<(u32, Option<i64>)> {
+pub(crate) fn deadlines(
+    inbox: &Connection,
+    before_ms: i64,
+) -> rusqlite::Result<(u32, Option<i64>)> {
     inbox
         .prepare_cached(
             "SELECT count(*) AS count, min(expires_at_ms) AS first_ms FROM inbox INDEXED BY inbox_deadline

@@ -236,7 +236,7 @@ pub struct AuditEntry {
 }
 
 /// A message's requests, oldest first.
-pub fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
+pub(crate) fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
     inbox
         .prepare_cached(
             "SELECT started_at_ms, outcome, http_status, code, reason, connect_us, answer_us FROM attempt
@@ -250,7 +250,10 @@ pub fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
 }
 
 /// A message's reports, oldest first.
-pub fn reports(inbox: &Connection, message_id: &MessageId) -> rusqlite::Result<Vec<KeptReport>> {
+pub(crate) fn reports(
+    inbox: &Connection,
+    message_id: &MessageId,
+) -> rusqlite::Result<Vec<KeptReport>> {
     inbox
         .prepare_cached("SELECT at_ms, delivery, code, text FROM report WHERE message_id = ?1 ORDER BY id")?
         .query_map([message_id], |row| {
@@ -262,7 +265,7 @@ pub fn reports(inbox: &Connection, message_id: &MessageId) -> rusqlite::Result<V
 }
 
 /// The audit entries of a message, destination or source, oldest first.
-pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEntry>> {
+pub(crate) fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEntry>> {
     inbox
         .prepare_cached(
             "SELECT at_ms, who, did, before, after, note FROM audit WHERE target = ?1 ORDER BY id",
@@ -275,7 +278,10 @@ pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEn
 }
 
 /// The id of a HELD key conflict of this message.
-pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<MessageId>> {
+pub(crate) fn other_content(
+    inbox: &Connection,
+    record: &Record,
+) -> rusqlite::Result<Option<MessageId>> {
     let event = event_group::members(inbox, &record.source, &record.message.dedup_key)?;
     let conflict = event
         .into_iter()
@@ -284,7 +290,7 @@ pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
 }
 
 /// The id and status of the message that blocks this one's `ordering_key`.
-pub fn first_in_line(
+pub(crate) fn first_in_line(
     inbox: &Connection,
     record: &Record,
 ) -> rusqlite::Result<Option<(MessageId, Status)>> {
@@ -299,7 +305,7 @@ pub fn first_in_line(
 }
 
 /// How many due messages precede this one at its destination.
-pub fn ahead(inbox: &Connection, record: &Record, now_ms: i64) -> rusqlite::Result<u32> {
+pub(crate) fn ahead(inbox: &Connection, record: &Record, now_ms: i64) -> rusqlite::Result<u32> {
     let deadline_ms = now_ms + CLOSE_DEADLINE_MS;
     inbox
         .prepare_cached(

@@ -11,10 +11,10 @@ use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
 
 /// The outbox reason of a message that the vendor accepted but could not deliver.
-pub const UNDELIVERED: &str = legacy::UNDELIVERED;
+pub(crate) const UNDELIVERED: &str = legacy::UNDELIVERED;
 
 /// The reason to write back to the outbox row. PENDING and SENDING messages have none.
-pub fn reason_in_outbox<'a>(
+pub(crate) fn reason_in_outbox<'a>(
     status: Status,
     delivery: Option<&str>,
     reason: Option<&'a str>,
@@ -48,7 +48,7 @@ pub struct StatusChange {
 const SELECT: &str = "SELECT change, dedup_key, message_id, status, reason, updated_at_ms AS at_ms, fingerprint, delivery FROM inbox";
 
 /// The number of the last change.
-pub fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
+pub(crate) fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
     inbox
         .prepare_cached("SELECT change FROM turn")?
         .query_row([], |row| row.lossy(0))
@@ -72,7 +72,7 @@ pub fn changes_after(
 /// The latest change of each message in `ids`, if its number is at most `change`. The relay needs
 /// this after ingesting a duplicate: the new outbox row must get the existing message's status,
 /// although the outbox's cursor has already passed that change.
-pub fn last_changes_of(
+pub(crate) fn last_changes_of(
     inbox: &Connection,
     change: i64,
     ids: &[&MessageId],

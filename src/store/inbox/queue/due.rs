@@ -106,7 +106,7 @@ pub(crate) fn queue_heads(
 }
 
 /// When the next message of a destination is due, UTC milliseconds.
-pub fn next_due_ms(
+pub(crate) fn next_due_ms(
     inbox: &Connection,
     destination: &DestinationName,
 ) -> rusqlite::Result<Option<i64>> {

@@ -44,7 +44,7 @@ impl Holds<'_> {
 }
 
 /// How many messages are HELD.
-pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
+pub(crate) fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     inbox.query_row(
         "SELECT count(*) FROM inbox WHERE status = 'HELD'",
         [],

@@ -326,7 +326,7 @@ fn first_due_ms(message: &Message, now_ms: i64) -> i64 {
 }
 
 /// Generates an id in the outbox's format: time, then random bits.
-pub fn new_message_id() -> MessageId {
+pub(crate) fn new_message_id() -> MessageId {
     MessageId::new(format!(
         "ow-{:011x}{}",
         wall_ms(),

@@ -19,7 +19,7 @@ use crate::store::inbox::{
 };
 
 /// The reason of the hold that `adopt` puts on a message in doubt.
-pub const MAY_BE_SENT: &str =
+pub(crate) const MAY_BE_SENT: &str =
     "ADOPTED: another agent, or this one before a restore, may have sent it";
 /// The reason of the hold that `adopt` puts on a message that is known not to have been sent.
 pub(crate) const NOT_SENT: &str =
@@ -58,7 +58,7 @@ pub(crate) struct Knowledge {
 }
 
 /// The next PENDING, HELD and PARKED rows after `after`, of one source or of all.
-pub fn unfinished(
+pub(crate) fn unfinished(
     inbox: &Connection,
     source: Option<&str>,
     after: i64,

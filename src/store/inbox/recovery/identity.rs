@@ -9,8 +9,9 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::missing::{self, MissingPeriod};
+pub(crate) use super::witness::Witness;
 pub(crate) use super::witness::machine;
-pub use super::witness::{Witness, witness_dir};
+pub(crate) use super::witness::witness_dir;
 use crate::model::fingerprint::random;
 use crate::store::db::{self, DbError};
 use crate::store::inbox::{Fact, Inbox, Meta, Turn, doubt, meta, remove_meta, set_meta};
@@ -21,7 +22,7 @@ pub fn path(state_dir: &Path) -> PathBuf {
 }
 
 /// Generates a readable, unique agent id.
-pub fn new_agent_id(state_dir: &Path) -> String {
+pub(crate) fn new_agent_id(state_dir: &Path) -> String {
     let host = rustix::system::uname()
         .nodename()
         .to_string_lossy()
@@ -51,7 +52,7 @@ fn running_place(inbox: &Connection) -> String {
 }
 
 /// Why ingest and sending are suspended until `adopt`, if they are.
-pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
+pub(crate) fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
     meta(inbox, Meta::NeedsAdopt)
 }
 
@@ -68,7 +69,7 @@ pub(crate) fn adopted_up_to(inbox: &Connection) -> rusqlite::Result<Option<i64>>
 
 /// Puts open messages in doubt, and suspends ingest and sending until `adopt`. Returns false,
 /// changing nothing, if already suspended.
-pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
+pub(crate) fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     missing::note_copy(inbox, None)?;
     if needs_adopt(inbox)?.is_some() {
         return Ok(false);

@@ -29,7 +29,7 @@ pub struct Witness {
 }
 
 /// The directory of the witness file.
-pub fn witness_dir(state_dir: &Path) -> PathBuf {
+pub(crate) fn witness_dir(state_dir: &Path) -> PathBuf {
     // Strip any trailing slash first, or the witness directory would end up inside the state
     // directory.
     db::beside(&state_dir.components().collect::<PathBuf>(), "-witness")

@@ -14,12 +14,12 @@ use crate::store::inbox::sources::IS_SHARED;
 use crate::store::inbox::{Arrival, InitialStatus, Turn};
 
 /// The prefix of the reason of a message that is HELD because another agent may have sent it.
-pub const MAY_BE_SENT: &str = "MAY_BE_SENT:";
+pub(crate) const MAY_BE_SENT: &str = "MAY_BE_SENT:";
 
 /// The destinations for which the relay should not claim more outbox rows yet: those that are
 /// paused, or whose due messages fill at least half of their prefetch size in `sizes`. Waiting
 /// until fewer than half remain lets the relay claim many rows at a time.
-pub fn busy(
+pub(crate) fn busy(
     inbox: &Connection,
     sizes: &[(String, u32)],
     now_ms: i64,
@@ -55,7 +55,7 @@ pub fn busy(
 }
 
 /// Whether a message of this source is in flight.
-pub fn is_sending_from(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
+pub(crate) fn is_sending_from(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached(
             "SELECT EXISTS (SELECT 1 FROM inbox WHERE status = 'SENDING' AND source = ?1)",
@@ -64,7 +64,7 @@ pub fn is_sending_from(inbox: &Connection, source: &str) -> rusqlite::Result<boo
 }
 
 /// The `inbox.id` and change number of a source's changes after `change`, oldest first.
-pub fn changed_after(
+pub(crate) fn changed_after(
     inbox: &Connection,
     source: &str,
     change: i64,
@@ -79,7 +79,7 @@ pub fn changed_after(
 }
 
 /// A source's messages that could still be sent: PENDING, HELD, PARKED or ERROR.
-pub fn could_be_sent(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<i64>> {
+pub(crate) fn could_be_sent(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<i64>> {
     inbox
         .prepare_cached(
             "SELECT id FROM inbox WHERE source = ?1 AND id IN (

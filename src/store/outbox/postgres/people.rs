@@ -14,8 +14,9 @@ use crate::store::db::DbError;
 use crate::store::inbox::Selection;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Load, Record};
+pub(crate) use crate::store::outbox::shared::Among;
 use crate::store::outbox::shared::SearchPage;
-pub use crate::store::outbox::shared::{Among, SharedRow};
+pub(crate) use crate::store::outbox::shared::SharedRow;
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 
 /// An SQL expression that derives a message's inbox status from its row. See

@@ -18,8 +18,9 @@ pub(crate) use self::member::{Session, SharedOutbox};
 pub(crate) use self::opt_outs::{OptOutReplica, open_for_sharing, stay_local};
 pub(crate) use self::reports::ReportExchange;
 pub(crate) use self::store::SharedStore;
-pub use self::types::{Among, Reassigned, SharedRow, SharingAgent};
+pub(crate) use self::types::Among;
 pub(crate) use self::types::{ImportCounts, OptOutChange, PauseOrders, ReportLog, SearchPage};
+pub(crate) use self::types::{Reassigned, SharedRow, SharingAgent};
 use crate::config::{SharedDatabase, SourceSettings};
 use crate::store::db::DbError;
 
@@ -40,6 +41,6 @@ pub(crate) fn connect(source: &SourceSettings) -> Result<Box<dyn SharedStore>, D
 
 /// An agent's name in a shared outbox. It includes the source, so that a database configured twice
 /// does not send each message twice.
-pub fn name_there(agent: &str, source: &str) -> String {
+pub(crate) fn name_there(agent: &str, source: &str) -> String {
     format!("{agent}:{source}")
 }

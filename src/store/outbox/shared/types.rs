@@ -35,7 +35,7 @@ pub struct SharingAgent {
 
 /// The scope and order of a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Among {
+pub(crate) enum Among {
     /// Messages that this agent does not own, newest first.
     All,
     /// Unclaimed messages, newest first.

@@ -19,7 +19,7 @@ use crate::store::outbox::requests::time_of_log_row;
 use crate::store::outbox::{Place, Row, Source};
 
 /// The agent that owns a file, if any. Fails if the file was added under another source name.
-pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
+pub(crate) fn served_by(source: &Source) -> Result<Option<String>, DbError> {
     let outbox = OutboxFile::open(&source.path, Use::Application)?;
     let binding = Binding::read(&outbox).map_err(|error| DbError::new(&source.path, error))?;
 
@@ -227,7 +227,7 @@ pub(crate) fn interim_owner(agent: &str) -> String {
 }
 
 /// Makes `agent` the file's owner, so that no other agent can claim its rows.
-pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
+pub(crate) fn take(source: &Source, agent: &str) -> Result<(), DbError> {
     OutboxFile::with(&source.path, |outbox| {
         outbox.execute(BIND, [&source.name, agent])?;
         Ok(())

@@ -39,7 +39,7 @@
 //! `row.rs` reads a claimed row, and `pace.rs` shares the write lock with applications. Each of the
 //! other files serves one feature.
 
-pub mod adopt;
+pub(crate) mod adopt;
 pub(crate) mod batches;
 mod claim;
 mod connect;
@@ -55,7 +55,7 @@ mod notes;
 mod owner;
 mod pace;
 pub(crate) mod progress;
-pub mod put;
+pub(crate) mod put;
 mod repair;
 mod requests;
 pub(crate) mod rescue;
@@ -66,7 +66,7 @@ mod row;
 mod shape;
 mod tolerated_drift;
 pub(crate) mod unused;
-pub mod waiting;
+pub(crate) mod waiting;
 mod watch;
 mod write_back;
 pub(crate) mod writer;
@@ -259,7 +259,7 @@ impl Outbox for SqliteOutbox {
 }
 
 /// Tests that the file can be written and synced, without changing its content.
-pub fn prove(connection: &Connection) -> rusqlite::Result<()> {
+pub(crate) fn prove(connection: &Connection) -> rusqlite::Result<()> {
     connection.execute(
         "UPDATE outbox_meta SET value = value WHERE key = 'schema'",
         [],

@@ -11,7 +11,7 @@ use crate::store::db::{Lossy, dropped_sync, from_row};
 
 /// The result of inserting a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Inserted {
+pub(crate) enum Inserted {
     /// The message was inserted with this id.
     New(String),
     /// A duplicate of the message with this id.

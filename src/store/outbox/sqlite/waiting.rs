@@ -19,7 +19,7 @@ const CLAIMED_MAX: u32 = 512;
 /// The number of rows that wait to be ingested, and the creation time of the oldest one in UTC
 /// milliseconds. A claimed row is left out if `is_taken` returns true for its key, which means that
 /// the inbox already has the message.
-pub fn count(
+pub(crate) fn count(
     path: &Path,
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
 ) -> Result<(u32, Option<i64>), DbError> {
@@ -102,7 +102,7 @@ fn matching(
 }
 
 /// The waiting row with this message id or key.
-pub fn named(path: &Path, name: &str) -> Result<Option<Row>, DbError> {
+pub(crate) fn named(path: &Path, name: &str) -> Result<Option<Row>, DbError> {
     let sql = "AND (message_id = ?1 OR dedup_key = ?1) ORDER BY message_id = ?1 DESC LIMIT 1";
     let values = vec![name.to_owned().into()];
 
@@ -154,7 +154,7 @@ pub struct OutboxPage {
 }
 
 /// The rows with an id above `after`, in any status.
-pub fn page(path: &Path, after: i64, limit: u32) -> Result<OutboxPage, DbError> {
+pub(crate) fn page(path: &Path, after: i64, limit: u32) -> Result<OutboxPage, DbError> {
     const SELECT: &str =
         "SELECT id, dedup_key, message_id, status FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2";
 

@@ -45,7 +45,7 @@ impl Listed {
 }
 
 /// Up to `limit` opt-outs with an id below `before`, newest first, optionally of one recipient.
-pub fn list(
+pub(crate) fn list(
     outbox: &Connection,
     recipient: Option<&str>,
     before: i64,
@@ -80,7 +80,7 @@ pub(crate) fn newest(matches: &Matches, before: i64, limit: u32) -> Vec<Listed> 
 }
 
 /// Merges one list into another. Returns the number of added rows.
-pub fn copy(from: &Connection, to: &mut Connection) -> rusqlite::Result<usize> {
+pub(crate) fn copy(from: &Connection, to: &mut Connection) -> rusqlite::Result<usize> {
     rows::remember_regions(to, &rows::regions(from)?)?;
 
     let mut added = 0;
@@ -91,7 +91,7 @@ pub fn copy(from: &Connection, to: &mut Connection) -> rusqlite::Result<usize> {
 }
 
 /// The number of rows.
-pub fn count(outbox: &Connection) -> rusqlite::Result<u32> {
+pub(crate) fn count(outbox: &Connection) -> rusqlite::Result<u32> {
     outbox.query_row("SELECT count(*) FROM suppress", [], |row| row.get(0))
 }
 

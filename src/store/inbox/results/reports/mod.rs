@@ -39,7 +39,7 @@ macro_rules! same_account {
 
 /// Counts of what happened when a set of reports was stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct ReportsTaken {
+pub(crate) struct ReportsTaken {
     /// Reports that were not duplicates.
     pub new: usize,
     /// Reports that changed a message's status.
@@ -51,7 +51,7 @@ pub struct ReportsTaken {
 
 impl ReportsTaken {
     /// Logs the counts.
-    pub fn log(&self, destination: &DestinationName) {
+    pub(crate) fn log(&self, destination: &DestinationName) {
         let Self {
             new,
             settled,
