@@ -186,6 +186,12 @@ impl PartialEq for dyn Adapter {
 /// Requests that carry no message. Each is called only if the [`Capabilities`] announce it, and is
 /// repeated later if it fails.
 pub(crate) trait Queries: Vendor {
+    /// Names the account, if polling consumes its reports, so that it must have only one poller.
+    /// Contains no secret. Agents of different releases compare this text, so it never changes.
+    fn polled_account(&self) -> Option<String> {
+        None
+    }
+
     /// The next page of the account's reports. `cursor` is that of the last stored page.
     fn poll_reports(
         &self,
@@ -206,9 +212,8 @@ pub(crate) trait Queries: Vendor {
     }
 
     /// Searches for a message whose outcome is unknown.
-    fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
-        let verdict = self.look_up(&query.message.message_id);
-        Ok(verdict.map_or(Found::Nothing, Found::ByRule))
+    fn find(&self, _query: &LookupQuery) -> Result<Found, NoReports> {
+        Ok(Found::Nothing)
     }
 
     /// The adapter's login, if that gives it a token.

@@ -54,11 +54,8 @@ pub use self::destination::DestinationSettings;
 pub(crate) use self::nhn::falls_back_after;
 pub(crate) use self::report_settings::Reports;
 use crate::base::text::euckr;
-use crate::model::message::{
-    Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing,
-};
+use crate::model::message::{Message, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;
-use crate::model::reports::{LookedUp, Report};
 use crate::net::client::{self, Answer, Exchange};
 use crate::net::pace;
 use crate::settings::proxy;
@@ -155,42 +152,9 @@ pub trait Vendor: Send + Sync {
         false
     }
 
-    /// The vendor's delivery reports, if they can be polled.
-    fn report_source(&self) -> Option<&dyn ReportSource> {
-        None
-    }
-
-    /// Asks the vendor for a message's status. `None` if lookups are unsupported or the response is
-    /// inconclusive.
-    fn look_up(&self, _message_id: &MessageId) -> Option<LookedUp> {
-        None
-    }
-
     /// Tests the connection and any login without sending a message. Both results are texts for the
     /// operator.
     fn probe(&self) -> Result<String, String>;
-}
-
-/// Polls delivery reports, which the vendor keeps until they are confirmed. Polling consumes them,
-/// so each account has one poller.
-pub trait ReportSource: Send + Sync {
-    /// Names the account; holds no secret.
-    fn account(&self) -> String;
-    /// Fetches unconfirmed reports, oldest first.
-    fn fetch(&self) -> Result<Fetched, NoReports>;
-    /// Tells the vendor that these reports are stored durably.
-    fn confirm(&self, receipts: &[String]) -> Result<(), NoReports>;
-}
-
-/// One page of polled reports.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fetched {
-    /// The reports.
-    pub reports: Vec<Report>,
-    /// The ids to pass to [`ReportSource::confirm`].
-    pub receipts: Vec<String>,
-    /// Whether more reports may be waiting.
-    pub more: bool,
 }
 
 /// A failure to fetch or confirm reports. No report is lost.

@@ -97,7 +97,11 @@ const CASES: &[Case] = &[
                 bench.exchange(&[taken(&row)], &change.into_iter().collect::<Vec<_>>(), 0);
             }
             for (before_ms, left) in [(1, "10003"), (i64::MAX, "10002")] {
-                while bench.outbox.delete_old(before_ms).expect("looked") {}
+                while bench
+                    .outbox
+                    .delete_old(before_ms, &|_| false)
+                    .expect("looked")
+                {}
                 assert_eq!((bench.sql)("SELECT count(*) FROM outbox"), left);
             }
         },

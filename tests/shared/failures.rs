@@ -502,7 +502,9 @@ fn cleaning_up_waits_for_no_program() {
         wait("it is deleting a row", || {
             server.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
         });
-        outbox(&server, "shop").delete_old(2).expect("deleted");
+        outbox(&server, "shop")
+            .delete_old(2, &|_| false)
+            .expect("deleted");
         assert!(!program.is_finished());
     });
     assert_eq!(server.count("SENT"), 1);

@@ -635,9 +635,7 @@ fn retention_keeps_open_recent_and_retained_rows_and_recent_keys() {
         &format!("{old}, claimed_at_ms = 9"),
     ]);
 
-    shop.me
-        .delete_old_except(5, &|id| id == "2")
-        .expect("deleted");
+    shop.me.delete_old(5, &|id| id == "2").expect("deleted");
     assert_eq!(
         shop.server
             .sql("SELECT id FROM onceward.outbox ORDER BY id"),

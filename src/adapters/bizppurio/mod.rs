@@ -23,7 +23,7 @@ use self::settings::BizPpurioSettings;
 pub(crate) use self::settings::TYPE;
 use super::link::Link;
 use super::token::{Tokens, overtaken_by_login};
-use super::{DestinationSettings, Prepared, ReportSource, Unfit, Vendor, is_denial, not_sent};
+use super::{DestinationSettings, Prepared, Unfit, Vendor, is_denial, not_sent};
 use crate::adapters::code_tables::CodeTable;
 use crate::model::message::{Message, NotSentKind, Outcome, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;
@@ -159,10 +159,6 @@ impl Vendor for BizPpurio {
             pause: reply.pause.map(|pause| pause.min(pause_max)),
             ..reply
         }
-    }
-
-    fn report_source(&self) -> Option<&dyn ReportSource> {
-        Some(self)
     }
 
     fn probe(&self) -> Result<String, String> {

@@ -8,7 +8,7 @@ use super::codes::{Class, look_up};
 use super::{BizPpurio, decode, pace, reports};
 use crate::adapters::contract::{Page, Queries, TokenLogin};
 use crate::adapters::http::origin;
-use crate::adapters::{Fetched, NoReports, ReportSource, Vendor};
+use crate::adapters::{NoReports, Vendor};
 use crate::model::message::Outcome;
 use crate::model::reports::{AwaitedReport, VendorReport};
 use crate::net::client::{Answer, Exchange};
@@ -21,31 +21,11 @@ const BATCH_MAX: usize = 1_000;
 /// cannot be repeated.
 const NO_REPORT: &[u16] = &[3012, 3013, 5000];
 
-impl ReportSource for BizPpurio {
-    fn account(&self) -> String {
-        format!("{} {}", self.message_url, self.settings.account)
-    }
-
-    fn fetch(&self) -> Result<Fetched, NoReports> {
-        let Page {
-            items,
-            receipts,
-            more,
-            ..
-        } = self.poll_reports(None, 0)?;
-        Ok(Fetched {
-            reports: items.into_iter().map(Into::into).collect(),
-            receipts,
-            more,
-        })
-    }
-
-    fn confirm(&self, receipts: &[String]) -> Result<(), NoReports> {
-        self.confirm_reports(receipts)
-    }
-}
-
 impl Queries for BizPpurio {
+    fn polled_account(&self) -> Option<String> {
+        Some(format!("{} {}", self.message_url, self.settings.account))
+    }
+
     fn token_login(&self) -> Option<TokenLogin<'_>> {
         Some(TokenLogin {
             origin: origin(&self.token_url),

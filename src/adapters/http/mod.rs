@@ -55,7 +55,6 @@ use crate::base::clock;
 use crate::model::message::{Message, MessageId, Outcome, Reply, Sending};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
-use crate::model::reports::LookedUp;
 use crate::model::transcript::Transcript;
 use crate::net::client::{Answer, Client, ClientSettings, Demand, Exchange, NO_REQUEST};
 use crate::settings::secret::Secret;
@@ -341,13 +340,6 @@ impl Vendor for Http {
                 None => outcome,
             }
         })
-    }
-
-    fn look_up(&self, message_id: &MessageId) -> Option<LookedUp> {
-        match self.ask(message_id) {
-            Ok(Found::ByRule(verdict)) => Some(verdict),
-            _ => None,
-        }
     }
 
     fn probe(&self) -> Result<String, String> {

@@ -70,16 +70,6 @@ struct Readers {
 }
 
 impl ToDispatcher {
-    /// Reads `inbox.db` as of the last turn, on a connection of its own.
-    pub(crate) fn read<T>(
-        &self,
-        query: impl FnOnce(&Connection) -> rusqlite::Result<T>,
-    ) -> Result<T, DbError> {
-        let path = &self.opt_outs.inbox_path;
-        let reader = Inbox::reopen_reader(path, &self.opt_outs.inbox_place)?;
-        query(&reader).map_err(|error| DbError::new(path, error))
-    }
-
     /// Returns once the index contains every opt-out that was committed before the call.
     pub(crate) fn sync_opt_outs(&self) -> Result<(), SyncError> {
         self.opt_outs

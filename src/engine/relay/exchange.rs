@@ -164,7 +164,7 @@ impl Link {
         let before_ms = inbox::forgotten_before_ms(&self.inbox, self.context.wiped_after)?;
         let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
 
-        let mut has_more = self.outbox.delete_old_except(before_ms, &is_retained)?;
+        let mut has_more = self.outbox.delete_old(before_ms, &is_retained)?;
         has_more |= self.request_table(|table| table.delete_answered(before_ms))?;
         if let Some(follower) = &mut self.follower
             && let Some(mirror) = &mut follower.mirror

@@ -13,7 +13,6 @@
 //! unsent at once.
 
 mod lookup;
-mod own_vendor;
 mod reports;
 mod reservation;
 
@@ -203,7 +202,7 @@ impl Worker {
         };
         let outcome = self.guard(|| match self.reports.queries.as_deref() {
             Some(queries) => self.reports.fetch(queries, &self.dispatcher),
-            None => own_vendor::fetch(&*self.vendor, &self.reports, &self.dispatcher),
+            None => Ok(false),
         });
 
         self.dispatcher.send(Event::Fetched {
@@ -213,9 +212,9 @@ impl Worker {
     }
 
     fn run_lookup(&self, id: i64, message_id: MessageId) {
-        let answer = self.guard(|| match self.reports.queries.as_deref() {
-            Some(queries) => self.reports.look_up(queries, id, &self.dispatcher).ok()?,
-            None => own_vendor::look_up(&*self.vendor, id, &message_id, &self.dispatcher).ok()?,
+        let answer = self.guard(|| {
+            let queries = self.reports.queries.as_deref()?;
+            self.reports.look_up(queries, id, &self.dispatcher).ok()?
         });
 
         self.dispatcher.send(Event::LookedUp {

@@ -22,11 +22,11 @@ const ITEMS_IN_A_TURN: usize = 50;
 /// Runs the polls and lookups of one destination. All of the destination's workers share it.
 pub struct Fetcher {
     destination: DestinationName,
-    /// `None` for a caller's own [`Vendor`](crate::adapters::Vendor), which `own_vendor.rs` serves.
+    /// `None` in the simulation, which neither polls nor looks up.
     pub(super) queries: Option<Arc<dyn Queries>>,
     pub(super) capabilities: Capabilities,
     timers: Mutex<Timers>,
-    pub(super) exchange: Arc<ReportExchange>,
+    exchange: Arc<ReportExchange>,
 }
 
 #[derive(Default)]
@@ -63,8 +63,7 @@ impl Timer {
 }
 
 impl Fetcher {
-    /// Creates the fetcher of a worker whose [`Vendor`](crate::adapters::Vendor) was not built by
-    /// the agent. It polls whenever the dispatcher asks.
+    /// A fetcher without queries, which does nothing.
     pub fn new(destination: &str) -> Self {
         Self {
             destination: DestinationName::new(destination),
@@ -124,8 +123,8 @@ impl Fetcher {
         queries: &dyn Queries,
         dispatcher: &ToDispatcher,
     ) -> Result<Page<VendorReport>, NoReports> {
-        let account = match queries.report_source() {
-            Some(source) => Some(reserve(source, &self.exchange)?),
+        let account = match queries.polled_account() {
+            Some(account) => Some(reserve(&account, &self.exchange)?),
             None => None,
         };
         let _one_at_a_time = account.as_ref().map(|account| account.lock());

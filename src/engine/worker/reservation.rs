@@ -5,7 +5,7 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::adapters::{NoReports, ReportSource};
+use crate::adapters::NoReports;
 use crate::model::fingerprint;
 use crate::store::outbox::shared::ReportExchange;
 
@@ -18,15 +18,12 @@ type Reservation = Arc<Mutex<Vec<UnixDatagram>>>;
 /// socket is named after both the account and this agent's shared outboxes. If that name is taken,
 /// its owner uses the same outboxes, so both agents may poll: they share their reports through
 /// those outboxes.
-pub(super) fn reserve(
-    source: &dyn ReportSource,
-    exchange: &ReportExchange,
-) -> Result<Reservation, NoReports> {
+pub(super) fn reserve(account: &str, exchange: &ReportExchange) -> Result<Reservation, NoReports> {
     static RESERVED: Mutex<BTreeMap<String, Reservation>> = Mutex::new(BTreeMap::new());
 
     let account = format!(
         "onceward-reports-{}",
-        fingerprint::of_parts("", "", &source.account())
+        fingerprint::of_parts("", "", account)
     );
     let group = format!(
         "{account}-{}",

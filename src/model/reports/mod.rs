@@ -19,22 +19,6 @@ pub(crate) use self::vendor::{
     AwaitedReport, Balance, LookupQuery, OptOutScope, Progress, VendorOptOut, VendorReport,
 };
 use crate::model::lifecycle::Status;
-use crate::model::message::MessageId;
-
-/// A delivery report.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Report {
-    /// The deduplication key, built from the vendor's ids.
-    pub item: String,
-    /// Empty if the report has no message id.
-    pub message_id: MessageId,
-    /// The result, if the report has one.
-    pub delivery: Option<Delivery>,
-    /// The vendor's code.
-    pub code: Option<String>,
-    /// What the code means.
-    pub text: String,
-}
 
 /// The result of looking up a message with an unknown outcome.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,7 +33,7 @@ pub struct LookedUp {
 
 /// Whether a message has reached the customer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Delivery {
+pub(crate) enum Delivery {
     /// The customer has it.
     Delivered,
     /// Delivery has failed permanently.
@@ -58,14 +42,14 @@ pub enum Delivery {
 
 impl Delivery {
     /// The stored form.
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Delivered => "DELIVERED",
             Self::Undelivered => "UNDELIVERED",
         }
     }
 
-    /// Reads the stored form, which public fields keep as text.
+    /// Reads the stored form.
     pub(crate) fn parse(stored: &str) -> Option<Self> {
         [Self::Delivered, Self::Undelivered]
             .into_iter()

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Delivery, Report};
+use super::Delivery;
 use crate::model::message::{Class, Message, MessageId};
 
 /// A report from a poll, a webhook or a lookup. Whatever it says, it proves that the vendor had the
@@ -50,56 +50,6 @@ impl Progress {
             Self::Delivered => Some(Delivery::Delivered),
             Self::Failed | Self::FailedOn(_) => Some(Delivery::Undelivered),
             Self::Accepted | Self::Uncertain => None,
-        }
-    }
-}
-
-impl From<Report> for VendorReport {
-    fn from(report: Report) -> Self {
-        let Report {
-            item,
-            message_id,
-            delivery,
-            code,
-            text,
-        } = report;
-
-        let progress = match delivery {
-            Some(Delivery::Delivered) => Progress::Delivered,
-            Some(Delivery::Undelivered) => Progress::FailedOn(""),
-            None => Progress::Uncertain,
-        };
-        let message_id = Some(message_id).filter(|id| !id.as_str().is_empty());
-
-        Self {
-            item,
-            message_id,
-            progress,
-            code,
-            text,
-            ..Self::default()
-        }
-    }
-}
-
-impl From<VendorReport> for Report {
-    fn from(report: VendorReport) -> Self {
-        let VendorReport {
-            item,
-            message_id,
-            progress,
-            code,
-            text,
-            ..
-        } = report;
-
-        let delivery = progress.delivery();
-        Self {
-            item,
-            message_id: message_id.unwrap_or_else(|| MessageId::new("")),
-            delivery,
-            code,
-            text,
         }
     }
 }

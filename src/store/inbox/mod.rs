@@ -100,7 +100,7 @@ pub use self::recovery::identity::{agent_id, path, set_agent_id};
 pub(crate) use self::recovery::identity::{mark_as_copy, needs_adopt, new_agent_id, witness_dir};
 pub(crate) use self::results::account::AccountBalance;
 pub(crate) use self::results::account::{AccountFacts, AccountState};
-pub(crate) use self::results::lookups::{LookupFindings, related_ids};
+pub(crate) use self::results::lookups::LookupFindings;
 pub(crate) use self::results::reports::ReportsTaken;
 pub(crate) use self::shared::ownership::{
     MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from,

@@ -159,17 +159,14 @@ pub trait Outbox: Send {
     }
 
     /// Deletes some rows that finished before `before_ms`. True if there may be more.
-    fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
-
-    /// Like [`Self::delete_old`], but keeps a row if `is_retained` returns true for its message id.
-    /// This protects rows that only look old because a wrong clock set their time.
-    fn delete_old_except(
+    ///
+    /// Keeps a row if `is_retained` returns true for its message id. This protects rows that only
+    /// look old because a wrong clock set their time.
+    fn delete_old(
         &mut self,
         before_ms: i64,
-        _is_retained: &dyn Fn(&str) -> bool,
-    ) -> Result<bool, DbError> {
-        self.delete_old(before_ms)
-    }
+        is_retained: &dyn Fn(&str) -> bool,
+    ) -> Result<bool, DbError>;
 
     /// Access to the table of cancel and reschedule requests, if this outbox supports it.
     fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {

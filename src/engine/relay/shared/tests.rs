@@ -122,7 +122,7 @@ impl Outbox for Scripted {
         Ok((database.sees_copy_in_last != Some(last)).then(|| database.compared.clone()))
     }
 
-    fn delete_old(&mut self, _: i64) -> Result<bool, DbError> {
+    fn delete_old(&mut self, _: i64, _: &dyn Fn(&str) -> bool) -> Result<bool, DbError> {
         Ok(false)
     }
 

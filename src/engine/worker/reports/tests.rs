@@ -4,7 +4,7 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use super::*;
-use crate::adapters::{Fetched, Prepared, ReportSource, Unfit, Vendor};
+use crate::adapters::{Prepared, Unfit, Vendor};
 use crate::engine::dispatcher::tests::{HTTP, Rig};
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
@@ -57,6 +57,10 @@ impl Lists {
 }
 
 impl Queries for Lists {
+    fn polled_account(&self) -> Option<String> {
+        self.account.clone()
+    }
+
     fn poll_reports(&self, cursor: Option<&str>, _: i64) -> Result<Page<VendorReport>, NoReports> {
         self.request("reports", cursor)?;
         Ok(self.page(report("a", Progress::Delivered)))
@@ -92,24 +96,6 @@ impl Vendor for Lists {
 
     fn probe(&self) -> Result<String, String> {
         panic!("nothing is probed")
-    }
-
-    fn report_source(&self) -> Option<&dyn ReportSource> {
-        self.account.as_ref().map(|_| self as &dyn ReportSource)
-    }
-}
-
-impl ReportSource for Lists {
-    fn account(&self) -> String {
-        self.account.clone().expect("an account")
-    }
-
-    fn fetch(&self) -> Result<Fetched, NoReports> {
-        panic!("the agent polls through `Queries`")
-    }
-
-    fn confirm(&self, _: &[String]) -> Result<(), NoReports> {
-        panic!("the agent confirms through `Queries`")
     }
 }
 

@@ -214,11 +214,7 @@ impl Outbox for SqliteOutbox {
         self.pace.batch_limit(clock::mono())
     }
 
-    fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError> {
-        self.delete_old_except(before_ms, &|_| false)
-    }
-
-    fn delete_old_except(
+    fn delete_old(
         &mut self,
         before_ms: i64,
         is_retained: &dyn Fn(&str) -> bool,

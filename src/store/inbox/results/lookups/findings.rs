@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
-use crate::model::message::{DestinationName, MessageId};
+use crate::model::message::DestinationName;
 use crate::model::reports::{LookupQuery, Resemblance};
 use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::{Signal, Turn, records};
@@ -45,17 +45,6 @@ impl LookupFindings {
             },
         );
         Ok(found.optional()?.unwrap_or_default())
-    }
-}
-
-/// The other ids under which a vendor may have a message whose history is incomplete. Empty for any
-/// other message.
-pub(crate) fn related_ids(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<MessageId>> {
-    match records(inbox, &[id])?.pop() {
-        Some(record) if record.has_incomplete_history() => {
-            Ok(Lineage::of(inbox, &record)?.related_ids())
-        }
-        _ => Ok(Vec::new()),
     }
 }
 

@@ -11,7 +11,7 @@ mod findings;
 
 use rusqlite::{OptionalExtension, params};
 
-pub(crate) use self::findings::{LookupFindings, related_ids};
+pub(crate) use self::findings::LookupFindings;
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, MessageId};
 use crate::model::reason::ReasonCode;

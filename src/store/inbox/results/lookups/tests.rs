@@ -173,11 +173,10 @@ fn the_search_covers_the_whole_life_of_a_message_if_a_request_may_be_unrecorded(
 fn only_a_message_with_an_incomplete_history_has_other_ids() -> Result<()> {
     let turn = new_turn()?;
     let id = requested(&turn, message("a"), Status::Error)?;
-    assert!(related_ids(&turn, id)?.is_empty() && turn.lookup_query(id)?.related_ids.is_empty());
+    assert!(turn.lookup_query(id)?.related_ids.is_empty());
 
     turn.add_doubt(id, Cause::Restore)?;
-    assert!(!related_ids(&turn, id)?.is_empty());
-    assert_eq!(turn.lookup_query(id)?.related_ids, related_ids(&turn, id)?);
+    assert!(!turn.lookup_query(id)?.related_ids.is_empty());
     Ok(())
 }
 

@@ -394,7 +394,7 @@ fn retention_deletes_only_old_results_that_the_inbox_has_forgotten() {
         );
         id == "retained"
     };
-    outbox.delete_old_except(5, &is_retained).unwrap();
+    outbox.delete_old(5, &is_retained).unwrap();
     assert_eq!(
         select(&test.file, "SELECT dedup_key FROM outbox ORDER BY id"),
         "retained, reopened, unknown, waiting, recent"
