@@ -177,12 +177,6 @@ impl<T: Any + PartialEq> SameSettings for T {
     }
 }
 
-impl PartialEq for dyn Adapter {
-    fn eq(&self, other: &Self) -> bool {
-        self.same_as(other)
-    }
-}
-
 /// Requests that carry no message. Each is called only if the [`Capabilities`] announce it, and is
 /// repeated later if it fails.
 pub(crate) trait Queries: Vendor {

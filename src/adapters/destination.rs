@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use toml::de::{DeTable, DeValue};
+use toml::de::DeValue;
 
-use super::bizppurio::settings::BizPpurioSettings;
 use super::{Capabilities, destination_type};
 use crate::adapters::contract::Adapter;
 use crate::adapters::http::{self, HttpSettings};
@@ -16,8 +15,8 @@ use crate::net::client::date::server_of;
 use crate::net::sandbox_mark;
 use crate::settings::content::ContentSettings;
 use crate::settings::proxy;
-use crate::settings::reader::{Notes, Section};
-use crate::settings::secret::{Reading, Secret, Secrets};
+use crate::settings::reader::Section;
+use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{
     Rate, duration, path, rate, safe_url, text, unless_empty, whole, yes_or_no,
 };
@@ -29,11 +28,8 @@ pub struct DestinationSettings {
     pub name: String,
     /// The value of `type`.
     pub type_name: &'static str,
-    /// The settings of the types `bizppurio` and `http`. Other types have unused `http` defaults
-    /// here.
-    pub vendor: VendorSettings,
-    /// The settings of a type that has no variant in [`VendorSettings`].
-    other_vendor: Option<Arc<dyn Adapter>>,
+    /// The settings of its type.
+    adapter: AdapterSettings,
     pub(crate) content: ContentSettings,
     /// `https://`, or `http://` to this machine. For `type = "http"`, it can be a template.
     pub url: String,
@@ -64,34 +60,13 @@ pub struct DestinationSettings {
     pub(crate) proxy_password: Option<Secret>,
 }
 
-/// The settings specific to a destination type.
-#[derive(Clone, PartialEq, Debug)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "a handful per program, made once"
-)]
-pub enum VendorSettings {
-    /// `type = "bizppurio"`
-    BizPpurio(BizPpurioSettings),
-    /// `type = "http"`
-    Http(HttpSettings),
-}
+/// An [`Adapter`] that can be compared.
+#[derive(Clone, Debug)]
+struct AdapterSettings(Arc<dyn Adapter>);
 
-impl VendorSettings {
-    /// Copies an adapter's settings, if their type has a variant here.
-    fn of(adapter: &dyn Any) -> Option<Self> {
-        if let Some(settings) = adapter.downcast_ref::<BizPpurioSettings>() {
-            return Some(Self::BizPpurio(settings.clone()));
-        }
-        adapter.downcast_ref().cloned().map(Self::Http)
-    }
-
-    /// The placeholder for a type without a variant: the defaults of `http`.
-    fn unused() -> Self {
-        let notes = Notes::default();
-        let empty = DeTable::new();
-        let secrets = Secrets::new(Reading::Nothing, Path::new(""));
-        Self::Http(HttpSettings::read(&Section::root(&notes, &empty), secrets))
+impl PartialEq for AdapterSettings {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.as_ref().same_as(other.0.as_ref())
     }
 }
 
@@ -110,17 +85,15 @@ impl DestinationSettings {
         // limits.
         let kind = destination_type::read(&section);
         let adapter = kind.map(|kind| (kind.read)(&section, secrets));
-        let vendor = adapter
-            .as_deref()
-            .and_then(|adapter| VendorSettings::of(adapter));
+        let http_settings = adapter.as_deref().and_then(as_http);
 
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let address = |value: &DeValue<'_>| {
             let text = value.as_str().unwrap_or_default();
-            match &vendor {
+            match http_settings {
                 // It has reported what is wrong with the template.
-                Some(VendorSettings::Http(_)) if !section.are_sound(&["url"]) => {}
-                Some(VendorSettings::Http(http)) if http.url_template(text).is_some() => {
+                Some(_) if !section.are_sound(&["url"]) => {}
+                Some(http) if http.url_template().is_some() => {
                     safe_url(insecure_http)(&DeValue::String(http::origin(text).into()))?;
                 }
                 _ => drop(safe_url(insecure_http)(value)?),
@@ -140,85 +113,87 @@ impl DestinationSettings {
             .as_ref()
             .is_none_or(|adapter| adapter.capabilities().neutral.is_some());
 
-        let destination = Self {
-            name: section.required(
-                "name",
-                "\"gateway\"",
-                text("1 to 40 characters from a-z, 0-9, _ and -", name),
-            ),
-            url: match kind.map(|kind| kind.default_url) {
-                None => section.optional("url", "", address).unwrap_or_default(),
-                Some(None) => section.required("url", "\"https://api.example.com/send\"", address),
-                Some(Some(default)) => section.get("url", default, address),
-            },
-            region,
-            timeout,
-            connect_timeout: connect_timeout.unwrap_or(third),
-            default_connect_timeout: connect_timeout.is_none().then_some(third),
-            threads: threads_here.unwrap_or(threads) as usize,
-            rate: section.get(
-                "rate",
-                kind.map_or("''", |kind| kind.default_rate),
-                unless_empty(rate),
-            ),
-            close_after_unknown: section.get("close_after_unknown", "10", whole(0, 1_000_000)),
-            bulk_resend: section.get("bulk_resend", "true", yes_or_no),
-            low_balance: section.optional(
-                "low_balance",
-                "10000 for KRW, otherwise 10",
-                whole(0, 1_000_000_000),
-            ),
-            keep_alive: section.get(
-                "keep_alive",
-                "'1s'",
-                duration("0s", kind.map_or("1m", |kind| kind.keep_alive_max)),
-            ),
-            ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
-            proxy,
-            proxy_password,
-            content: ContentSettings::read(&section, takes_neutral),
-            other_vendor: if vendor.is_none() { adapter } else { None },
-            vendor: vendor.unwrap_or_else(VendorSettings::unused),
-            type_name: kind.map_or("", |kind| kind.name),
+        let name = section.required(
+            "name",
+            "\"gateway\"",
+            text("1 to 40 characters from a-z, 0-9, _ and -", name),
+        );
+        let url = match kind.map(|kind| kind.default_url) {
+            None => section.optional("url", "", address).unwrap_or_default(),
+            Some(None) => section.required("url", "\"https://api.example.com/send\"", address),
+            Some(Some(default)) => section.get("url", default, address),
         };
+        let default_rate = kind.map_or("''", |kind| kind.default_rate);
+        let rate = section.get("rate", default_rate, unless_empty(rate));
+        let close_after_unknown = section.get("close_after_unknown", "10", whole(0, 1_000_000));
+        let bulk_resend = section.get("bulk_resend", "true", yes_or_no);
+        let low_balance = section.optional(
+            "low_balance",
+            "10000 for KRW, otherwise 10",
+            whole(0, 1_000_000_000),
+        );
+        let keep_alive_max = kind.map_or("1m", |kind| kind.keep_alive_max);
+        let keep_alive = section.get("keep_alive", "'1s'", duration("0s", keep_alive_max));
+        let ca_file = section.get("ca_file", "''", unless_empty(path(secrets.beside)));
+        let content = ContentSettings::read(&section, takes_neutral);
 
-        if section.are_sound(&["timeout", "connect_timeout"])
-            && destination.connect_timeout > timeout
-        {
+        if section.are_sound(&["timeout", "connect_timeout"]) && connect_timeout > Some(timeout) {
             section.problem(
                 "connect_timeout",
                 "must not be longer than timeout, which covers the whole request",
             );
         }
+        if !name.is_empty() && names.contains(&name) {
+            section.problem(
+                "name",
+                format!("is {name:?}, which another destination already uses"),
+            );
+        }
 
-        if kind.is_some()
-            && destination.low_balance.is_some()
-            && !destination.capabilities().balance
-        {
+        let Some((kind, adapter)) = kind.zip(adapter) else {
+            return (name, None);
+        };
+        let destination = Self {
+            name: name.clone(),
+            type_name: kind.name,
+            adapter: AdapterSettings(adapter),
+            content,
+            url,
+            region,
+            timeout,
+            connect_timeout: connect_timeout.unwrap_or(third),
+            default_connect_timeout: connect_timeout.is_none().then_some(third),
+            threads: threads_here.unwrap_or(threads) as usize,
+            rate,
+            close_after_unknown,
+            bulk_resend,
+            low_balance,
+            keep_alive,
+            ca_file,
+            proxy,
+            proxy_password,
+        };
+        destination.check_capabilities(&section, above);
+        (name, Some(destination))
+    }
+
+    /// Refuses the keys that do not fit what the vendor can do.
+    fn check_capabilities(&self, section: &Section<'_>, above: &[Self]) {
+        if self.low_balance.is_some() && !self.capabilities().balance {
             section.problem(
                 "low_balance",
                 "has no effect, because this vendor does not report a balance. Remove it",
             );
         }
 
-        let name = &destination.name;
-        if !name.is_empty() && names.contains(name) {
-            section.problem(
-                "name",
-                format!("is {:?}, which another destination already uses", name),
-            );
-        }
-
-        if destination.capabilities().polling_consumes
-            && destination.polls_for(&destination)
-            && above.iter().any(|other| other.polls_for(&destination))
+        if self.capabilities().polling_consumes
+            && self.polls_for(self)
+            && above.iter().any(|other| other.polls_for(self))
         {
             let what = "conflicts with another destination that polls this account's delivery reports. Each report is returned \
                         only once, so set reports = \"off\" here";
             section.problem("reports", what);
         }
-
-        (destination.name.clone(), kind.map(|_| destination))
     }
 
     /// How many messages the rate limit allows in about a second, capped at four per worker.
@@ -256,11 +231,8 @@ impl DestinationSettings {
     }
 
     /// The settings of `type = "http"`. `None` for any other type.
-    fn http(&self) -> Option<&HttpSettings> {
-        match (&self.other_vendor, &self.vendor) {
-            (None, VendorSettings::Http(settings)) => Some(settings),
-            _ => None,
-        }
+    pub(super) fn http(&self) -> Option<&HttpSettings> {
+        as_http(self.adapter())
     }
 
     /// Whether this destination fetches the delivery reports of the account that `other` sends
@@ -284,18 +256,17 @@ impl DestinationSettings {
         self.http().is_some_and(HttpSettings::reads_numbers_late)
     }
 
-    /// The settings of the destination's type, whichever field holds them.
     pub(crate) fn adapter(&self) -> &dyn Adapter {
-        match (&self.other_vendor, &self.vendor) {
-            (Some(settings), _) => settings.as_ref(),
-            (None, VendorSettings::BizPpurio(settings)) => settings,
-            (None, VendorSettings::Http(settings)) => settings,
-        }
+        self.adapter.0.as_ref()
     }
 
     pub(crate) fn capabilities(&self) -> Capabilities {
         self.adapter().capabilities()
     }
+}
+
+fn as_http(adapter: &dyn Adapter) -> Option<&HttpSettings> {
+    (adapter as &dyn Any).downcast_ref()
 }
 
 /// Validates a destination's name.

@@ -21,7 +21,6 @@ use rustix::io::Errno;
 use toml::de::DeTable;
 
 use self::reread::SourceText;
-use self::route::MaxAge;
 pub(crate) use self::route::{Fallback, Route};
 pub(crate) use self::sample::Preset;
 pub use self::sample::sample;
@@ -76,12 +75,6 @@ pub struct Settings {
     pub routes: Vec<Route>,
     /// The fallbacks of those routes that have one.
     pub fallbacks: Vec<Fallback>,
-    /// The `max_age` of those routes that have one.
-    pub(crate) max_ages: Vec<MaxAge>,
-    /// The routes with `on_conflict = "keep_first"`.
-    pub(crate) keeping_first: Vec<Route>,
-    /// The routes with `hide_text = true`.
-    pub(crate) hiding_text: Vec<Route>,
     /// `[[template]]`
     pub(crate) templates: Vec<crate::model::content::Template>,
     /// `[[source]]`
@@ -96,8 +89,6 @@ pub struct Settings {
     pub events: EventSettings,
     /// `[retention]`
     pub retention: RetentionSettings,
-    /// `[retention] undecided`
-    pub(crate) undecided: Option<std::time::Duration>,
     /// Whether the secrets were read. Without them nothing can be sent.
     pub with_secrets: bool,
 }
@@ -203,6 +194,11 @@ impl Settings {
             }
             _ => Err(mistakes),
         }
+    }
+
+    /// Whether any route has `hide_text`.
+    pub(crate) fn hides_some_texts(&self) -> bool {
+        self.routes.iter().any(|route| route.hides_text)
     }
 
     /// The destination of this name, if it takes vendor-neutral payloads.
@@ -329,21 +325,10 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
 
     let mut routes = Vec::new();
     let mut fallbacks = Vec::new();
-    let mut max_ages = Vec::new();
-    let mut keeping_first = Vec::new();
-    let mut hiding_text = Vec::new();
     for section in root.tables("route") {
         let route = Route::read(&section, &names);
         fallbacks.extend(Fallback::read(&section, &route, &names, &destinations));
-        max_ages.extend(MaxAge::read(&section, &route));
-        if route::keeps_first(&section) {
-            keeping_first.push(route.clone());
-        }
-        let hides_text = route::hides_text(&section);
-        if hides_text {
-            hiding_text.push(route.clone());
-        }
-        route.check_order(&section, &routes, hides_text);
+        route.check_order(&section, &routes);
         routes.push(route);
     }
 
@@ -352,7 +337,7 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         sources.push(SourceSettings::read(section, secrets, &sources));
     }
 
-    let (retention, undecided) = RetentionSettings::read(root.table("retention"));
+    let retention = RetentionSettings::read(root.table("retention"));
     Settings {
         file: PathBuf::new(),
         file_as_named: PathBuf::new(),
@@ -364,9 +349,6 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         destinations,
         routes,
         fallbacks,
-        max_ages,
-        keeping_first,
-        hiding_text,
         templates: crate::settings::content::templates(&root),
         sources,
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),
@@ -374,7 +356,6 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         alert: AlertSettings::read(root.table("alert"), secrets),
         events: EventSettings::read(root.table("events"), secrets),
         retention,
-        undecided,
         with_secrets: secrets.read == Reading::All,
     }
 }

@@ -16,11 +16,16 @@ pub struct Route {
     pub kind: String,
     /// Name of a destination.
     pub destination: String,
+    /// `max_age`
+    pub(crate) max_age: Option<Duration>,
+    /// `on_conflict = "keep_first"`
+    pub(crate) keeps_first: bool,
+    /// `hide_text`
+    pub(crate) hides_text: bool,
 }
 
 /// The keys `fallback` and `fallback_after` of a route.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct Fallback {
     /// The route that has this fallback.
     pub route: Route,
@@ -30,54 +35,33 @@ pub struct Fallback {
     pub after: Duration,
 }
 
-/// The key `max_age` of a route.
-#[derive(Clone, PartialEq, Debug)]
-pub(crate) struct MaxAge {
-    pub(crate) route: Route,
-    pub(crate) age: Duration,
-}
-
-impl MaxAge {
-    pub(super) fn read(section: &Section<'_>, route: &Route) -> Option<Self> {
-        let age = section.get("max_age", "''", unless_empty(duration("1s", "3650d")))?;
-        Some(Self {
-            route: route.clone(),
-            age,
-        })
-    }
-}
-
-/// Reads the key `on_conflict` of a route.
-pub(super) fn keeps_first(section: &Section<'_>) -> bool {
-    let choice = text("\"hold\" or \"keep_first\"", |name| match name {
-        "hold" => Some(false),
-        "keep_first" => Some(true),
-        _ => None,
-    });
-    section.get("on_conflict", "'hold'", choice)
-}
-
-/// Reads the key `hide_text` of a route.
-pub(super) fn hides_text(section: &Section<'_>) -> bool {
-    section.get("hide_text", "false", yes_or_no)
-}
-
 impl Route {
     pub(super) fn read(section: &Section<'_>, destinations: &[String]) -> Self {
         let kind = section.required("kind", "\"GRADE_*\"", some_text);
         let destination = section.required("destination", "\"bizppurio\"", |value| {
             destination_name(value, destinations)
         });
+        let on_conflict = text("\"hold\" or \"keep_first\"", |name| match name {
+            "hold" => Some(false),
+            "keep_first" => Some(true),
+            _ => None,
+        });
 
-        Self { kind, destination }
+        Self {
+            kind,
+            destination,
+            max_age: section.get("max_age", "''", unless_empty(duration("1s", "3650d"))),
+            keeps_first: section.get("on_conflict", "'hold'", on_conflict),
+            hides_text: section.get("hide_text", "false", yes_or_no),
+        }
     }
 
     /// Refuses a route that an earlier one makes useless. Only `hide_text` works in any place.
-    pub(super) fn check_order(&self, section: &Section<'_>, above: &[Self], hides_text: bool) {
+    pub(super) fn check_order(&self, section: &Section<'_>, above: &[Self]) {
         let must_be_first = ["fallback", "max_age", "on_conflict"]
             .into_iter()
             .any(|key| section.has(key));
-        if hides_text && !must_be_first {
+        if self.hides_text && !must_be_first {
             return;
         }
 

@@ -34,24 +34,18 @@ pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fal
 }
 
 pub(crate) fn max_age(settings: &Settings, kind: &str) -> Option<Duration> {
-    let route = first_match(&settings.routes, kind)?;
-    settings
-        .max_ages
-        .iter()
-        .find(|one| one.route == *route)
-        .map(|one| one.age)
+    first_match(&settings.routes, kind)?.max_age
 }
 
 /// Whether a kind's route has `on_conflict = "keep_first"`.
 pub(crate) fn keeps_first(settings: &Settings, kind: &str) -> bool {
-    !settings.keeping_first.is_empty()
-        && first_match(&settings.routes, kind)
-            .is_some_and(|route| settings.keeping_first.contains(route))
+    first_match(&settings.routes, kind).is_some_and(|route| route.keeps_first)
 }
 
 /// Whether any route with `hide_text` matches a kind, even one that is not the first.
 pub(crate) fn hides_text(settings: &Settings, kind: &str) -> bool {
-    first_match(&settings.hiding_text, kind).is_some()
+    let hides = |route: &Route| route.hides_text && matches(&route.kind, kind);
+    settings.routes.iter().any(hides)
 }
 
 /// The destinations whose vendors may have a message, if part of its history is missing. A

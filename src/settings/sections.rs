@@ -420,15 +420,16 @@ pub struct RetentionSettings {
     pub bodies: Duration,
     /// How long keys are kept for deduplication.
     pub keys: Duration,
+    /// How long a message that waits for a person keeps its text and recipient. `None` is for ever.
+    pub undecided: Option<Duration>,
 }
 
 impl RetentionSettings {
-    /// Reads the section. `undecided` is returned separately, because a new field would break
-    /// callers that build this type.
-    pub(crate) fn read(section: Section<'_>) -> (Self, Option<Duration>) {
+    pub(crate) fn read(section: Section<'_>) -> Self {
         let retention = Self {
             bodies: section.get("bodies", "'30d'", duration("1h", "3650d")),
             keys: section.get("keys", "'400d'", duration("1d", "3650d")),
+            undecided: section.optional("undecided", "", duration("1d", "3650d")),
         };
         if section.are_sound(&["bodies", "keys"]) && retention.bodies > retention.keys {
             section.problem("bodies", "must not be longer than [retention].keys");
@@ -436,9 +437,8 @@ impl RetentionSettings {
 
         // `undecided` must fit in the whole days between the two limits.
         let days = retention.keys.saturating_sub(retention.bodies).as_secs() / 86_400;
-        let undecided = section.optional("undecided", "", duration("1d", "3650d"));
         if section.are_sound(&["bodies", "keys"])
-            && undecided > Some(Duration::from_secs(days * 86_400))
+            && retention.undecided > Some(Duration::from_secs(days * 86_400))
         {
             section.problem(
                 "undecided",
@@ -446,7 +446,7 @@ impl RetentionSettings {
             );
         }
 
-        (retention, undecided)
+        retention
     }
 }
 

@@ -81,8 +81,8 @@ impl<'a> Encoder<'a> {
             None => untouched_payload(self.settings, message)?,
         };
         let encoder = self.with_body(body.as_bytes());
-        // `Prepared` is public, and has no place for the URL.
-        if let Some(template) = self.settings.url_template(self.url) {
+        // Only a check. Each attempt renders the URL, which may sign that attempt's body.
+        if let Some(template) = self.settings.url_template() {
             encoder.render(message, template, Template::fill)?;
         }
 
@@ -120,7 +120,7 @@ impl<'a> Encoder<'a> {
         };
 
         let encoder = self.with_body(&body);
-        let url = match self.settings.url_template(self.url) {
+        let url = match self.settings.url_template() {
             Some(template) => {
                 let url = encoder.render(message, template, Template::fill);
                 url.map_err(|unfit| refusal(template, unfit))?.into()
@@ -151,7 +151,7 @@ impl<'a> Encoder<'a> {
 
     /// The message's URL, with marks around the inserted values.
     pub(super) fn marked_url(self, message: &Message) -> Result<String, Unfit> {
-        match self.settings.url_template(self.url) {
+        match self.settings.url_template() {
             Some(template) => self.render(message, template, Template::marked_url),
             None => Ok(self.url.to_owned()),
         }
@@ -160,8 +160,8 @@ impl<'a> Encoder<'a> {
     /// The configured headers that a lookup lacks.
     fn headers_of_post(self) -> impl Iterator<Item = (&'a str, &'a Template)> {
         let settings = self.settings;
-        settings.headers.iter().filter_map(|(name, value)| {
-            match settings.written_headers.source(name, value) {
+        settings.headers.iter().filter_map(|(name, _)| {
+            match settings.written_headers.source(name) {
                 Source::Template(template) if template.needs_post() => Some((&name[..], template)),
                 _ => None,
             }
@@ -209,7 +209,7 @@ impl<'a> Encoder<'a> {
 
         let mut headers: Vec<Header<'a>> = Vec::new();
         for (name, value) in &self.settings.headers {
-            let value = match self.settings.written_headers.source(name, value) {
+            let value = match self.settings.written_headers.source(name) {
                 Source::Secret if self.is_shown() => "SECRET".into(),
                 Source::Secret | Source::Text => value.reveal().into(),
                 Source::Template(template) if template.needs_post() => continue,

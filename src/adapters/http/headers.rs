@@ -68,14 +68,11 @@ pub(super) enum Source<'a> {
 }
 
 impl Written {
-    pub(super) fn source(&self, name: &str, value: &Secret) -> Source<'_> {
+    pub(super) fn source(&self, name: &str) -> Source<'_> {
         match self.0.iter().find(|(written, _)| written == name) {
             None => Source::Secret,
-            // A Rust caller may have replaced the value since.
-            Some((_, Some(template))) if template.source() == value.reveal() => {
-                Source::Template(template)
-            }
-            Some(_) => Source::Text,
+            Some((_, Some(template))) => Source::Template(template),
+            Some((_, None)) => Source::Text,
         }
     }
 
@@ -85,7 +82,7 @@ impl Written {
         headers: &'a [(String, Secret)],
     ) -> impl Iterator<Item = (&'a str, &'a str)> {
         let is_written =
-            |(name, value): &&(String, Secret)| !matches!(self.source(name, value), Source::Secret);
+            |(name, _): &&(String, Secret)| !matches!(self.source(name), Source::Secret);
         let written = headers.iter().filter(is_written);
         written.map(|(name, value)| (name.as_str(), value.reveal()))
     }

@@ -149,7 +149,7 @@ impl Login {
     pub(super) fn secrets(&self) -> Vec<String> {
         let mut all = Vec::from_iter(self.basic.iter().flat_map(Basic::secrets));
         for (name, value) in &self.headers.values {
-            if matches!(self.headers.written.source(name, value), Source::Secret) {
+            if matches!(self.headers.written.source(name), Source::Secret) {
                 all.push(value.reveal().to_owned());
             }
         }
@@ -168,7 +168,7 @@ impl Login {
         let mut headers =
             Vec::from_iter(self.basic.iter().map(|one| (AUTHORIZATION, one.header())));
         for (name, value) in &self.headers.values {
-            let value = match self.headers.written.source(name, value) {
+            let value = match self.headers.written.source(name) {
                 Source::Secret | Source::Text => value.reveal().to_owned(),
                 Source::Template(template) => template.fill_general(general)?,
             };

@@ -11,7 +11,7 @@ use toml::de::DeValue;
 
 use super::HttpSettings;
 use super::body::Body;
-use super::matching::{Match, Matched, MoreRules, RuleSet, Verdict, may_hide_refusal};
+use super::matching::{Matched, RuleKind, RuleSet, Rules, may_hide_refusal};
 use crate::adapters::contract::Found;
 use crate::adapters::{NoReports, refusal_code, rest};
 use crate::base::text::pattern::is_match;
@@ -29,21 +29,22 @@ static ID: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(pattern).expect("a valid pattern")
 });
 
+/// What a lookup can say: the message is SENT, or FAILED, or it certainly never arrived.
+const KINDS: [RuleKind; 3] = [
+    RuleKind::Accepted,
+    RuleKind::Rejected,
+    RuleKind::NeverReceived,
+];
+
 /// `lookup`: a GET that names the message id, with the headers of the destination.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LookUpSettings {
     /// Contains `{message_id}` or `{{ message_id }}`.
     pub url: String,
-    /// The message is SENT.
-    pub accepted: Match,
-    /// The message is FAILED.
-    pub rejected: Match,
-    /// The receiver certainly never got the message, so it is retried.
-    pub never_received: Match,
+    rules: Rules,
     /// The delay before `never_received` is trusted, because the request may still be in
     /// flight.
     pub never_received_after: Duration,
-    more_rules: MoreRules,
 }
 
 impl LookUpSettings {
@@ -62,18 +63,19 @@ impl LookUpSettings {
             Ok(text.to_owned())
         };
 
-        let mut more_rules = MoreRules::default();
+        let mut rules = Rules::default();
+        for kind in KINDS {
+            rules.read(&lookup, kind, "[]");
+        }
+
         let settings = Self {
             url: lookup.required(
                 "url",
                 "\"https://api.example.com/messages/{message_id}\"",
                 url,
             ),
-            accepted: more_rules.read(&lookup, Verdict::Accepted, "[]"),
-            rejected: more_rules.read(&lookup, Verdict::Rejected, "[]"),
-            never_received: more_rules.read(&lookup, Verdict::NeverReceived, "[]"),
             never_received_after: lookup.get("never_received_after", "'10m'", duration("1s", "7d")),
-            more_rules,
+            rules,
         };
 
         let rules @ [.., never_received] = settings.rules();
@@ -99,12 +101,7 @@ impl LookUpSettings {
     }
 
     pub(super) fn rules(&self) -> [RuleSet<'_>; 3] {
-        [
-            self.more_rules.with(Verdict::Accepted, &self.accepted),
-            self.more_rules.with(Verdict::Rejected, &self.rejected),
-            self.more_rules
-                .with(Verdict::NeverReceived, &self.never_received),
-        ]
+        KINDS.map(|kind| self.rules.of(kind))
     }
 
     /// The URL that asks for this percent-encoded id.
@@ -207,24 +204,22 @@ impl LookUpSettings {
             self.rules()
                 .into_iter()
                 .filter_map(|rules| match rules.test(answer.status, &body) {
-                    Matched::Yes { code, captured } => {
-                        Some((rules.verdict, captured.unwrap_or(code)))
-                    }
+                    Matched::Yes { code, captured } => Some((rules.kind, captured.unwrap_or(code))),
                     Matched::No | Matched::Undecidable(_) => None,
                 });
         let (Some((verdict, code)), None) = (found.next(), found.next()) else {
             return None;
         };
 
-        let is_absent = verdict == Verdict::NeverReceived
-            || verdict == Verdict::Rejected && matches!(answer.status, 404 | 410);
+        let is_absent = verdict == RuleKind::NeverReceived
+            || verdict == RuleKind::Rejected && matches!(answer.status, 404 | 410);
         if is_absent && destination.lookup_may_miss() {
             return None;
         }
 
         let (status, vendor_ref) = match verdict {
-            Verdict::Accepted => (Status::Sent, body.field(destination.vendor_ref.as_deref())),
-            Verdict::NeverReceived => (Status::Pending, None),
+            RuleKind::Accepted => (Status::Sent, body.field(destination.vendor_ref.as_deref())),
+            RuleKind::NeverReceived => (Status::Pending, None),
             _ => (Status::Failed, None),
         };
         let code = body
@@ -245,16 +240,16 @@ fn refusal(destination: &HttpSettings, answer: &Answer, body: &Body) -> Option<N
     let matching = destination
         .rules()
         .into_iter()
-        .find(|rules| rules.verdict.sends_again() && rules.testing_body().is_match(status, body))?;
+        .find(|rules| rules.kind.sends_again() && rules.testing_body().is_match(status, body))?;
 
-    let (code, wait) = match matching.verdict {
-        Verdict::Denied => (ReasonCode::AccessDenied, pace::pause(answer)),
-        Verdict::Throttled => (ReasonCode::VendorBusy, pace::wait_after_refusal(answer)),
+    let (code, wait) = match matching.kind {
+        RuleKind::Denied => (ReasonCode::AccessDenied, pace::pause(answer)),
+        RuleKind::Throttled => (ReasonCode::VendorBusy, pace::wait_after_refusal(answer)),
         _ => (refusal_code(status), pace::pause(answer)),
     };
     let reason = code.with(format_args!(
         "status {status} with a body that the settings list as {}",
-        matching.verdict.key()
+        matching.kind.key()
     ));
     Some(NoReports { reason, wait })
 }

@@ -1,11 +1,10 @@
 //! Response rules, and whether a response matches one. `rule_syntax.rs` parses them.
 //!
-//! Each [`Verdict`] has a [`RuleSet`] of alternatives. A rule tests the status, and optionally
+//! Each [`RuleKind`] has a [`RuleSet`] of alternatives. A rule tests the status, and optionally
 //! either JSON fields or the whole text. A rule that needs a body that may be truncated neither
 //! matches nor fails: it is [`Matched::Undecidable`].
 
 use std::ops::RangeInclusive;
-use std::slice;
 
 use serde_json::Value;
 
@@ -24,7 +23,7 @@ pub struct Match {
 
 /// What a matching rule says about the message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Verdict {
+pub(super) enum RuleKind {
     Denied,
     Throttled,
     NotSent,
@@ -33,7 +32,7 @@ pub(super) enum Verdict {
     NeverReceived,
 }
 
-impl Verdict {
+impl RuleKind {
     pub(super) fn key(self) -> &'static str {
         match self {
             Self::Denied => "denied",
@@ -45,7 +44,7 @@ impl Verdict {
         }
     }
 
-    /// Whether the message is retried after this verdict.
+    /// Whether the message is retried after a rule of this kind.
     pub(super) fn sends_again(self) -> bool {
         matches!(
             self,
@@ -53,7 +52,7 @@ impl Verdict {
         )
     }
 
-    /// Whether the retries after this verdict use no attempt, and so never end.
+    /// Whether the retries after a rule of this kind use no attempt, and so never end.
     pub(super) fn retries_without_limit(self) -> bool {
         matches!(self, Self::Denied | Self::Throttled)
     }
@@ -66,83 +65,78 @@ pub(super) struct Presence {
     pub is_wanted: bool,
 }
 
-/// One alternative of a verdict. All of its tests must pass.
-#[derive(Clone, Copy)]
-pub(super) struct Rule<'a> {
-    pub parts: &'a [Match],
-    pub pattern: Option<&'a Pattern>,
-    pub presence: Option<&'a Presence>,
+/// One alternative of its kind. All of its tests must pass.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Rule {
+    pub kind: RuleKind,
+    pub parts: Vec<Match>,
+    pub pattern: Option<Pattern>,
+    pub presence: Option<Presence>,
 }
 
-impl Rule<'_> {
-    fn has_status(self, status: u16) -> bool {
+impl Rule {
+    fn has_status(&self, status: u16) -> bool {
         self.parts
             .iter()
             .all(|part| part.status.iter().any(|range| range.contains(&status)))
     }
 
-    fn names(self, status: u16) -> bool {
+    fn names(&self, status: u16) -> bool {
         self.parts
             .iter()
             .all(|part| part.status.contains(&(status..=status)))
     }
 
-    pub(super) fn lists_values(self) -> bool {
+    pub(super) fn lists_values(&self) -> bool {
         self.parts.iter().any(|part| part.json.is_some())
     }
 
     /// Whether the body must have something, and not merely lack something.
-    pub(super) fn needs_content(self) -> bool {
+    pub(super) fn needs_content(&self) -> bool {
         self.lists_values()
             || self.pattern.is_some()
-            || self.presence.is_some_and(|presence| presence.is_wanted)
+            || self
+                .presence
+                .as_ref()
+                .is_some_and(|presence| presence.is_wanted)
     }
 
-    pub(super) fn tests_body(self) -> bool {
+    pub(super) fn tests_body(&self) -> bool {
         self.needs_content() || self.presence.is_some()
     }
 
-    fn test(self, status: u16, body: &Body) -> Matched {
+    fn test(&self, status: u16, body: &Body) -> Matched {
         if !self.has_status(status) {
             return Matched::No;
         }
-        if let Some(pattern) = self.pattern {
+        if let Some(pattern) = &self.pattern {
             return test_text(pattern, status, body);
         }
 
-        if let Some(presence) = self.presence {
+        if let Some(presence) = &self.presence {
             match body.has(&presence.pointer) {
                 None => return Matched::Undecidable(NEEDS_OBJECT),
                 Some(is_present) if is_present != presence.is_wanted => return Matched::No,
                 Some(_) => {}
             }
         }
-        test_fields(self.parts, status, body)
+        test_fields(&self.parts, status, body)
     }
 }
 
-#[derive(Clone, Debug, PartialEq)]
-struct StoredRule {
-    verdict: Verdict,
-    parts: Vec<Match>,
-    pattern: Option<Pattern>,
-    presence: Option<Presence>,
-}
-
-/// The rules that do not fit the public settings, which have one [`Match`] per outcome.
+/// The rules of all kinds.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct MoreRules(Vec<StoredRule>);
+pub(super) struct Rules(pub Vec<Rule>);
 
-impl MoreRules {
-    /// Reads an outcome's rules. A single rule that fits a [`Match`] is returned, and any others
-    /// are kept here.
+impl Rules {
+    /// Adds the rules of one kind.
     pub(super) fn read(
         &mut self,
         section: &Section<'_>,
-        verdict: Verdict,
+        kind: RuleKind,
         default_statuses: &'static str,
-    ) -> Match {
-        let key = verdict.key();
+    ) {
+        let key = kind.key();
         let listed = section.inner_tables(key);
         let is_list = listed.is_some();
 
@@ -151,40 +145,35 @@ impl MoreRules {
             let needs_status = is_list
                 || table.has("all")
                 || table.has("matches")
-                || (verdict.retries_without_limit() && section.has(key));
+                || (kind.retries_without_limit() && section.has(key));
             if needs_status && !table.has("status") {
                 table.missing("status", "is missing; for example: status = [200]");
             }
 
-            let mut parts = read_rule(&table, default_statuses);
-            let presence = read_presence(&table, verdict);
+            let parts = read_rule(&table, default_statuses);
+            let presence = read_presence(&table, kind);
             let has_test = table.has("equals") || table.has("present");
             if table.are_sound(&["json", "equals", "present"]) && table.has("json") != has_test {
                 let what = "needs json together with equals or present, like { json = \"/code\", equals = [1000] } \
                             or { json = \"/id\", present = true }";
                 section.problem(key, what);
             }
-            let pattern = read_pattern(&table, verdict);
+            let pattern = read_pattern(&table, kind);
 
-            if !is_list && parts.len() == 1 && pattern.is_none() && presence.is_none() {
-                return parts.remove(0);
-            }
-            self.0.push(StoredRule {
-                verdict,
+            self.0.push(Rule {
+                kind,
                 parts,
                 pattern,
                 presence,
             });
         }
-        Match::default()
     }
 
-    /// All rules of an outcome. `single` is what [`MoreRules::read`] returned for it.
-    pub(super) fn with<'a>(&'a self, verdict: Verdict, single: &'a Match) -> RuleSet<'a> {
+    /// The rules of one kind.
+    pub(super) fn of(&self, kind: RuleKind) -> RuleSet<'_> {
         RuleSet {
-            verdict,
-            single,
-            more: self,
+            kind,
+            all: &self.0,
             naming: None,
             keeps: |_| true,
         }
@@ -194,13 +183,12 @@ impl MoreRules {
 /// The alternative rules of one outcome.
 #[derive(Clone, Copy)]
 pub(super) struct RuleSet<'a> {
-    pub verdict: Verdict,
-    single: &'a Match,
-    more: &'a MoreRules,
+    pub kind: RuleKind,
+    all: &'a [Rule],
     /// Leaves out the rules that do not list this very status.
     naming: Option<u16>,
     /// Leaves out the rules for which this is false.
-    keeps: fn(Rule<'_>) -> bool,
+    keeps: fn(&Rule) -> bool,
 }
 
 /// The result of testing a response against a [`RuleSet`].
@@ -224,23 +212,11 @@ const NEEDS_LENGTH: &str =
     "the whole text, but the response has no Content-Length and may be truncated";
 
 impl<'a> RuleSet<'a> {
-    fn rules(self) -> impl Iterator<Item = Rule<'a>> {
-        let single = Rule {
-            parts: slice::from_ref(self.single),
-            pattern: None,
-            presence: None,
-        };
-        let stored = self.more.0.iter();
-        let more = stored
-            .filter(move |rule| rule.verdict == self.verdict)
-            .map(|rule| Rule {
-                parts: &rule.parts,
-                pattern: rule.pattern.as_ref(),
-                presence: rule.presence.as_ref(),
-            });
-
-        [single].into_iter().chain(more).filter(move |rule| {
-            self.naming.is_none_or(|status| rule.names(status)) && (self.keeps)(*rule)
+    fn rules(self) -> impl Iterator<Item = &'a Rule> {
+        self.all.iter().filter(move |rule| {
+            rule.kind == self.kind
+                && self.naming.is_none_or(|status| rule.names(status))
+                && (self.keeps)(rule)
         })
     }
 
@@ -258,7 +234,7 @@ impl<'a> RuleSet<'a> {
     }
 
     /// Only the rules of one kind. It replaces an earlier choice of a kind.
-    pub(super) fn only(self, keeps: fn(Rule<'_>) -> bool) -> Self {
+    pub(super) fn only(self, keeps: fn(&Rule) -> bool) -> Self {
         Self { keeps, ..self }
     }
 
@@ -274,7 +250,7 @@ impl<'a> RuleSet<'a> {
     /// Each rule, as the settings would have it.
     pub(super) fn show_rules(self) -> Vec<String> {
         let is_set = |parts: &[Match]| parts.iter().any(|part| !part.status.is_empty());
-        let rules = self.rules().filter(|rule| is_set(rule.parts));
+        let rules = self.rules().filter(|rule| is_set(&rule.parts));
         Vec::from_iter(rules.map(show_rule))
     }
 
@@ -283,12 +259,12 @@ impl<'a> RuleSet<'a> {
         let rule = self
             .rules()
             .find(|rule| matches!(rule.test(status, body), Matched::Yes { .. }))?;
-        Some(format!("{} = {}", self.verdict.key(), show_rule(rule)))
+        Some(format!("{} = {}", self.kind.key(), show_rule(rule)))
     }
 
     pub(super) fn is_empty(self) -> bool {
         self.rules()
-            .flat_map(|rule| rule.parts)
+            .flat_map(|rule| &rule.parts)
             .all(|part| part.status.is_empty())
     }
 
@@ -296,7 +272,7 @@ impl<'a> RuleSet<'a> {
     pub(super) fn bare_statuses(self) -> impl Iterator<Item = u16> {
         self.rules()
             .filter(|rule| !rule.tests_body())
-            .flat_map(|rule| rule.parts)
+            .flat_map(|rule| &rule.parts)
             .flat_map(|part| part.status.clone())
             .flatten()
     }
@@ -324,14 +300,14 @@ impl<'a> RuleSet<'a> {
 
         let with_pattern = self.rules().filter(|rule| rule.pattern.is_some());
         with_pattern
-            .flat_map(|rule| rule.parts)
+            .flat_map(|rule| &rule.parts)
             .flat_map(|part| &part.status)
             .any(|statuses| statuses.contains(&status))
     }
 
     pub(super) fn first_pointer(self) -> Option<&'a str> {
         self.rules()
-            .flat_map(|rule| rule.parts)
+            .flat_map(|rule| &rule.parts)
             .find_map(|part| Some(part.json.as_ref()?.0.as_str()))
     }
 }

@@ -4,7 +4,7 @@ use std::sync::{Arc, PoisonError};
 
 use super::auth::Scheme;
 use super::encode::Encoder;
-use super::matching::Verdict;
+use super::matching::RuleKind;
 use super::{Http, HttpSettings, certificate, show, warnings};
 use crate::adapters::contract::{
     Adapter, AdapterType, Finding, Found, Posted, Queries, TokenLogin, WebhookError, WebhookRequest,
@@ -53,7 +53,7 @@ impl Adapter for HttpSettings {
                 .lookup
                 .as_ref()
                 .map(|lookup| lookup.never_received_after),
-            distrusts_html: !self.is_written(Verdict::Accepted),
+            distrusts_html: !self.is_written(RuleKind::Accepted),
             reveals_exchange: true,
             idempotency: Some(Idempotency {
                 header: self.idempotency_header.clone(),

@@ -7,7 +7,7 @@ use serde_json::Value;
 use toml::de::DeValue;
 
 use super::body::Pattern;
-use super::matching::{Match, Presence, Rule, Verdict};
+use super::matching::{Match, Presence, Rule, RuleKind};
 use crate::settings::reader::{Section, wrong};
 use crate::settings::values::{integer, list, text, yes_or_no};
 
@@ -33,7 +33,7 @@ pub(super) fn read_rule(rule: &Section<'_>, default_statuses: &'static str) -> V
 }
 
 /// Reads a rule's `present`. Any error in JSON lacks the field too, so absence permits no retry.
-pub(super) fn read_presence(rule: &Section<'_>, verdict: Verdict) -> Option<Presence> {
+pub(super) fn read_presence(rule: &Section<'_>, kind: RuleKind) -> Option<Presence> {
     let is_wanted = rule.optional("present", "", yes_or_no)?;
 
     if rule.has("equals") {
@@ -42,7 +42,7 @@ pub(super) fn read_presence(rule: &Section<'_>, verdict: Verdict) -> Option<Pres
             "cannot be combined with equals; test other fields with all",
         );
     }
-    if verdict.sends_again() && !is_wanted {
+    if kind.sends_again() && !is_wanted {
         let what = "is false, but a missing field proves nothing, so a retry could send the message twice; \
                     test a field that the response has";
         rule.problem("present", what);
@@ -54,7 +54,7 @@ pub(super) fn read_presence(rule: &Section<'_>, verdict: Verdict) -> Option<Pres
 
 /// Reads a rule's `matches`. A pattern that permits a retry must not match what a proxy might
 /// respond.
-pub(super) fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Pattern> {
+pub(super) fn read_pattern(rule: &Section<'_>, kind: RuleKind) -> Option<Pattern> {
     let pattern = rule.optional("matches", "", Pattern::read)?;
 
     if rule.has("json") || rule.has("all") {
@@ -63,7 +63,7 @@ pub(super) fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Patte
             "cannot be combined with json or all; write two rules",
         );
     }
-    if verdict.sends_again()
+    if kind.sends_again()
         && ["", "<html>Bad Gateway</html>"]
             .iter()
             .any(|text| pattern.matches(text))
@@ -76,11 +76,12 @@ pub(super) fn read_pattern(rule: &Section<'_>, verdict: Verdict) -> Option<Patte
 }
 
 /// Writes a rule in the syntax of the settings.
-pub(super) fn show_rule(rule: Rule<'_>) -> String {
+pub(super) fn show_rule(rule: &Rule) -> String {
     let Rule {
         parts,
         pattern,
         presence,
+        ..
     } = rule;
     let show_status = |range: &RangeInclusive<u16>| {
         if range.start() == range.end() {
@@ -110,6 +111,7 @@ pub(super) fn show_rule(rule: Rule<'_>) -> String {
         }
     };
     let present = presence
+        .as_ref()
         .map(|one| format!(", json = {:?}, present = {}", one.pointer, one.is_wanted))
         .unwrap_or_default();
     format!("{{ status = [{statuses}]{present}{test} }}")

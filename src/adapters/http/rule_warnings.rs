@@ -1,16 +1,16 @@
 //! Response rules and lookups that are valid, but decide less, or more, than they seem to.
 
 use super::HttpSettings;
-use super::matching::{Rule, RuleSet, Verdict};
+use super::matching::{Rule, RuleKind, RuleSet};
 use super::template::warnings::has_variable_path;
 
-pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
+pub(super) fn all(settings: &HttpSettings) -> Vec<String> {
     let warnings = [
         dropped_rejections(settings),
         unlisted_refusals(settings),
         hidden_throttling(settings),
         literal_placeholder(settings),
-        unproven_absence(settings, url),
+        unproven_absence(settings),
         absence_by_status(settings),
     ];
     let mut warnings = Vec::from_iter(warnings.into_iter().flatten());
@@ -26,7 +26,7 @@ pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
 
 /// `equals = []` looks like a test for an empty array.
 fn without_values(prefix: &str, all_rules: &[RuleSet<'_>]) -> Option<String> {
-    fn has_empty_list(rule: Rule<'_>) -> bool {
+    fn has_empty_list(rule: &Rule) -> bool {
         let mut fields = rule.parts.iter().filter_map(|part| part.json.as_ref());
         fields.any(|(_, values)| values.is_empty())
     }
@@ -36,14 +36,14 @@ fn without_values(prefix: &str, all_rules: &[RuleSet<'_>]) -> Option<String> {
         .find(|rules| !rules.only(has_empty_list).is_empty())?;
     Some(format!(
         "a rule of `{prefix}{}` lists no value, so it never matches. To test whether a field is empty, use json with present",
-        rules.verdict.key()
+        rules.kind.key()
     ))
 }
 
 /// A rule for a refusal's body shows that the vendor refuses with a status of success.
 fn unlisted_refusals(settings: &HttpSettings) -> Option<String> {
     // The default of `accepted` has a warning of its own.
-    if !settings.is_written(Verdict::Accepted) {
+    if !settings.is_written(RuleKind::Accepted) {
         return None;
     }
 
@@ -61,7 +61,7 @@ fn hidden_throttling(settings: &HttpSettings) -> Option<String> {
     let [denied, throttled, ..] = settings.rules();
     let comes_first = |status| {
         status == 403
-            && !settings.is_written(Verdict::Denied)
+            && !settings.is_written(RuleKind::Denied)
             && throttled.naming(403).testing_body().covers(403)
     };
 
@@ -81,7 +81,7 @@ fn only_absence(prefix: &str, all_rules: &[RuleSet<'_>]) -> Vec<String> {
             warnings.push(format!(
                 "`{prefix}{}` tests the body only with present = false, which any unexpected JSON object also matches. \
                  Test a field that the response has",
-                rules.verdict.key()
+                rules.kind.key()
             ));
         }
     }
@@ -94,7 +94,7 @@ fn dropped_rejections(settings: &HttpSettings) -> Option<String> {
     let all_rules @ [.., rejected, _] = settings.rules();
     let mut rules = rejected.show_rules();
     let is_only_for_declines = rules == rejected.naming(403).testing_body().show_rules();
-    if !settings.is_written(Verdict::Rejected) || is_only_for_declines {
+    if !settings.is_written(RuleKind::Rejected) || is_only_for_declines {
         return None;
     }
 
@@ -125,7 +125,7 @@ fn literal_placeholder(settings: &HttpSettings) -> Option<String> {
 }
 
 /// `never_received` sends a message again, so the lookup must be able to find every message.
-fn unproven_absence(settings: &HttpSettings, url: &str) -> Option<String> {
+fn unproven_absence(settings: &HttpSettings) -> Option<String> {
     if !settings.lookup.as_ref()?.can_resend() {
         return None;
     }
@@ -133,7 +133,7 @@ fn unproven_absence(settings: &HttpSettings, url: &str) -> Option<String> {
     let warning = if settings.lookup_lacks_parts() {
         "`lookup.never_received` is ignored, because a lookup lacks the parts of a request that depend on a message \
          or on `request`, and so may miss one that the vendor has"
-    } else if settings.url_template(url).is_some_and(has_variable_path) {
+    } else if settings.url_template().is_some_and(has_variable_path) {
         "the path of `url` depends on the message, but a lookup knows only its ID. If `lookup.url` cannot find \
          the messages of every path, `lookup.never_received` sends one twice: remove that rule"
     } else {

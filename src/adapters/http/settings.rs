@@ -11,7 +11,7 @@ use super::auth::Scheme;
 use super::certificate::CertificateSettings;
 use super::headers::{Headers, Written, header_name_or_none, media_type};
 use super::lookup::LookUpSettings;
-use super::matching::{Match, MoreRules, RuleSet, Verdict};
+use super::matching::{RuleKind, RuleSet, Rules};
 use super::rule_syntax::json_pointer;
 use super::session::Grant;
 use super::template::{Input, Scope, Target, Template};
@@ -39,30 +39,21 @@ pub struct HttpSettings {
     pub content_type: String,
     /// The body's template. `None` sends the payload unchanged.
     pub body: Option<Template>,
-    /// The responses that mean SENT.
-    pub accepted: Match,
-    /// The responses that mean FAILED.
-    pub rejected: Match,
-    /// The responses that mean certainly not sent.
-    pub not_sent: Match,
+    /// What a response means.
+    pub(super) rules: Rules,
     /// JSON pointer to the receiver's own id in its response.
     pub vendor_ref: Option<String>,
     /// How to look up a message whose outcome is unknown.
     pub lookup: Option<LookUpSettings>,
     /// JSON pointer to the receiver's result code.
     pub(super) vendor_code: Option<String>,
-    /// The verdicts whose rules the settings give, instead of leaving them at the default.
-    written_rules: Vec<Verdict>,
+    /// The kinds whose rules the settings give, instead of leaving them at the default.
+    written_rules: Vec<RuleKind>,
     /// Whether the settings give `content_type`.
     pub(super) has_content_type: bool,
     pub(super) written_headers: Written,
     url_template: Option<Template>,
     pub(super) certificate: Option<CertificateSettings>,
-    /// The responses that mean that the account is refused.
-    denied: Match,
-    /// The responses that mean the same as a 429.
-    throttled: Match,
-    more_rules: MoreRules,
     pub(super) auth: Vec<Scheme>,
     pub(super) secrets: BTreeMap<String, Secret>,
     /// The limits of a text, if the destination takes neutral payloads.
@@ -85,15 +76,14 @@ impl HttpSettings {
 
         section.refuse("method", NO_METHOD);
         let headers = Headers::read(&section.table("headers"), secrets, scope);
-        let verdicts = [
-            Verdict::Denied,
-            Verdict::Throttled,
-            Verdict::NotSent,
-            Verdict::Rejected,
-            Verdict::Accepted,
+        let kinds = [
+            RuleKind::Denied,
+            RuleKind::Throttled,
+            RuleKind::NotSent,
+            RuleKind::Rejected,
+            RuleKind::Accepted,
         ];
 
-        let mut more_rules = MoreRules::default();
         let settings = Self {
             body: read_body(section, &content_type, scope),
             reference_header: section.get("reference_header", "'X-Reference'", header_name_or_none),
@@ -105,14 +95,8 @@ impl HttpSettings {
             written_headers: headers.written,
             url_template: read_url(section, scope),
             certificate: CertificateSettings::read(section, secrets),
-            accepted: more_rules.read(section, Verdict::Accepted, "['2xx']"),
-            written_rules: Vec::from_iter(
-                verdicts.into_iter().filter(|one| section.has(one.key())),
-            ),
-            rejected: more_rules.read(section, Verdict::Rejected, "[400, 404, 422]"),
-            not_sent: more_rules.read(section, Verdict::NotSent, "[401, 403, 429]"),
-            denied: read_denied(section, &mut more_rules),
-            throttled: more_rules.read(section, Verdict::Throttled, "[]"),
+            rules: read_rules(section),
+            written_rules: Vec::from_iter(kinds.into_iter().filter(|one| section.has(one.key()))),
             vendor_ref: section.get("vendor_ref", "''", unless_empty(json_pointer)),
             vendor_code: section.get("vendor_code", "''", unless_empty(json_pointer)),
             lookup: LookUpSettings::read(section),
@@ -120,7 +104,6 @@ impl HttpSettings {
             reports: Webhook::read(section, secrets),
             secrets: named_secrets,
             content_type,
-            more_rules,
             neutral,
         };
 
@@ -144,9 +127,9 @@ impl HttpSettings {
         scope(self.neutral, &self.secrets, self.grant().is_some())
     }
 
-    /// The template that `url` is. A Rust caller may have replaced the URL since it was read.
-    pub(crate) fn url_template(&self, url: &str) -> Option<&Template> {
-        self.url_template.as_ref().filter(|one| one.source() == url)
+    /// The template that `url` is.
+    pub(crate) fn url_template(&self) -> Option<&Template> {
+        self.url_template.as_ref()
     }
 
     /// The templates of a message's request.
@@ -215,8 +198,8 @@ impl HttpSettings {
         self.certificate.as_ref()?.loaded.as_ref()
     }
 
-    pub(super) fn is_written(&self, verdict: Verdict) -> bool {
-        self.written_rules.contains(&verdict)
+    pub(super) fn is_written(&self, kind: RuleKind) -> bool {
+        self.written_rules.contains(&kind)
     }
 
     /// Checks that there is a template for the settings that only add variables.
@@ -255,14 +238,14 @@ impl HttpSettings {
         }
     }
 
-    /// The rules of each verdict, in order of precedence.
+    /// The rules of each kind, in order of precedence.
     pub(super) fn rules(&self) -> [RuleSet<'_>; 5] {
         [
-            self.more_rules.with(Verdict::Denied, &self.denied),
-            self.more_rules.with(Verdict::Throttled, &self.throttled),
-            self.more_rules.with(Verdict::NotSent, &self.not_sent),
-            self.more_rules.with(Verdict::Rejected, &self.rejected),
-            self.more_rules.with(Verdict::Accepted, &self.accepted),
+            self.rules.of(RuleKind::Denied),
+            self.rules.of(RuleKind::Throttled),
+            self.rules.of(RuleKind::NotSent),
+            self.rules.of(RuleKind::Rejected),
+            self.rules.of(RuleKind::Accepted),
         ]
     }
 
@@ -342,7 +325,7 @@ fn check_proof(section: &Section<'_>, retried: RuleSet<'_>) {
             "status {status} alone does not prove that the message was refused, so a retry could send it twice; \
              remove the status, or add json and equals"
         );
-        section.problem(retried.verdict.key(), what);
+        section.problem(retried.kind.key(), what);
     }
 }
 
@@ -351,8 +334,8 @@ fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
         .bare_statuses()
         .find(|status| other.bare_statuses().any(|other| other == *status))
     {
-        let one = one.verdict.key();
-        let other = other.verdict.key();
+        let one = one.kind.key();
+        let other = other.kind.key();
         let without_it = |defaults: &[u16]| {
             let others = defaults.iter().filter(|default| **default != status);
             Vec::from_iter(others.map(u16::to_string)).join(", ")
@@ -386,14 +369,19 @@ fn reference_limit(value: &DeValue<'_>) -> Result<usize, String> {
     }
 }
 
-fn read_denied(section: &Section<'_>, more_rules: &mut MoreRules) -> Match {
-    let denied = more_rules.read(section, Verdict::Denied, "[401, 403]");
+fn read_rules(section: &Section<'_>) -> Rules {
+    let mut rules = Rules::default();
+    rules.read(section, RuleKind::Accepted, "['2xx']");
+    rules.read(section, RuleKind::Rejected, "[400, 404, 422]");
+    rules.read(section, RuleKind::NotSent, "[401, 403, 429]");
+    rules.read(section, RuleKind::Denied, "[401, 403]");
+    rules.read(section, RuleKind::Throttled, "[]");
+
     // An explicit `not_sent` says which refusals are certain, and the default must not add to them.
     if section.has("not_sent") && !section.has("denied") {
-        Match::default()
-    } else {
-        denied
+        rules.0.retain(|rule| rule.kind != RuleKind::Denied);
     }
+    rules
 }
 
 fn scope(

@@ -154,7 +154,7 @@ fn secrets(encoder: Encoder<'_>, message: &Message, token: Option<&Secret>) -> V
     let sent_headers = outgoing.as_ref().map_or(&[][..], |sent| &sent.headers);
 
     for (name, value) in &settings.headers {
-        match settings.written_headers.source(name, value) {
+        match settings.written_headers.source(name) {
             Source::Secret => all.push(value.reveal().to_owned()),
             // A filter may have changed a secret beyond recognition.
             Source::Template(template) if template.has_secrets() && !template.signs => {

@@ -3,7 +3,6 @@
 use super::auth::Request;
 use super::encode::Encoder;
 use super::{HttpSettings, session};
-use crate::adapters::destination::VendorSettings;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, Outcome};
@@ -21,11 +20,8 @@ const LOOKUP: &str = "[destination.lookup]
 
 pub(super) fn settings(url: &str, keys: &str) -> HttpSettings {
     let text = format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = '{url}'\n{keys}");
-    let mut settings: Settings = text.parse().unwrap();
-    let VendorSettings::Http(http) = settings.destinations.remove(0).vendor else {
-        panic!("not http")
-    };
-    http
+    let settings: Settings = text.parse().unwrap();
+    settings.destinations[0].http().expect("http").clone()
 }
 
 fn answer(status: u16, body: &str) -> Answer {

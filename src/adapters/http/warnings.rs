@@ -2,7 +2,7 @@
 //! a secret or a URL.
 
 use super::auth::Scheme;
-use super::matching::Verdict;
+use super::matching::RuleKind;
 use super::template::warnings::{about, about_literal, prints_urlencoded, urlencodes_twice};
 use super::template::{Input, Recognised, Scope, Target, Template};
 use super::{HttpSettings, rule_warnings};
@@ -12,7 +12,7 @@ pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
     let mut warnings = Vec::new();
     warnings.extend(dropped_defaults(settings));
     warnings.extend(hidden_decline(settings));
-    warnings.extend(rule_warnings::all(settings, url));
+    warnings.extend(rule_warnings::all(settings));
     warnings.extend(literal_braces(settings, url));
     warnings.extend(misread_bodies(settings));
     warnings.extend(other_charsets(settings));
@@ -27,7 +27,7 @@ pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
 /// A written `not_sent` replaces the default of `denied`, too.
 fn dropped_defaults(settings: &HttpSettings) -> Option<String> {
     let all_rules @ [_, _, not_sent, ..] = settings.rules();
-    if settings.is_written(Verdict::Denied) || not_sent.is_empty() {
+    if settings.is_written(RuleKind::Denied) || not_sent.is_empty() {
         return None;
     }
 
@@ -79,12 +79,12 @@ fn hidden_decline(settings: &HttpSettings) -> Option<String> {
     }
 
     let first = [denied, throttled, not_sent].into_iter().find(|rules| {
-        settings.is_written(rules.verdict) && rules.bare_statuses().any(|bare| bare == 403)
+        settings.is_written(rules.kind) && rules.bare_statuses().any(|bare| bare == 403)
     })?;
     Some(format!(
         "`{}` takes every 403, so the rule of `rejected` for 403 never applies, and a declined request is repeated. \
          Remove 403 there, as in not_sent = {{ status = [429] }} and denied = {{ status = [401] }}, or remove both rules",
-        first.verdict.key()
+        first.kind.key()
     ))
 }
 

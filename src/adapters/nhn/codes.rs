@@ -2,8 +2,8 @@
 
 use super::Product;
 use crate::adapters::code_tables::CodeTable;
+use crate::adapters::rest::CodeMeaning::{AccountFailed, Arrived, Failed, Open, Uncertain};
 use crate::adapters::rest::Refusal::{Account, Message, Setup};
-use crate::adapters::rest::Verdict::{AccountFailed, Arrived, Failed, Open, Uncertain};
 use crate::adapters::rest::{Refusals, Results};
 use crate::model::reason::ReasonCode::*;
 

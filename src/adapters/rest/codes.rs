@@ -88,7 +88,7 @@ impl Refusals {
 
 /// What a result code says about one channel.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) enum Verdict {
+pub(crate) enum CodeMeaning {
     Open,
     Arrived,
     Uncertain,
@@ -100,17 +100,17 @@ pub(crate) enum Verdict {
 }
 
 /// The result codes in delivery reports.
-pub(crate) struct Results(pub &'static [Row<Verdict>]);
+pub(crate) struct Results(pub &'static [Row<CodeMeaning>]);
 
 impl Results {
     pub(crate) fn table(&self, title: &'static str, source: &'static str) -> CodeTable {
         let class = |verdict| match verdict {
-            Verdict::Open => class::OPEN,
-            Verdict::Arrived => class::DELIVERED,
-            Verdict::Uncertain => class::UNKNOWN,
-            Verdict::Failed => class::FAILED,
-            Verdict::AccountFailed => class::ACCOUNT,
-            Verdict::OptedOut(_) => class::OPTED_OUT,
+            CodeMeaning::Open => class::OPEN,
+            CodeMeaning::Arrived => class::DELIVERED,
+            CodeMeaning::Uncertain => class::UNKNOWN,
+            CodeMeaning::Failed => class::FAILED,
+            CodeMeaning::AccountFailed => class::ACCOUNT,
+            CodeMeaning::OptedOut(_) => class::OPTED_OUT,
         };
         CodeTable {
             title,
@@ -126,9 +126,9 @@ impl Results {
 
     pub(crate) fn delivery(&self, code: &str) -> Option<Delivery> {
         match find(self.0, code)?.0 {
-            Verdict::Open | Verdict::Uncertain => None,
-            Verdict::Arrived => Some(Delivery::Delivered),
-            Verdict::Failed | Verdict::AccountFailed | Verdict::OptedOut(_) => {
+            CodeMeaning::Open | CodeMeaning::Uncertain => None,
+            CodeMeaning::Arrived => Some(Delivery::Delivered),
+            CodeMeaning::Failed | CodeMeaning::AccountFailed | CodeMeaning::OptedOut(_) => {
                 Some(Delivery::Undelivered)
             }
         }
@@ -138,7 +138,7 @@ impl Results {
     pub(crate) fn report(&self, vendor_ref: String, code: &str, failure: Progress) -> VendorReport {
         let (verdict, text) = find(self.0, code).unwrap_or_else(|| {
             let text = ReasonCode::UnknownReport.with(format_args!("unknown result code {code}"));
-            (Verdict::Uncertain, text)
+            (CodeMeaning::Uncertain, text)
         });
 
         VendorReport {
@@ -146,15 +146,17 @@ impl Results {
             message_id: None,
             vendor_ref: Some(vendor_ref),
             progress: match verdict {
-                Verdict::Open => Progress::Accepted,
-                Verdict::Arrived => Progress::Delivered,
-                Verdict::Uncertain => Progress::Uncertain,
-                Verdict::Failed | Verdict::AccountFailed | Verdict::OptedOut(_) => failure,
+                CodeMeaning::Open => Progress::Accepted,
+                CodeMeaning::Arrived => Progress::Delivered,
+                CodeMeaning::Uncertain => Progress::Uncertain,
+                CodeMeaning::Failed | CodeMeaning::AccountFailed | CodeMeaning::OptedOut(_) => {
+                    failure
+                }
             },
             code: Some(code.to_owned()),
             text,
-            account_trouble: verdict == Verdict::AccountFailed,
-            opt_out: if let Verdict::OptedOut(scope) = verdict {
+            account_trouble: verdict == CodeMeaning::AccountFailed,
+            opt_out: if let CodeMeaning::OptedOut(scope) = verdict {
                 Some(scope)
             } else {
                 None

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 pub(super) use self::api::{Api, query_failed, unexpected, url_encoded};
-pub(super) use self::codes::{Refusal, Refusals, Results, Verdict, accepted, code, unclear};
+pub(super) use self::codes::{CodeMeaning, Refusal, Refusals, Results, accepted, code, unclear};
 use super::contract::{Found, WebhookError, WebhookRequest};
 use super::{NoReports, Prepared, Unfit, short_text};
 use crate::model::content::{Neutral, Number};

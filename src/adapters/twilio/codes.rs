@@ -1,8 +1,10 @@
 //! Twilio's error codes and message statuses.
 
 use crate::adapters::code_tables::CodeTable;
+use crate::adapters::rest::CodeMeaning::{
+    AccountFailed, Arrived, Failed, Open, OptedOut, Uncertain,
+};
 use crate::adapters::rest::Refusal::{Account, Message, Rate, Setup};
-use crate::adapters::rest::Verdict::{AccountFailed, Arrived, Failed, Open, OptedOut, Uncertain};
 use crate::adapters::rest::{Refusals, Results};
 use crate::model::reason::ReasonCode::*;
 use crate::model::reports::OptOutScope;

@@ -166,7 +166,8 @@ impl Housekeeping {
     /// Applies `max_age` to messages that are not being claimed, as during an outage. The claim
     /// enforces it for the others.
     fn expire_by_age(&mut self, turn: &Turn<'_>, policy: &Policy) -> rusqlite::Result<()> {
-        if policy.settings().max_ages.is_empty() {
+        let routes = &policy.settings().routes;
+        if routes.iter().all(|route| route.max_age.is_none()) {
             return Ok(());
         }
 

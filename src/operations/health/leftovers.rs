@@ -16,10 +16,11 @@ pub(super) fn check(
     settings: &Settings,
     inbox: &Connection,
 ) -> rusqlite::Result<()> {
-    let age_ms = clock::ms(settings.retention.bodies + settings.undecided.unwrap_or_default());
+    let age_ms =
+        clock::ms(settings.retention.bodies + settings.retention.undecided.unwrap_or_default());
     let count = undecided::count_before(inbox, clock::wall_ms() - age_ms)?;
     if count > 0 {
-        let setting = if settings.undecided.is_none() {
+        let setting = if settings.retention.undecided.is_none() {
             ", or set `undecided = \"90d\"` under [retention]"
         } else {
             ""

@@ -8,7 +8,7 @@ use crate::policy::route;
 pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings) {
     for (index, route) in settings.routes.iter().enumerate() {
         let warnings = [
-            hidden(route, &settings.routes[..index], settings),
+            hidden(route, &settings.routes[..index]),
             foreign_syntax(&route.kind).map(str::to_owned),
         ];
         for text in warnings.into_iter().flatten() {
@@ -18,14 +18,13 @@ pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings) {
 }
 
 /// An earlier pattern that matches this one's text, with its stars, matches all of its kinds.
-fn hidden(route: &Route, above: &[Route], settings: &Settings) -> Option<String> {
+fn hidden(route: &Route, above: &[Route]) -> Option<String> {
     let first = route::first_match(above, &route.kind)?;
-    let hides_text = settings.hiding_text.contains(route);
-    if hides_text && first.destination == route.destination {
+    if route.hides_text && first.destination == route.destination {
         return None;
     }
 
-    let effect = if hides_text {
+    let effect = if route.hides_text {
         "only hides texts"
     } else {
         "never applies"

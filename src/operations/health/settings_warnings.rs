@@ -173,7 +173,7 @@ fn pasted_secret(reference: &Reference) -> Option<String> {
 
 pub(super) fn check_routes(verdicts: &mut Verdicts, settings: &Settings) {
     for source in &settings.sources {
-        for route in &settings.keeping_first {
+        for route in settings.routes.iter().filter(|route| route.keeps_first) {
             let text = format!(
                 "on_conflict = \"keep_first\" does not apply to the shared outbox {}, which always holds a message that reuses a key with different content",
                 source.name

@@ -59,7 +59,7 @@ impl Visit<'_> {
 
         // The plan does not say which message a note is from.
         let may_have_hidden = if first.next.is_some() {
-            !self.operator.settings.hiding_text.is_empty()
+            self.operator.settings.hides_some_texts()
         } else {
             first.messages.iter().any(|one| self.is_hidden(one))
         };

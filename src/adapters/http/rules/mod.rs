@@ -20,7 +20,7 @@
 
 use super::HttpSettings;
 use super::body::Body;
-use super::matching::{Matched, RuleSet, Verdict, may_hide_refusal};
+use super::matching::{Matched, RuleKind, RuleSet, may_hide_refusal};
 use crate::adapters::{not_sent, refusal_code};
 use crate::base::text::identifier;
 use crate::base::text::pattern::is_match;
@@ -57,11 +57,11 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     let all_rules @ [_, _, retried, _, accepted] = applicable(settings, status);
     let skips_defaults = overrules_defaults(all_rules, status, body);
     for rules in all_rules {
-        if skips_defaults && !settings.is_written(rules.verdict) {
+        if skips_defaults && !settings.is_written(rules.kind) {
             continue;
         }
 
-        let name = rules.verdict.key();
+        let name = rules.kind.key();
         let (code, captured) = match rules.test(status, body) {
             Matched::Yes { code, captured } => (code, captured),
             Matched::No if may_hide_refusal(rules, accepted, status, body) => {
@@ -69,7 +69,7 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
             }
             Matched::No => continue,
             Matched::Undecidable(_)
-                if rules.verdict == Verdict::Throttled
+                if rules.kind == RuleKind::Throttled
                     && !skips_defaults
                     && retried.is_match(status, body) =>
             {
@@ -81,7 +81,7 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         };
 
         // Not `HtmlResponse`, which the dispatcher may count as an acceptance.
-        if status == 403 && !settings.is_written(rules.verdict) && is_error_page(answer) {
+        if status == 403 && !settings.is_written(rules.kind) && is_error_page(answer) {
             return unknown(FIREWALL);
         }
         if contradicts(rules, accepted, status, body) {
@@ -89,8 +89,8 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
                 "the response matches both {name} and accepted; correct the rules"
             ));
         }
-        if rules.verdict == Verdict::Accepted
-            && !settings.is_written(Verdict::Accepted)
+        if rules.kind == RuleKind::Accepted
+            && !settings.is_written(RuleKind::Accepted)
             && answer.is_html()
         {
             return Outcome::Unknown {
@@ -102,7 +102,7 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         }
 
         let vendor_code = named_code.or(captured);
-        return outcome(settings, rules.verdict, &code, vendor_code, answer, body);
+        return outcome(settings, rules.kind, &code, vendor_code, answer, body);
     }
 
     if matches!(status, 307 | 308) {
@@ -172,7 +172,7 @@ fn proxys_rejection(settings: &HttpSettings, answer: &Answer, body: &Body) -> Op
         |text: &str| text.contains("SSL certificate") && text.contains("<title>400 ");
 
     match answer.status {
-        404 if body.is_json() || settings.is_written(Verdict::Rejected) => None,
+        404 if body.is_json() || settings.is_written(RuleKind::Rejected) => None,
         404 if !accepted.is_match(404, body) => Some(NO_ROUTE),
         400 if body.text.as_deref().is_some_and(is_about_certificate) => Some(NO_CERTIFICATE),
         _ => None,
@@ -185,20 +185,20 @@ pub(super) fn explain(settings: &HttpSettings, answer: &Answer) -> String {
     let all_rules @ [_, throttled, ..] = applicable(settings, answer.status);
 
     let verdict = match read(settings, answer) {
-        Outcome::Accepted { .. } => Verdict::Accepted,
-        Outcome::Rejected { .. } => Verdict::Rejected,
+        Outcome::Accepted { .. } => RuleKind::Accepted,
+        Outcome::Rejected { .. } => RuleKind::Rejected,
         Outcome::NotSent {
             kind: NotSentKind::Denied,
             ..
-        } => Verdict::Denied,
-        Outcome::NotSent { .. } if throttled.is_match(answer.status, &body) => Verdict::Throttled,
-        Outcome::NotSent { .. } => Verdict::NotSent,
+        } => RuleKind::Denied,
+        Outcome::NotSent { .. } if throttled.is_match(answer.status, &body) => RuleKind::Throttled,
+        Outcome::NotSent { .. } => RuleKind::NotSent,
         Outcome::Unknown { reason, .. } => return format!("none ({})", reason::detail(&reason)),
     };
 
     let rule = all_rules
         .into_iter()
-        .filter(|rules| rules.verdict == verdict)
+        .filter(|rules| rules.kind == verdict)
         .find_map(|rules| rules.show_match(answer.status, &body));
     let origin = if settings.is_written(verdict) {
         ""
@@ -214,7 +214,7 @@ pub(super) fn explain(settings: &HttpSettings, answer: &Answer) -> String {
 /// The outcome of a verdict. `listed` is the code or status that the rule matched.
 fn outcome(
     settings: &HttpSettings,
-    verdict: Verdict,
+    verdict: RuleKind,
     listed: &str,
     vendor_code: Option<String>,
     answer: &Answer,
@@ -246,23 +246,23 @@ fn outcome(
     };
 
     let (kind, reason) = match verdict {
-        Verdict::Accepted => {
+        RuleKind::Accepted => {
             return Outcome::Accepted {
                 code,
                 vendor_ref: body.field(settings.vendor_ref.as_deref()),
             };
         }
-        Verdict::Rejected => {
+        RuleKind::Rejected => {
             let detail = proxys_rejection(settings, answer, body).map_or_else(why, str::to_owned);
             return Outcome::Rejected {
                 reason: ReasonCode::VendorRejected.with(detail),
                 code,
             };
         }
-        Verdict::Denied if status == 402 => {
+        RuleKind::Denied if status == 402 => {
             (NotSentKind::Denied, ReasonCode::NoBalance.with(why()))
         }
-        Verdict::Denied => {
+        RuleKind::Denied => {
             let is_timed = settings.signs_the_time();
             let clock = if is_timed {
                 ", and this server's clock"
@@ -272,7 +272,7 @@ fn outcome(
             let detail = format!("{}; check the credentials and the account{clock}", why());
             (NotSentKind::Denied, ReasonCode::AccessDenied.with(detail))
         }
-        _ if status == 429 || verdict == Verdict::Throttled => (
+        _ if status == 429 || verdict == RuleKind::Throttled => (
             NotSentKind::Throttled(pace::wait_after_refusal(answer)),
             ReasonCode::VendorBusy.with(why()),
         ),
@@ -290,10 +290,10 @@ fn outcome(
 /// mere presence is too weak for a retry. Between other rules, their order decides.
 fn contradicts(matching: RuleSet<'_>, accepted: RuleSet<'_>, status: u16, body: &Body) -> bool {
     let is_match = |rules: RuleSet<'_>, body: &Body| rules.is_match(status, body);
-    let is_risky = match matching.verdict {
-        Verdict::Accepted => false,
+    let is_risky = match matching.kind {
+        RuleKind::Accepted => false,
         verdict if verdict.retries_without_limit() => true,
-        Verdict::NotSent => {
+        RuleKind::NotSent => {
             let exact = matching.only(|rule| rule.lists_values() || !rule.tests_body());
             !is_match(exact, body)
         }

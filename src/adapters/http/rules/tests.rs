@@ -4,18 +4,14 @@ mod throttled;
 use std::time::Duration;
 
 use super::*;
-use crate::adapters::destination::VendorSettings;
 use crate::config::Settings;
 use crate::model::reports::LookedUp;
 
 fn with_rules(rules: &str) -> HttpSettings {
     let text =
         format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{rules}");
-    let mut settings: Settings = text.parse().unwrap();
-    let VendorSettings::Http(http) = settings.destinations.remove(0).vendor else {
-        panic!("not http")
-    };
-    http
+    let settings: Settings = text.parse().unwrap();
+    settings.destinations[0].http().expect("http").clone()
 }
 
 fn settings() -> HttpSettings {
@@ -30,7 +26,9 @@ fn settings() -> HttpSettings {
          rejected = { status = [200, 409], json = '/code', equals = [9] }
          never_received = { status = [404] }",
     );
-    settings.not_sent.status.push(302..=302);
+    let mut rules = settings.rules.0.iter_mut();
+    let not_sent = rules.find(|rule| rule.kind == RuleKind::NotSent).unwrap();
+    not_sent.parts[0].status.push(302..=302);
     settings
 }
 

@@ -1,7 +1,6 @@
 //! Which posted reports are believed, and what they mean.
 
 use super::*;
-use crate::adapters::destination::VendorSettings;
 use crate::config::Settings;
 
 const URL_SECRET: &str = "the-secret-in-the-url";
@@ -16,12 +15,13 @@ fn read(reports: &str) -> Option<Webhook> {
     let text = format!(
         "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n[destination.reports]\n{reports}"
     );
-    let mut settings: Settings = text.parse().ok()?;
+    let settings: Settings = text.parse().ok()?;
 
-    let VendorSettings::Http(http) = settings.destinations.remove(0).vendor else {
-        panic!("not http")
-    };
-    http.reports
+    settings.destinations[0]
+        .http()
+        .expect("http")
+        .clone()
+        .reports
 }
 
 fn webhook(url_secret: Option<&str>, signing_secret: Option<&str>) -> Webhook {

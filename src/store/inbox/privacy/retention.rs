@@ -466,6 +466,7 @@ mod tests {
     use crate::store::inbox::{Arrival, Inbox, InitialStatus};
 
     const SETTINGS: RetentionSettings = RetentionSettings {
+        undecided: None,
         bodies: Duration::from_secs(30 * 86_400),
         keys: Duration::from_secs(400 * 86_400),
     };

@@ -269,6 +269,7 @@ fn both_periods_hold_on_every_day_of_random_histories() -> Result<()> {
 
 fn periods(bodies: u64, keys: u64) -> RetentionSettings {
     RetentionSettings {
+        undecided: None,
         bodies: Duration::from_secs(bodies * 86_400),
         keys: Duration::from_secs(keys * 86_400),
     }

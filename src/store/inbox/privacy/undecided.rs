@@ -56,7 +56,7 @@ pub(crate) fn count_before(inbox: &Connection, time_ms: i64) -> Result<u32> {
 impl Turn<'_> {
     /// Runs one short step. A new walk begins each day.
     pub(crate) fn end_undecided(&self, settings: &Settings, mut walk: Walk) -> Result<Walk> {
-        let Some(period) = settings.undecided else {
+        let Some(period) = settings.retention.undecided else {
             return Ok(Walk::default());
         };
 

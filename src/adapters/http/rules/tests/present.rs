@@ -86,7 +86,7 @@ fn a_rule_without_a_value_gets_a_warning() {
     ] {
         let settings = with_rules(&format!("accepted = {{ status = [200], {test} }}"));
 
-        let warnings = crate::adapters::http::rule_warnings::all(&settings, "").concat();
+        let warnings = crate::adapters::http::rule_warnings::all(&settings).concat();
         assert_eq!(warnings.contains("lists no value"), expected, "{test}");
     }
 }

@@ -61,7 +61,7 @@ impl<'a> RecentTexts<'a> {
 
     /// Whether a message's text is certainly not hidden. That of a message that is gone may be.
     fn is_readable(&self, message_id: Option<&str>) -> rusqlite::Result<bool> {
-        if self.settings.hiding_text.is_empty() {
+        if !self.settings.hides_some_texts() {
             return Ok(true);
         }
 
