@@ -56,12 +56,9 @@ fn confirm_earlier_steps(context: &Context, yes: bool) -> Result<(), Refusal> {
         return Ok(());
     }
 
-    match context.ask(&StepsBeforeAdopt {}) {
-        Ok(Some(steps)) => input::confirm(&steps, yes),
-        Ok(None) => Ok(()),
-        // The running agent is older than this command.
-        Err(refusal) if refusal.kind == Kind::NotFound => Ok(()),
-        Err(refusal) => Err(refusal),
+    match context.ask(&StepsBeforeAdopt {})? {
+        Some(steps) => input::confirm(&steps, yes),
+        None => Ok(()),
     }
 }
 

@@ -14,8 +14,8 @@ use super::{ids, names, way_back};
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::lift::OperatorHold;
 use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Kind, Limit, Refusal,
-    ReleaseRestored, Replace, Selection,
+    Action, Change, ChangeNewJob, ChangeOverLimit, Filter, Kind, Limit, Refusal, ReleaseRestored,
+    Replace,
 };
 
 /// A release asks about messages that have been due for this long.
@@ -149,10 +149,8 @@ pub(super) fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusa
     } else {
         let mut messages = args.change;
         messages.all |= args.operator_hold.is_some() && messages.messages.is_empty();
-        let selected = Selected {
-            operator_hold: args.operator_hold.map(|note| OperatorHold { note }),
-            ..select(context, action, messages)?
-        };
+        let mut selected = select(context, action, messages)?;
+        selected.request.operator_hold = args.operator_hold.map(|note| OperatorHold { note });
         change(context, &selected, confirm)
     }
 }
@@ -215,13 +213,7 @@ fn replace(
     }
 
     let question = Question::begin(context)?;
-    let ask = |change: Change| {
-        question.run(Replace {
-            change,
-            meant_before_ms: selection.meant_before_ms,
-            refinement: selection.refinement,
-        })
-    };
+    let ask = |change| question.run(Replace::new(change));
 
     ids::apply(names, |messages| {
         let request = Change {
@@ -357,32 +349,20 @@ struct Selected {
     names: Vec<String>,
     /// The request, whose `messages` are still empty.
     request: Change,
-    selection: Selection,
-    operator_hold: Option<OperatorHold>,
+    selection: Filter,
 }
 
 impl Selected {
-    /// Sends the simplest request that expresses the command, because an older agent may be running.
     fn ask(
         &self,
         question: &Question<'_>,
         messages: Vec<String>,
         dry_run: bool,
     ) -> Result<Changed, Refusal> {
-        let change = Change {
+        question.run(Change {
             messages,
             dry_run,
             ..self.request.clone()
-        };
-        if self.selection.is_plain() && self.operator_hold.is_none() {
-            return question.run(change);
-        }
-
-        question.run(ChangeSelection {
-            change,
-            meant_before_ms: self.selection.meant_before_ms,
-            refinement: self.selection.refinement,
-            operator_hold: self.operator_hold.clone(),
         })
     }
 }
@@ -408,16 +388,16 @@ fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Sel
     let request = Change {
         action,
         messages: Vec::new(),
-        all: args.all.then(|| selection.filter.clone()),
+        all: args.all.then(|| selection.clone()),
         source: selection.source.clone(),
         dry_run: args.dry_run,
         note: args.note,
+        operator_hold: None,
     };
     Ok(Selected {
         names: args.messages,
         request,
         selection,
-        operator_hold: None,
     })
 }
 
@@ -426,8 +406,8 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
     let request = &selected.request;
     let is_bulk = request.all.is_some();
     let may_ask = confirm == Confirm::IfRisky && !request.dry_run;
-    let has_only_wildcards =
-        selected.operator_hold.is_none() && filter::warn_if_only_wildcards(&selected.selection);
+    let has_only_wildcards = selected.request.operator_hold.is_none()
+        && filter::warn_if_only_wildcards(&selected.selection);
     if may_ask {
         names::confirm(context, &selected.names, request.source.as_deref())?;
     }
@@ -455,7 +435,8 @@ fn confirm_bulk(
     plan: Changed,
     has_only_wildcards: bool,
 ) -> Result<(), Refusal> {
-    let is_narrowed = filter::narrows(&selected.selection) || selected.operator_hold.is_some();
+    let is_narrowed =
+        filter::narrows(&selected.selection) || selected.request.operator_hold.is_some();
     let has_matches = plan.changed + plan.still_held > 0;
     let is_sweeping = !is_narrowed && has_matches;
     let source = selected.selection.source.as_deref();

@@ -3,7 +3,7 @@
 use super::print::{self, errln};
 use super::reach::Context;
 use crate::operations::messages::export::Exported;
-use crate::operations::{ExportMessages, ExportNumbers, Refusal, Selection};
+use crate::operations::{ExportMessages, ExportNumbers, Filter, Refusal};
 use crate::web::{Language, ListResults, Spreadsheet};
 
 const MORE_MATCH: &str = "More messages match. Omit --limit to export them all.";
@@ -23,7 +23,7 @@ pub(super) struct CsvArgs {
 
 pub(super) fn run(
     context: &Context,
-    selection: Selection,
+    selection: Filter,
     limit: Option<u32>,
     args: &CsvArgs,
 ) -> Result<(), Refusal> {

@@ -7,7 +7,7 @@ use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
 use crate::operations::text::days;
 use crate::operations::text::moment::{Towards, moment};
-use crate::operations::{Filter, Refinement, Refusal, Selection};
+use crate::operations::{Filter, Refusal};
 
 // `--source` is not in `Filters`, because it also disambiguates keys, and so must not conflict with
 // the arguments that exclude that group.
@@ -76,7 +76,7 @@ impl FilterArgs {
         self.filters.batch.is_some()
     }
 
-    pub(super) fn build(self, zone: &TimeZone) -> Result<Selection, Refusal> {
+    pub(super) fn build(self, zone: &TimeZone) -> Result<Filter, Refusal> {
         let Self { filters, source } = self;
         let past = |text: String| moment(&text, Towards::Past, zone);
         let since_ms = filters.since.map(past).transpose()?;
@@ -86,54 +86,45 @@ impl FilterArgs {
             .as_deref()
             .map(BatchName::pattern)
             .transpose()?;
-        let refinement = Refinement {
-            delivered: filters.delivered,
-            no_lists: filters.no_lists,
-            ..days::between(filters.from.as_deref(), filters.until.as_deref(), zone)?
-        };
+        let days = days::between(filters.from.as_deref(), filters.until.as_deref(), zone)?;
 
-        let filter = Filter {
+        Ok(Filter {
             source,
             states: filters.state,
             to: filters.to,
             key: batch_keys.or(filters.key),
             kind: filters.kind,
             destination: filters.dest,
-            as_of: None,
             since_ms,
             undelivered: filters.undelivered,
             trouble: filters.trouble,
-        };
-        Ok(Selection {
-            filter,
             meant_before_ms,
-            refinement,
-            is_listing: false,
+            delivered: filters.delivered,
+            no_lists: filters.no_lists,
+            ..days
         })
     }
 }
 
 /// Whether any filter is set other than `--source` and `--no-lists`, which can both select
 /// everything.
-pub(super) fn narrows(selection: &Selection) -> bool {
-    let only_source = Filter {
+pub(super) fn narrows(selection: &Filter) -> bool {
+    let everything = Filter {
         source: selection.source.clone(),
+        no_lists: selection.no_lists,
         ..Filter::default()
     };
-    let mut everything = Selection::from(only_source);
-    everything.refinement.no_lists = selection.refinement.no_lists;
-
     *selection != everything
 }
 
 /// Warns if only patterns of nothing but `*` narrow the selection, as when the variable in
 /// `--key "$PREFIX*"` is empty. Returns whether it has warned.
-pub(super) fn warn_if_only_wildcards(selection: &Selection) -> bool {
+pub(super) fn warn_if_only_wildcards(selection: &Filter) -> bool {
     let is_wildcard =
         |pattern: &mut String| !pattern.is_empty() && pattern.chars().all(|sign| sign == '*');
     let mut others = selection.clone();
-    others.filter.key.take_if(is_wildcard);
-    others.filter.kind.take_if(is_wildcard);
+    others.key.take_if(is_wildcard);
+    others.kind.take_if(is_wildcard);
 
     let has_only_wildcards = narrows(selection) && !narrows(&others);
     if has_only_wildcards {

@@ -18,7 +18,7 @@ pub(super) fn warn_of_followed(path: &Path) {
 }
 
 pub(super) fn check(context: &Context, verdicts: &mut Verdicts) {
-    // An older agent lacks this request, and the other verdicts report any other error.
+    // The other verdicts report an error of the agent.
     for file in context.ask(&ApplicationFiles {}).unwrap_or_default() {
         let path = Path::new(&file.path);
         let mut warnings = lockout::leftover_warnings(path);

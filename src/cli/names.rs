@@ -63,7 +63,7 @@ fn look(context: &Context, request: &LookAtNames) -> Option<Look> {
         return None;
     }
 
-    // An older agent does not know this request, and still acts.
+    // A hold or a cancellation must not depend on this look.
     let warn = |refusal: &Refusal| {
         errln!("Warning: the messages could not be checked beforehand: {refusal}");
     };

@@ -12,20 +12,6 @@ use crate::operations::text::words;
 const WIDTH: usize = 80;
 
 pub(super) fn print(overview: &Overview, zone: &TimeZone) {
-    // A running agent of an earlier release has only sentences.
-    if overview.is_from_earlier_release() {
-        outln!("{}", overview.text);
-        for remark in &overview.remarks {
-            outln!("{remark}");
-        }
-        for problem in &overview.problems {
-            if problem.severity == Severity::Notice {
-                outln!("{}", problem.text());
-            }
-        }
-        return;
-    }
-
     let width = match console::Term::stdout().size_checked() {
         Some((_, columns)) => usize::from(columns),
         None => WIDTH,

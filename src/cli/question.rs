@@ -8,7 +8,7 @@ use super::input;
 use super::reach::Context;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::confirmation::{BeginQuestion, Confirmed};
-use crate::operations::{Kind, Refusal, Request};
+use crate::operations::{Refusal, Request};
 use crate::store::inbox::actions::seen::Seen;
 
 /// The requests and prompts of one action that a person may have to confirm.
@@ -25,12 +25,8 @@ impl<'a> Question<'a> {
     pub(super) fn begin(context: &'a Context) -> Result<Self, Refusal> {
         let seen = stdin()
             .is_terminal()
-            .then(|| context.ask(&BeginQuestion {}));
-        let seen = match seen {
-            // The running agent is older than this command.
-            Some(Err(refusal)) if refusal.kind == Kind::NotFound => None,
-            seen => seen.transpose()?,
-        };
+            .then(|| context.ask(&BeginQuestion {}))
+            .transpose()?;
 
         Ok(Self {
             seen,

@@ -18,7 +18,7 @@ use crate::model::wait::WaitReason;
 use crate::operations::health::status::Overview;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::text::words;
-use crate::operations::{GetStatus, Queue, QueueSelection, Refusal};
+use crate::operations::{GetStatus, Queue, Refusal};
 
 /// On a terminal, a longer key is cut to its end, which usually has the order number.
 const KEY_WIDTH: usize = 24;
@@ -50,18 +50,12 @@ pub(super) fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     }
 
     let limit = args.limit.unwrap_or(50);
-    // A running agent of an earlier release knows only the plain request.
-    let page = |after, limit| match filter.is_plain() {
-        true => context.ask(&Queue {
-            filter: filter.filter.clone(),
-            after,
-            limit,
-        }),
-        false => context.ask(&QueueSelection {
+    let page = |after, limit| {
+        context.ask(&Queue {
             filter: filter.clone(),
             after,
             limit,
-        }),
+        })
     };
 
     let mut all = page(None, limit)?;
@@ -148,10 +142,6 @@ fn print_other_trouble(overview: &Overview) {
             ProblemKind::ToCall => errln!("Needs a call: {}.", problem.what()),
             ProblemKind::HtmlResponses => errln!("Needs attention: {}", problem.text()),
             ProblemKind::InputUnused => print_unused(problem, &overview.unused_input),
-            // A running agent of an earlier release has no rows for these.
-            _ if overview.is_from_earlier_release() && problem.count.is_some() => {
-                errln!("Needs attention: {}", problem.text());
-            }
             _ => {}
         }
     }

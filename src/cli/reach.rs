@@ -29,6 +29,7 @@ use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::agent::Agent;
 
 const INGEST_STALL_TIMEOUT: Duration = Duration::from_secs(2);
+const RESTART: &str = ". The running agent is older than this command, so restart it";
 
 /// The settings that a command runs with.
 pub(crate) struct Context {
@@ -201,15 +202,22 @@ pub(super) fn post_to_agent<T: DeserializeOwned, B: AsRef<[u8]>>(
         .map_err(|error| broken(&error))?;
 
     if status == 200 {
-        return serde_json::from_slice(&answer)
-            .map(Some)
-            .map_err(|error| broken(&error));
+        return serde_json::from_slice(&answer).map(Some).map_err(|error| {
+            let mut refusal = broken(&error);
+            if error.to_string().starts_with("missing field") {
+                refusal.text += RESTART;
+            }
+            refusal
+        });
     }
 
     let mut refusal: Refusal = serde_json::from_slice(&answer)
         .unwrap_or_else(|_| broken(&String::from_utf8_lossy(&answer).trim()));
-    if refusal.text.starts_with("invalid request: ") && refusal.text.contains("not a known field") {
-        refusal.text += ". The running agent is older than this command, so restart it";
+    let text = &refusal.text;
+    let has_unknown_field =
+        text.starts_with("invalid request: ") && text.contains("not a known field");
+    if has_unknown_field || text.starts_with("unknown request") {
+        refusal.text += RESTART;
     }
     Err(refusal)
 }

@@ -3,7 +3,6 @@
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::operations::Refusal;
-use crate::operations::health::status::GetStatus;
 use crate::usage::{MonthlyReport, Usage, UsageRow};
 use crate::web::{Language, Spreadsheet};
 
@@ -47,16 +46,6 @@ pub(super) fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
 
     for caveat in sheet.caveats(&usage) {
         errln!("{caveat}");
-    }
-
-    if context.has_agent()
-        && context
-            .ask(&GetStatus::default())
-            .is_ok_and(|overview| overview.is_from_earlier_release())
-    {
-        errln!(
-            "The running agent is older than this command, and does not count skipped or expired messages. Restart it."
-        );
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use super::reach::Context;
 use super::{ids, names};
 use crate::operations::messages::resend::Resent;
 use crate::operations::text::words;
-use crate::operations::{Kind, Refusal, Resend, Selection};
+use crate::operations::{Kind, Refusal, Resend};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -56,20 +56,11 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         );
     }
 
-    let Selection {
-        filter,
-        meant_before_ms,
-        refinement,
-        ..
-    } = selection;
-
-    let source = filter.source.clone();
-    let all = (args.all || has_filter).then_some(filter);
+    let source = selection.source.clone();
+    let all = (args.all || has_filter).then_some(selection);
     let request = Resend {
         messages: Vec::new(),
         all,
-        meant_before_ms,
-        refinement,
         source,
         dry_run: args.dry_run,
         note: args.note,
@@ -142,19 +133,11 @@ fn confirm(
 }
 
 fn plan(question: &Question<'_>, request: &Resend) -> Result<Resent, Refusal> {
-    let dry_run = |lost_fallbacks_max| {
-        question.run(Resend {
-            dry_run: true,
-            lost_fallbacks_max,
-            ..request.clone()
-        })
-    };
-
-    match dry_run(Some(u32::MAX)) {
-        // The running agent may be older than this command.
-        Err(refusal) if refusal.kind == Kind::Usage => dry_run(None),
-        plan => plan,
-    }
+    question.run(Resend {
+        dry_run: true,
+        lost_fallbacks_max: Some(u32::MAX),
+        ..request.clone()
+    })
 }
 
 fn waives_fallbacks(question: &Question<'_>, plan: &Resent) -> Result<bool, Refusal> {

@@ -199,7 +199,7 @@ fn confirm_name(context: &Context, request: &FollowSource) -> Result<(), Refusal
     let name = request.name.clone();
     match context.ask(&CheckSourceName { name }) {
         Ok(Some(warning)) => input::confirm_on_terminal(&warning, false),
-        // An older agent lacks this request. The next request reports any other error.
+        // The next request reports an error.
         Ok(None) | Err(_) => Ok(()),
     }
 }

@@ -6,7 +6,7 @@ use crate::base::clock;
 use crate::base::text::shell::quoted;
 use crate::config::Settings;
 use crate::model::reason::legacy;
-use crate::operations::Selection;
+use crate::operations::Filter;
 use crate::operations::messages::summary::batch_of;
 
 const MINUTE_MS: i64 = 60_000;
@@ -14,7 +14,7 @@ const MINUTE_MS: i64 = 60_000;
 /// The `release` that lifts this hold from the same messages, whenever it is run.
 pub(super) fn command(
     names: &[String],
-    selection: &Selection,
+    selection: &Filter,
     note: Option<&str>,
     settings: &Settings,
 ) -> String {
@@ -31,7 +31,7 @@ pub(super) fn command(
         let separator = if value.starts_with('-') { '=' } else { ' ' };
         command += &format!(" --{flag}{separator}{}", quoted(&value));
     }
-    if selection.refinement.no_lists {
+    if selection.no_lists {
         command += " --no-lists";
     }
 
@@ -49,7 +49,7 @@ pub(super) fn command(
 
 /// The filters with a value. Times are absolute, and states are left out because the hold has
 /// changed them.
-fn filters(selection: &Selection, zone: &TimeZone) -> [(&'static str, Option<String>); 9] {
+fn filters(selection: &Filter, zone: &TimeZone) -> [(&'static str, Option<String>); 9] {
     let minute = |ms: i64| clock::local(ms, zone).strftime("%F %H:%M").to_string();
     let day = |ms: i64| clock::local(ms, zone).strftime("%F").to_string();
 
@@ -75,7 +75,7 @@ fn filters(selection: &Selection, zone: &TimeZone) -> [(&'static str, Option<Str
                 .meant_before_ms
                 .map(|ms| minute(ms + MINUTE_MS - 1)),
         ),
-        ("from", selection.refinement.from_ms.map(day)),
-        ("until", selection.refinement.until_ms.map(|ms| day(ms - 1))),
+        ("from", selection.from_ms.map(day)),
+        ("until", selection.until_ms.map(|ms| day(ms - 1))),
     ]
 }

@@ -52,11 +52,6 @@ struct Change {
     effects: Vec<Cancellation>,
 }
 
-/// Whether a program's output cancels any key.
-pub(crate) fn cancels_any_key(output: &[u8]) -> bool {
-    Cancellations::in_output(output).is_ok_and(|found| !found.keys.is_empty())
-}
-
 impl Cancellations {
     pub(super) fn in_output(output: &[u8]) -> Result<Self, Refusal> {
         let mut found = Self::default();

@@ -64,8 +64,8 @@ pub(crate) struct LinesReport {
     pub(crate) known: u32,
     pub(crate) conflicts: u32,
     pub(crate) invalid: u32,
-    /// `None` from an agent before 0.11.0, which ignores them.
-    pub(crate) cancellations: Option<CancellationsReport>,
+    /// Required, so that the job fails with an agent that would ignore them.
+    pub(crate) cancellations: CancellationsReport,
     /// The new messages are held, because the job is new.
     pub(crate) is_new_job: bool,
     /// The new messages are held, because a period is missing.
@@ -319,7 +319,7 @@ fn report(
         known: review.known,
         conflicts: review.conflicts.len() as u32,
         invalid: review.invalid,
-        cancellations: Some(cancellations),
+        cancellations,
         is_new_job,
         is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
         errors: shown_lines.take(SHOWN_MAX).map(error).collect(),

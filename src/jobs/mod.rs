@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::cancellations::{CancellationsReport, cancels_any_key};
+pub(crate) use self::cancellations::CancellationsReport;
 pub(crate) use self::large::{LargeRun, WAY_OUT, is_large};
 pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
 pub(crate) use self::list::{PreviewListJob, SendJob};

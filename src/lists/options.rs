@@ -94,7 +94,6 @@ pub(crate) struct ListOptions {
     /// Column that distinguishes rows with the same number (not needed for appointments); can
     /// be repeated
     #[arg(long = "key-column", value_name = "COLUMN")]
-    #[serde(rename = "key_column", with = "one_or_many")]
     pub(crate) key_columns: Vec<String>,
     /// Phone column, if it is not detected: a heading, a letter or a position
     #[arg(long)]
@@ -286,33 +285,5 @@ impl ListOptions {
             skip_invalid: self.skip_invalid,
             has_varied: None,
         }
-    }
-}
-
-/// Serializes a single key column as a string. A command and an agent of different releases talk to
-/// each other during an upgrade, and 0.3.0 has at most one key column.
-mod one_or_many {
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Names {
-        One(Option<String>),
-        Many(Vec<String>),
-    }
-
-    pub(super) fn serialize<S: Serializer>(names: &[String], to: S) -> Result<S::Ok, S::Error> {
-        if names.len() > 1 {
-            names.serialize(to)
-        } else {
-            names.first().serialize(to)
-        }
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-        Ok(match Names::deserialize(from)? {
-            Names::One(name) => Vec::from_iter(name),
-            Names::Many(names) => names,
-        })
     }
 }

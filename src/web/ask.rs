@@ -16,13 +16,12 @@ use crate::operations::messages::other_sources::FindInOtherSources;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{
-    AddOptOuts, AddSource, Change, ChangeNewJob, ChangeOverLimit, ChangeSelection, Check,
-    CreateLogin, Enqueue, ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys,
-    ImportOptOuts, Kind, Ledger, ListLogins, ListOptOuts, ListSources, MarkHandled, Metrics,
-    Migrate, MigrationScript, NoteUnused, Operator, Pause, Probe, Purge, Queue, QueueSelection,
-    ReadEvents, Reassign, Refusal, ReleaseRestored, Reload, RemoveOptOuts, RemoveSource, Replace,
-    Request, Reschedule, Resend, Resume, RevokeLogins, Settle, SettleFromList, Show,
-    SwitchAllServers, TryAlerts, WhyStopped,
+    AddOptOuts, AddSource, Change, ChangeNewJob, ChangeOverLimit, Check, CreateLogin, Enqueue,
+    ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys, ImportOptOuts, Kind,
+    Ledger, ListLogins, ListOptOuts, ListSources, MarkHandled, Metrics, Migrate, MigrationScript,
+    NoteUnused, Operator, Pause, Probe, Purge, Queue, ReadEvents, Reassign, Refusal,
+    ReleaseRestored, Reload, RemoveOptOuts, RemoveSource, Replace, Request, Reschedule, Resend,
+    Resume, RevokeLogins, Settle, SettleFromList, Show, SwitchAllServers, TryAlerts, WhyStopped,
 };
 use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdopt};
 use crate::usage::MonthlyReport;
@@ -54,7 +53,7 @@ requests! {
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers FollowSource
     ApplicationFiles CheckSourceName
-    StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
+    StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused Replace WhyStopped FindInOtherSources LookAtNames
     EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob

@@ -4,15 +4,13 @@ use onceward_wire::Answer;
 
 use super::{Language, ListResults, Spreadsheet};
 use crate::operations::messages::export::{ExportRow, Exported};
-use crate::operations::{
-    ExportMessages, ExportNumbers, Kind, Operator, Refusal, Request, Selection,
-};
+use crate::operations::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
 
 /// Maximum size of a file, which is built in memory. It holds about 150,000 messages.
 const BYTES_MAX: usize = 32 << 20;
 
 pub(super) struct MessageFile {
-    pub selection: Selection,
+    pub selection: Filter,
     pub reveal: bool,
     pub language: Language,
 }

@@ -143,8 +143,6 @@ const COMMANDS_ALONE: [&str; 30] = [
     "begin_contact",
     "follow_contact",
     "reload",
-    "queue_selection",
-    "change_selection",
     "adopt_moved",
     "release_restored",
     "migrate",

@@ -13,8 +13,8 @@ use super::rule_syntax::{read_pattern, read_presence, read_rule, show_rule};
 use crate::settings::reader::Section;
 
 /// Matches a response by its status and, optionally, one JSON field.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Match {
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Match {
     /// The statuses that match. An empty list never matches.
     pub status: Vec<RangeInclusive<u16>>,
     /// JSON pointer, and the values it may have.

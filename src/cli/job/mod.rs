@@ -35,8 +35,8 @@ use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
 use crate::jobs::{
-    self, CancellationsReport, EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob,
-    SendJob, Session, Succeeded,
+    CancellationsReport, EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob,
+    Session, Succeeded,
 };
 use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
@@ -161,18 +161,12 @@ pub(super) struct Job<'a> {
 }
 
 impl Job<'_> {
-    pub(super) fn enqueue(&self, mut run: JobRun) -> Result<(), Refusal> {
+    pub(super) fn enqueue(&self, run: JobRun) -> Result<(), Refusal> {
         let context = Context::load(self.settings)?;
         let name = run.name.clone();
 
-        // Only an agent that is too old for a large run can ignore cancellations.
-        let output = match &run.output {
-            Ok(output) if !jobs::is_large(&output.0) => output.0.clone(),
-            _ => Vec::new(),
-        };
-
         let socket = &context.settings.listen.socket;
-        let succeeded = match large::ask(socket, &mut run, self.dry_run)? {
+        let succeeded = match large::ask(socket, &run, self.dry_run)? {
             Some(succeeded) => succeeded,
             None if self.dry_run => context.ask(&PreviewJob {
                 name: name.clone(),
@@ -196,12 +190,6 @@ impl Job<'_> {
 
         print_warnings(&warnings);
         self.explain_holds(&name, &report);
-
-        if report.cancellations.is_none() && jobs::cancels_any_key(&output) {
-            return Err(Refusal::unavailable(
-                "the running agent is older than this command, and has ignored the cancellations. Restart the agent, and run the job again",
-            ));
-        }
         Ok(())
     }
 
@@ -339,9 +327,7 @@ fn print_lines(report: &LinesReport) {
         report.invalid as usize,
     );
     outln!("{}", summary);
-    if let Some(cancellations) = &report.cancellations {
-        print_cancellations(cancellations);
-    }
+    print_cancellations(&report.cancellations);
 }
 
 fn print_cancellations(report: &CancellationsReport) {

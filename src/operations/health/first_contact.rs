@@ -43,8 +43,6 @@ const BALANCE: &str = "balance";
 pub(crate) struct BeginContact {
     pub(crate) destination: String,
     pub(crate) recipient: String,
-    /// This field and the next ones are left out unless they are used, because a running agent of an
-    /// earlier release refuses unknown fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) alimtalk: Option<AlimtalkTrial>,
     /// The content, instead of a text.

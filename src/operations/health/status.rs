@@ -111,11 +111,6 @@ impl Overview {
         }
         names
     }
-
-    /// Whether it comes from a running agent of release 0.5.0 or earlier.
-    pub(crate) fn is_from_earlier_release(&self) -> bool {
-        self.brief.is_empty()
-    }
 }
 
 impl Request for GetStatus {

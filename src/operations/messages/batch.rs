@@ -26,7 +26,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::Holds;
 use crate::operations::text::words;
-use crate::operations::{Kind, Operator, Refusal, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::policy::Policy;
 use crate::store::inbox::actions::versions::OtherVersions;
 use crate::store::inbox::doubt::Cause;
@@ -175,7 +175,7 @@ impl Changes<'_> {
     pub(crate) fn all_where(
         &self,
         versions: &Versions,
-        filter: &Selection,
+        filter: &Filter,
         is_meant: impl Fn(&Record) -> bool,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
@@ -352,7 +352,7 @@ impl Changes<'_> {
 /// Visits all messages that match a filter, newest first, in chunks of at most [`BATCH`].
 pub(super) fn for_each_match(
     operator: &Operator,
-    filter: &Selection,
+    filter: &Filter,
     mut visit: impl FnMut(Vec<Record>) -> Result<(), Refusal>,
 ) -> Result<(), Refusal> {
     let region = operator.settings.agent.region;

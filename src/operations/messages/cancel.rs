@@ -17,7 +17,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
-use crate::store::inbox::{self, By, Filter, Record, Selection, Turn};
+use crate::store::inbox::{self, By, Filter, Record, Turn};
 
 /// One `cancel` command, and the counts for its summary.
 pub(super) struct Canceller<'a> {
@@ -115,7 +115,7 @@ impl<'a> Canceller<'a> {
 
     /// Cancels all matches. Those in flight or in ERROR cannot be cancelled, but they are not
     /// retried either.
-    pub(super) fn all(&mut self, filter: &Selection, done: &mut Changed) -> Result<(), Refusal> {
+    pub(super) fn all(&mut self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
         if let Some(warning) = self.may_come_back("further messages")? {
             done.text += &format!(" {warning}.");
         }
@@ -140,15 +140,15 @@ impl<'a> Canceller<'a> {
 
     /// Keeps the matching rows that an update has removed from their list from returning. They are
     /// cancelled already, so none is counted.
-    pub(super) fn removed_rows(&self, filter: &Selection) -> Result<(), Refusal> {
+    pub(super) fn removed_rows(&self, filter: &Filter) -> Result<(), Refusal> {
         if self.dry_run {
             return Ok(());
         }
 
-        let cancelled = filter.with(Filter {
+        let cancelled = Filter {
             states: vec![Status::Cancelled],
-            ..filter.filter.clone()
-        });
+            ..filter.clone()
+        };
         for_each_match(self.operator, &cancelled, |records| {
             let ids: Vec<_> = records
                 .iter()
@@ -177,16 +177,16 @@ impl<'a> Canceller<'a> {
     /// still show as undelivered.
     pub(super) fn prevent_resends(
         &mut self,
-        filter: &Selection,
+        filter: &Filter,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
         // Without `as_of`, which would omit the messages that were sent during the cancellation.
         let states = vec![Status::Sent, Status::Failed];
-        let ended = filter.with(Filter {
+        let ended = Filter {
             states,
             as_of: None,
-            ..filter.filter.clone()
-        });
+            ..filter.clone()
+        };
 
         let mut failed = 0;
         for_each_match(self.operator, &ended, |mut records| {

@@ -17,7 +17,7 @@ use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode, legacy};
-use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::inbox::doubt::{Objection, awaits_its_outbox};
 use crate::store::inbox::{Did, Move, Record};
@@ -43,6 +43,9 @@ pub struct Change {
     /// The reason, recorded in the audit log.
     #[serde(default)]
     pub note: Option<String>,
+    /// For a release: lifts only this hold.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator_hold: Option<OperatorHold>,
 }
 
 /// An action on waiting messages.
@@ -66,71 +69,16 @@ impl Request for Change {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        let lift = if self.all.is_some() {
-            Lift::InBulk
-        } else {
-            Lift::All
-        };
-        self.run(operator, who, lift)
-    }
-}
-
-/// A [`Change`] with the options that were added after its fields became part of the public API.
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ChangeSelection {
-    pub(crate) change: Change,
-    pub(crate) meant_before_ms: Option<i64>,
-    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
-    pub(crate) refinement: Refinement,
-    /// Only for a release, which may then name its messages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) operator_hold: Option<OperatorHold>,
-}
-
-impl ChangeSelection {
-    pub(crate) fn new(change: Change, operator_hold: Option<OperatorHold>) -> Self {
-        Self {
-            change,
-            meant_before_ms: None,
-            refinement: Refinement::default(),
-            operator_hold,
-        }
-    }
-}
-
-impl Request for ChangeSelection {
-    const NAME: &'static str = "change_selection";
-    const ACTS: bool = true;
-    type Answer = Changed;
-
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         let lift = match &self.operator_hold {
-            None => Lift::InBulk,
-            Some(_) if self.change.stops() => {
+            Some(_) if self.stops() => {
                 let text = "only a release can lift an operator's hold";
                 return Err(Refusal::new(Kind::Usage, text));
             }
             Some(hold) => Lift::Operators(hold.clone()),
+            None if self.all.is_some() => Lift::InBulk,
+            None => Lift::All,
         };
-
-        let filter = match &self.change.all {
-            Some(filter) if self.change.messages.is_empty() => filter.clone(),
-            None if self.operator_hold.is_some() => return self.change.run(operator, who, lift),
-            _ => {
-                let text = "specify a filter, and no message IDs or keys";
-                return Err(Refusal::new(Kind::Usage, text));
-            }
-        };
-
-        let mut run = Run::new(&self.change, operator, who, lift);
-        run.matching(&Selection {
-            filter,
-            meant_before_ms: self.meant_before_ms,
-            refinement: self.refinement,
-            is_listing: false,
-        })?;
-        Ok(run.finish())
+        self.run(operator, who, lift)
     }
 }
 
@@ -157,7 +105,7 @@ impl Change {
     ) -> Result<Run<'a>, Refusal> {
         let mut run = Run::new(self, operator, who, lift);
         match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => run.matching(&filter.clone().into())?,
+            (Some(filter), []) => run.matching(filter)?,
             (None, [_, ..]) => {
                 let mut names = self.messages.clone();
                 let source = self.source.as_deref();

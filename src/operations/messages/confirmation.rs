@@ -14,7 +14,7 @@ use std::sync::{MutexGuard, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use super::batch::for_each_match;
-use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::store::inbox::actions::seen::Seen;
 use crate::store::inbox::{self, Record, Turn};
 
@@ -116,7 +116,7 @@ impl Operator {
     }
 
     /// [`Self::check_confirmation`], for all messages that match.
-    pub(crate) fn check_confirmation_of_all(&self, selection: &Selection) -> Result<(), Refusal> {
+    pub(crate) fn check_confirmation_of_all(&self, selection: &Filter) -> Result<(), Refusal> {
         if self.confirmation.is_none() {
             return Ok(());
         }
@@ -126,7 +126,7 @@ impl Operator {
     }
 
     /// Fails if a decision has taken a message out of `selection` since a strict question.
-    fn check_former_matches(&self, selection: &Selection) -> Result<(), Refusal> {
+    fn check_former_matches(&self, selection: &Filter) -> Result<(), Refusal> {
         let Some(mut confirmation) = self.lock_confirmation() else {
             return Ok(());
         };
@@ -136,11 +136,11 @@ impl Operator {
             return Ok(());
         }
 
-        let in_any_state = selection.with(Filter {
+        let in_any_state = Filter {
             states: Vec::new(),
             as_of: None,
-            ..selection.filter.clone()
-        });
+            ..selection.clone()
+        };
         let former = in_any_state.among(self.settings.agent.region, &reader, &decided)?;
         if former.is_empty() {
             Ok(())

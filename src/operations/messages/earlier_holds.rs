@@ -6,7 +6,7 @@ use super::lift::OperatorHold;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
-use crate::operations::{Filter, Operator, Refusal, Selection};
+use crate::operations::{Filter, Operator, Refusal};
 use crate::store::inbox::Record;
 
 /// Why a named message cannot get a second operator's hold, and what follows from that.
@@ -39,13 +39,13 @@ impl EarlierHolds {
     /// Counts them. Call this before the new holds are placed.
     pub(super) fn among(
         operator: &Operator,
-        selection: &Selection,
+        selection: &Filter,
         note: Option<&str>,
     ) -> Result<Self, Refusal> {
-        let held = selection.with(Filter {
+        let held = Filter {
             states: vec![Status::Held],
-            ..selection.filter.clone()
-        });
+            ..selection.clone()
+        };
         let same = with_note(note);
 
         let mut found = Self::default();

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::queue::Summary;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
-use crate::operations::{Filter, Operator, Refinement, Refusal, Request, Selection};
+use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::{self, By, Did, Record};
 use crate::store::outbox::shared::SharedRow;
@@ -54,11 +54,6 @@ impl Exported {
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ExportMessages {
     pub filter: Filter,
-    /// Narrows `filter`, as in a [`Selection`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub meant_before_ms: Option<i64>,
-    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
-    pub refinement: Refinement,
     pub after: Option<Position>,
 }
 
@@ -153,21 +148,10 @@ impl Request for ExportNumbers {
 
 impl ExportMessages {
     /// The request for the first page.
-    pub(crate) fn of(selection: Selection) -> Self {
+    pub(crate) fn of(filter: Filter) -> Self {
         Self {
-            filter: selection.filter,
-            meant_before_ms: selection.meant_before_ms,
-            refinement: selection.refinement,
+            filter,
             after: None,
-        }
-    }
-
-    fn selection(&self) -> Selection {
-        Selection {
-            filter: self.filter.clone(),
-            meant_before_ms: self.meant_before_ms,
-            refinement: self.refinement,
-            is_listing: true,
         }
     }
 
@@ -210,7 +194,7 @@ impl ExportMessages {
             } else {
                 i64::MAX
             };
-            let found = source.search(&self.selection(), before, OUTBOX_PAGE_ROWS)?;
+            let found = source.search(&self.filter.for_listing(), before, OUTBOX_PAGE_ROWS)?;
             if !found.is_empty() {
                 return outbox_page(operator, &source.state().name, found);
             }
@@ -223,7 +207,8 @@ impl ExportMessages {
         let snapshot = reader.unchecked_transaction()?;
         let region = operator.settings.agent.region;
         let found = self
-            .selection()
+            .filter
+            .for_listing()
             .find_in(region, &snapshot, before, PAGE_ROWS)?;
 
         let mut rows = Vec::new();

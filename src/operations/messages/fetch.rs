@@ -17,7 +17,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::db::DbError;
 use crate::store::inbox::shared::hand_back;
-use crate::store::inbox::{self, Selection};
+use crate::store::inbox::{self, Filter};
 use crate::store::outbox::shared::{Among, SharedRow, SharedStore};
 
 /// The maximum number of rows that one search returns.
@@ -41,7 +41,7 @@ impl Operator {
     /// A dry run claims nothing.
     pub(super) fn fetch_all(
         &self,
-        filter: &Selection,
+        filter: &Filter,
         dry_run: bool,
         changed: &mut Changed,
     ) -> Vec<String> {

@@ -11,7 +11,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::problems::unused::Handled;
 use crate::store::inbox::queries::attention;
@@ -23,7 +23,7 @@ pub(crate) struct MarkHandled {
     /// Ids or keys. Each stands for its copies too.
     pub(crate) messages: Vec<String>,
     /// Instead of `messages`: all matches that have a problem.
-    pub(crate) all: Option<Selection>,
+    pub(crate) all: Option<Filter>,
     /// Only these problems. Empty means all of [`ProblemKind::TO_HANDLE`], and unused input.
     pub(crate) problems: Vec<ProblemKind>,
     /// Only problems that had begun by then. A call has no change number for `Filter::as_of`.
@@ -67,7 +67,7 @@ impl MarkHandled {
                     source: self.source.clone(),
                     ..Filter::default()
                 };
-                let has_filter = *filter != only_source.into();
+                let has_filter = *filter != only_source;
                 if !has_filter || self.problems == [ProblemKind::InputUnused] {
                     changed.changed += self.unused_input(operator, None, &by)?;
                 }

@@ -56,7 +56,7 @@ impl Lift {
 /// Lifts only the holds that `hold` placed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct OperatorHold {
+pub struct OperatorHold {
     /// Only the holds with this note. An empty one selects the holds without a note.
     pub(crate) note: Option<String>,
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::lifecycle::Status;
 use crate::operations::sources::store::Timeout;
-use crate::operations::{Filter, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::store::db::stays_locked;
 use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::OWN;
@@ -31,10 +31,10 @@ impl Request for FindInOtherSources {
     type Answer = BTreeMap<String, Status>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Self::Answer, Refusal> {
-        let selection = Selection::from(Filter {
+        let selection = Filter {
             key: Some(self.key.clone()),
             ..Filter::default()
-        });
+        };
         let reader = operator.read()?;
         let mut records = Vec::new();
 

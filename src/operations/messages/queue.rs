@@ -14,7 +14,7 @@ use crate::model::message::Message;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
-use crate::operations::{Filter, Operator, Refusal, Request, Selection};
+use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::policy::{consent, number};
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record, SourceKind};
@@ -51,31 +51,8 @@ pub struct Page {
     pub next: Option<i64>,
 }
 
-/// [`Queue`] for a [`Selection`].
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct QueueSelection {
-    pub(crate) filter: Selection,
-    pub(crate) after: Option<i64>,
-    pub(crate) limit: u32,
-}
-
 impl Request for Queue {
     const NAME: &'static str = "queue";
-    type Answer = Page;
-
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Page, Refusal> {
-        let request = QueueSelection {
-            filter: self.filter.clone().into(),
-            after: self.after,
-            limit: self.limit,
-        };
-        request.answer(operator, who)
-    }
-}
-
-impl Request for QueueSelection {
-    const NAME: &'static str = "queue_selection";
     type Answer = Page;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Page, Refusal> {
@@ -218,9 +195,7 @@ impl Page {
 
 impl Queue {
     pub(crate) const OMITS_OTHER_SERVERS: &str = "Messages that other servers have queued, held or sent are not listed. Run this command there, or search with --to or --key.";
-}
 
-impl QueueSelection {
     /// Adds the messages of one source that are not in the inbox.
     fn search(
         &self,
@@ -267,12 +242,12 @@ fn recipient_key(operator: &Operator, message: &Message) -> String {
     consent::keys(message, operator.settings.agent.region).swap_remove(0)
 }
 
-pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String {
+pub(super) fn nothing_selected(filter: &Filter, fitting: &[Status]) -> String {
     let only_trouble = Filter {
         trouble: true,
         ..Filter::default()
     };
-    if fitting.is_empty() && *filter == only_trouble.into() {
+    if fitting.is_empty() && *filter == only_trouble {
         return "No message needs attention.".into();
     }
 
@@ -297,13 +272,13 @@ pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String
     if filter.meant_before_ms.is_some() {
         narrowed.push("the given age".to_owned());
     }
-    if filter.refinement.period().is_some() {
+    if filter.period().is_some() {
         narrowed.push("the given dates".to_owned());
     }
-    if filter.refinement.no_lists {
+    if filter.no_lists {
         narrowed.push("--no-lists".to_owned());
     }
-    if filter.refinement.delivered {
+    if filter.delivered {
         narrowed.push("DELIVERED".to_owned());
     }
     if filter.undelivered {

@@ -24,7 +24,7 @@ use crate::base::text::shell;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::event_group::{self, Lineage};
 use crate::store::inbox::actions::printed;
@@ -42,10 +42,6 @@ const PLAIN_RELEASE: &str = "Without --replace, `release` sends this one as well
 #[serde(deny_unknown_fields)]
 pub(crate) struct Replace {
     pub(crate) change: Change,
-    /// Narrows the filter, as in a [`Selection`].
-    pub(crate) meant_before_ms: Option<i64>,
-    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
-    pub(crate) refinement: Refinement,
 }
 
 impl Request for Replace {
@@ -63,11 +59,7 @@ type Event = (String, String);
 
 impl Replace {
     pub(crate) fn new(change: Change) -> Self {
-        Self {
-            change,
-            meant_before_ms: None,
-            refinement: Refinement::default(),
-        }
+        Self { change }
     }
 
     /// Runs the request for the page, which names one message.
@@ -82,6 +74,11 @@ impl Replace {
                 Kind::Usage,
                 "only a release can replace other versions",
             ));
+        }
+
+        if change.operator_hold.is_some() {
+            let problem = "cannot be combined with replace, which lifts every hold";
+            return Err(Refusal::in_field(Kind::Conflict, "operator_hold", problem));
         }
 
         let mut run = Run::replacing(change, operator, who);
@@ -186,17 +183,11 @@ impl Replace {
             states: vec![Status::Held],
             ..filter.clone()
         };
-        let selection = Selection {
-            filter: held,
-            meant_before_ms: self.meant_before_ms,
-            refinement: self.refinement,
-            is_listing: false,
-        };
 
         let mut seen = HashSet::<Event>::new();
         let mut withdrawn = BTreeMap::<Event, String>::new();
         // The matches come newest first.
-        for_each_match(operator, &selection, |records| {
+        for_each_match(operator, &held, |records| {
             let reader = operator.read()?;
             for record in records.iter().filter(|record| record.is_held_conflict()) {
                 let event = event_of(&reader, record)?;
@@ -328,10 +319,10 @@ fn require_all_here(record: &Record, key: &str, operator: &Operator) -> Result<(
 
     // The first finds the original, and the second its conflicts.
     for pattern in [key.to_owned(), format!("{key}#*")] {
-        let filter = Selection::from(Filter {
+        let filter = Filter {
             key: Some(pattern),
             ..Filter::default()
-        });
+        };
         let routes = &operator.settings.routes;
         let rows = operator
             .ask_shared(shared, |server, this| {

@@ -19,7 +19,7 @@ use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Refinement, Refusal, Request, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::handled::is_result_handled;
@@ -45,16 +45,11 @@ pub(crate) struct Resend {
     /// Instead of `messages`: the failed and undelivered messages that match, except those that
     /// were handled, and those that `skips.rs` leaves to a person.
     pub(crate) all: Option<Filter>,
-    /// Narrows `all`, as in a [`Selection`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) meant_before_ms: Option<i64>,
-    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
-    pub(crate) refinement: Refinement,
     pub(crate) source: Option<String>,
     pub(crate) dry_run: bool,
     pub(crate) note: Option<String>,
     /// For how many messages a person has waived the report of a fallback: see [`lost_fallback`]. The
-    /// plan for that question has `u32::MAX`. An older agent refuses the field.
+    /// plan for that question has `u32::MAX`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) lost_fallbacks_max: Option<u32>,
     /// See [`Bulk::ResendOnPage`].
@@ -68,13 +63,10 @@ pub(crate) struct Resent {
     #[serde(flatten)]
     pub(crate) result: Changed,
     /// The number of copies of each kind.
-    #[serde(default)]
     pub(crate) kinds: BTreeMap<String, u32>,
     /// The number of copies for each destination.
-    #[serde(default)]
     pub(crate) destinations: BTreeMap<String, u32>,
     /// How many of the copies need [`Resend::lost_fallbacks_max`].
-    #[serde(default)]
     pub(crate) lost_fallbacks: u32,
     /// For the page: how long ago the oldest message that is copied was due.
     #[serde(skip)]
@@ -91,8 +83,7 @@ pub(crate) struct Resent {
     /// For the page: how many messages were refused because the vendor could not be asked.
     #[serde(skip)]
     pub(crate) unasked: u32,
-    /// How many copies follow a later message with their ordering key. An older agent omits it.
-    #[serde(default)]
+    /// How many copies follow a later message with their ordering key.
     pub(crate) overtaken: u32,
 }
 
@@ -164,13 +155,7 @@ impl Resend {
                     None => Some(inbox::last_change(&*operator.read()?)?),
                     given => given,
                 };
-                let selection = Selection {
-                    filter: filter.clone(),
-                    meant_before_ms: self.meant_before_ms,
-                    refinement: self.refinement,
-                    is_listing: false,
-                };
-                run.matching(&selection.for_failures())?
+                run.matching(&filter.for_failures())?
             }
             (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
             _ => {
@@ -321,7 +306,7 @@ impl Run<'_> {
 
     /// Copies all matches, oldest first, so that those with the same `ordering_key` keep their
     /// order.
-    fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
+    fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
         let region = self.operator.settings.agent.region;
         let mut ids = Vec::new();
         for status in [Status::Failed, Status::Sent] {
@@ -329,11 +314,11 @@ impl Run<'_> {
                 continue;
             }
 
-            let narrower = filter.with(Filter {
+            let narrower = Filter {
                 states: vec![status],
                 undelivered: filter.undelivered || status == Status::Sent,
-                ..filter.filter.clone()
-            });
+                ..filter.clone()
+            };
             self.operator.check_confirmation_of_all(&narrower)?;
 
             let mut before = Some(i64::MAX);

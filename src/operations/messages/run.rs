@@ -41,7 +41,7 @@ use crate::base::{clock, kill};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::operations::text::words;
-use crate::operations::{Filter, Operator, QueueSelection, Refusal, Request, Selection};
+use crate::operations::{Filter, Operator, Queue, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::inbox::actions::skips::Failure;
 use crate::store::inbox::{self, By, Move, Record};
@@ -67,7 +67,7 @@ pub(super) struct Run<'a> {
     versions: Versions,
     canceller: Canceller<'a>,
     /// What [`Run::matching`] was asked for.
-    selection: Option<Selection>,
+    selection: Option<Filter>,
     stuck: Stuck,
     has_marked_failures: bool,
     too_late: TooLate,
@@ -134,7 +134,7 @@ impl<'a> Run<'a> {
     }
 
     /// Applies the action to all matching messages, in the inbox and in outboxes.
-    pub(super) fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
+    pub(super) fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
         self.change_waiting(filter)?;
 
         // A dry run precedes the command itself, so it must not read every open report.
@@ -148,7 +148,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    fn mark_too_late(&self, filter: &Selection, failure: Failure) -> Result<TooLate, Refusal> {
+    fn mark_too_late(&self, filter: &Filter, failure: Failure) -> Result<TooLate, Refusal> {
         // A state or an age clears a backlog, after which an operator may well resend what has
         // failed. A list's cancellation has already prevented every resend.
         let clears_backlog = !filter.states.is_empty() || filter.meant_before_ms.is_some();
@@ -165,16 +165,16 @@ impl<'a> Run<'a> {
     }
 
     /// The passes over the matches that have not ended.
-    fn change_waiting(&mut self, filter: &Selection) -> Result<(), Refusal> {
+    fn change_waiting(&mut self, filter: &Filter) -> Result<(), Refusal> {
         let change = self.change;
         let operator = self.operator;
         self.selection = Some(filter.clone());
         self.canceller.is_impersonal = is_impersonal(filter);
 
-        let narrower = filter.with(Filter {
+        let narrower = Filter {
             states: wanted(filter, self.states()),
-            ..filter.filter.clone()
-        });
+            ..filter.clone()
+        };
 
         operator.check_confirmation_of_all(&narrower)?;
 
@@ -223,7 +223,7 @@ impl<'a> Run<'a> {
     }
 
     /// Steps 1 to 4. `narrower` is `filter` with only the states that the action changes.
-    fn pass(&mut self, filter: &Selection, narrower: &Selection) -> Result<(), Refusal> {
+    fn pass(&mut self, filter: &Filter, narrower: &Filter) -> Result<(), Refusal> {
         let operator = self.operator;
 
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
@@ -242,7 +242,7 @@ impl<'a> Run<'a> {
 
         if self.awaits_ingest() && in_outboxes.len() <= AWAITED_MAX {
             let mut affected = narrower.clone();
-            affected.filter.states.extend(self.further_states(filter));
+            affected.states.extend(self.further_states(filter));
 
             let mut stuck = std::mem::take(&mut self.stuck);
             in_outboxes = operator.await_outboxes(in_outboxes, None, &mut stuck, |ids| {
@@ -264,17 +264,17 @@ impl<'a> Run<'a> {
 
     /// The ids of the matches in SQLite outboxes that are not ingested yet. A hold or a cancellation
     /// also reports the outboxes that it could not search.
-    fn find_in_outboxes(&mut self, filter: &Selection) -> Result<Vec<String>, Refusal> {
+    fn find_in_outboxes(&mut self, filter: &Filter) -> Result<Vec<String>, Refusal> {
         let operator = self.operator;
         if !filter.states.contains(&Status::Pending) {
             return Ok(Vec::new());
         }
 
-        let request = QueueSelection {
-            filter: filter.with(Filter {
+        let request = Queue {
+            filter: Filter {
                 states: vec![Status::Pending],
-                ..filter.filter.clone()
-            }),
+                ..filter.clone()
+            },
             after: None,
             limit: IN_OUTBOXES_MAX,
         };
@@ -298,7 +298,7 @@ impl<'a> Run<'a> {
     }
 
     /// Holds or cancels those of these newly ingested messages that match.
-    fn stop_matches(&mut self, filter: &Selection, ids: &[String]) -> Result<(), Refusal> {
+    fn stop_matches(&mut self, filter: &Filter, ids: &[String]) -> Result<(), Refusal> {
         let reader = self.operator.read()?;
         let mut rows = Vec::new();
         for id in ids {
@@ -346,11 +346,7 @@ impl<'a> Run<'a> {
     }
 
     /// Applies the action to the matches in shared outboxes and in the inbox.
-    fn change_matches(
-        &mut self,
-        filter: &Selection,
-        mut narrower: Selection,
-    ) -> Result<(), Refusal> {
+    fn change_matches(&mut self, filter: &Filter, mut narrower: Filter) -> Result<(), Refusal> {
         let change = self.change;
         let operator = self.operator;
         let lift = self.lift.clone();
@@ -365,7 +361,7 @@ impl<'a> Run<'a> {
         }
 
         if filter.as_of.is_none() {
-            narrower.filter.as_of = Some(inbox::last_change(&*operator.read()?)?);
+            narrower.as_of = Some(inbox::last_change(&*operator.read()?)?);
         }
         self.changed.as_of = narrower.as_of;
 
@@ -373,7 +369,7 @@ impl<'a> Run<'a> {
             self.canceller.removed_rows(&narrower)?;
         }
 
-        narrower.filter.states.extend(self.further_states(filter));
+        narrower.states.extend(self.further_states(filter));
         if narrower.states.is_empty() {
             return Ok(());
         }
@@ -398,7 +394,7 @@ impl<'a> Run<'a> {
     }
 
     /// Further states that the action affects, although it does not change the status.
-    fn further_states(&self, filter: &Selection) -> Vec<Status> {
+    fn further_states(&self, filter: &Filter) -> Vec<Status> {
         match self.change.action {
             Action::Hold => wanted(filter, &[Status::Held]),
             Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],
@@ -517,7 +513,7 @@ impl<'a> Run<'a> {
 }
 
 /// Those of `states` that the filter allows.
-fn wanted(filter: &Selection, states: &[Status]) -> Vec<Status> {
+fn wanted(filter: &Filter, states: &[Status]) -> Vec<Status> {
     let is_allowed = |status: &Status| filter.states().is_none_or(|all| all.contains(status));
     states.iter().copied().filter(is_allowed).collect()
 }

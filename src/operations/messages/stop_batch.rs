@@ -7,7 +7,7 @@ use crate::model::message::Message;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::upload_lock::wait_for_upload;
-use crate::operations::{Action, Change, Operator, Refusal, Selection};
+use crate::operations::{Action, Change, Filter, Operator, Refusal};
 use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::{self, Arrival, By, InitialStatus, Move, Turn};
 use crate::store::outbox::OWN;
@@ -16,7 +16,7 @@ use crate::store::outbox::sqlite::batches;
 const ROWS_PER_TURN: usize = 256;
 
 /// Whether a filter selects the rows of a list by their keys.
-pub(super) fn is_batch(filter: &Selection) -> bool {
+pub(super) fn is_batch(filter: &Filter) -> bool {
     filter
         .key
         .as_ref()
@@ -24,7 +24,7 @@ pub(super) fn is_batch(filter: &Selection) -> bool {
 }
 
 /// Whether a filter selects messages without regard to whose they are.
-pub(super) fn is_impersonal(filter: &Selection) -> bool {
+pub(super) fn is_impersonal(filter: &Filter) -> bool {
     filter.to.is_none() && filter.key.as_ref().is_none_or(|key| key.ends_with('*'))
 }
 
@@ -33,7 +33,7 @@ pub(super) fn is_impersonal(filter: &Selection) -> bool {
 pub(super) fn stop_in_outbox(
     operator: &Operator,
     change: &Change,
-    filter: &Selection,
+    filter: &Filter,
     by: &By,
 ) -> Result<Option<u32>, Refusal> {
     let covers_outbox = filter.states.contains(&Status::Pending)

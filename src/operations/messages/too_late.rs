@@ -10,7 +10,7 @@ use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::resend::{Proof, eligibility};
 use crate::store::inbox::actions::skips::{self, Failure};
 use crate::store::inbox::results::lost_fallback;
-use crate::store::inbox::{self, By, Filter, Record, Selection};
+use crate::store::inbox::{self, By, Filter, Record};
 
 /// The audit log's target. Its entry also makes the next off-site run store the marks.
 const TARGET: &str = "bulk resends";
@@ -31,7 +31,7 @@ pub(super) struct Marker<'a> {
 }
 
 impl Marker<'_> {
-    pub(super) fn mark(&self, filter: &Selection, failure: Failure) -> Result<TooLate, Refusal> {
+    pub(super) fn mark(&self, filter: &Filter, failure: Failure) -> Result<TooLate, Refusal> {
         // With a list of states, `trouble` would select no undelivered message.
         let states = if filter.trouble {
             Vec::new()
@@ -39,11 +39,11 @@ impl Marker<'_> {
             vec![Status::Sending, Status::Error, Status::Sent, Status::Failed]
         };
         // Without `as_of`, which would omit the messages that were sent during the cancellation.
-        let requested = filter.with(Filter {
+        let requested = Filter {
             states,
             as_of: None,
-            ..filter.filter.clone()
-        });
+            ..filter.clone()
+        };
 
         let region = self.operator.settings.agent.region;
         let mut counts = TooLate::default();

@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 use crate::base::clock;
 use crate::base::text::normalize;
 use crate::base::text::pattern::captures;
-use crate::operations::{Kind, Refinement, Refusal};
+use crate::operations::{Filter, Kind, Refusal};
 
 /// Parses `2026-12-01`, `today` or `yesterday`. A time of day is refused, because rounding it to a
 /// day would widen an action.
@@ -46,7 +46,7 @@ pub(crate) fn between(
     from: Option<&str>,
     until: Option<&str>,
     zone: &TimeZone,
-) -> Result<Refinement, Refusal> {
+) -> Result<Filter, Refusal> {
     let first = from.map(|text| parse("from", text, zone)).transpose()?;
     let last = until.map(|text| parse("until", text, zone)).transpose()?;
     if first.is_some() && last.is_some() && last < first {
@@ -57,9 +57,9 @@ pub(crate) fn between(
         ));
     }
 
-    Ok(Refinement {
+    Ok(Filter {
         from_ms: first.map(|day| period(day, zone).start),
         until_ms: last.map(|day| period(day, zone).end),
-        ..Refinement::default()
+        ..Filter::default()
     })
 }

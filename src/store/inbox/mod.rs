@@ -62,7 +62,6 @@ pub(crate) use self::problems::alerts::{Explained, explained_trouble, trouble_be
 pub(crate) use self::problems::alerts::{NewTrouble, heard};
 pub(crate) use self::queries::counters::taken_over;
 pub use self::queries::filter::Filter;
-pub(crate) use self::queries::filter::{Refinement, Selection};
 pub(crate) use self::queries::filter::{has_key, named};
 pub(crate) use self::queries::overview::{
     DestinationRow, ages, count, deadlines, delivered_on, destinations, ended_on, loads, sources,

@@ -8,9 +8,7 @@ use super::route::Handler;
 use super::{Call, Route};
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::lift::OperatorHold;
-use crate::operations::{
-    Action, Change, ChangeSelection, Fate, Kind, Refusal, Replace, Resend, Settle,
-};
+use crate::operations::{Action, Change, Fate, Kind, Refusal, Replace, Resend, Settle};
 use crate::web::ask::json;
 
 /// The options of an action.
@@ -108,7 +106,10 @@ fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
             let problem = "cannot be combined with replace, which lifts every hold";
             return Err(Refusal::in_field(Kind::Conflict, "operator_hold", problem));
         }
-        Some(hold) => call.ask(&ChangeSelection::new(change, Some(hold)))?,
+        Some(hold) => call.ask(&Change {
+            operator_hold: Some(hold),
+            ..change
+        })?,
         None if replaces => call.ask(&Replace::new(change))?,
         None => call.ask(&change)?,
     })

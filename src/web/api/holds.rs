@@ -8,7 +8,7 @@ use super::call::unknown_parameter;
 use super::{Call, Route, lists};
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::lift::OperatorHold;
-use crate::operations::{Action, Change, ChangeSelection, Refusal};
+use crate::operations::{Action, Change, Refusal};
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -39,15 +39,12 @@ fn release(call: &Call<'_>) -> Result<Answer, Refusal> {
     let selection = lists::parse(call, &[])?.filter;
     let body: Body = call.fields()?;
 
-    let change = Change {
+    call.reply(&Change {
         action: Action::Release,
-        all: Some(selection.filter),
+        all: Some(selection),
         dry_run: body.dry_run,
         note: body.note,
+        operator_hold: Some(body.operator_hold),
         ..Change::default()
-    };
-    call.reply(&ChangeSelection {
-        refinement: selection.refinement,
-        ..ChangeSelection::new(change, Some(body.operator_hold))
     })
 }

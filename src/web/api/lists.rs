@@ -10,7 +10,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::queue::Page;
 use crate::operations::text::days;
 use crate::operations::text::moment::{Towards, moment};
-use crate::operations::{Filter, QueueSelection, Refinement, Refusal, Selection};
+use crate::operations::{Filter, Queue, Refusal};
 use crate::web::downloads::MessageFile;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -85,7 +85,7 @@ fn export(call: &Call<'_>) -> Result<Answer, Refusal> {
 }
 
 /// Parses the query's filters. `others` are the parameters that the caller reads itself.
-pub(super) fn parse(call: &Call<'_>, others: &[&str]) -> Result<QueueSelection, Refusal> {
+pub(super) fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
     let mut filter = Filter::default();
     let mut after = None;
     let mut limit = 0;
@@ -121,20 +121,21 @@ pub(super) fn parse(call: &Call<'_>, others: &[&str]) -> Result<QueueSelection, 
         }
     }
 
-    let refinement = Refinement {
-        delivered: call.flag("delivered")?,
-        no_lists: call.flag("no_lists")?,
-        ..days::between(
-            call.text("from").as_deref(),
-            call.text("until").as_deref(),
-            zone,
-        )?
+    let delivered = call.flag("delivered")?;
+    let no_lists = call.flag("no_lists")?;
+    let days = days::between(
+        call.text("from").as_deref(),
+        call.text("until").as_deref(),
+        zone,
+    )?;
+    let filter = Filter {
+        delivered,
+        no_lists,
+        from_ms: days.from_ms,
+        until_ms: days.until_ms,
+        ..filter
     };
-    let filter = Selection {
-        refinement,
-        ..filter.into()
-    };
-    Ok(QueueSelection {
+    Ok(Queue {
         filter,
         after,
         limit,

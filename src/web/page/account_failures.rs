@@ -6,7 +6,7 @@ pub(super) mod top_up;
 use super::Visit;
 use super::problems::Card;
 use crate::model::problem::{Problem, ProblemKind};
-use crate::operations::{Filter, Refusal, Selection};
+use crate::operations::{Filter, Refusal};
 use crate::store::inbox::queries::attention;
 use crate::wording::buttons::Button;
 use crate::wording::messages;
@@ -51,13 +51,13 @@ impl Visit<'_> {
 
     /// `None` if the action would send none of them.
     fn resend_url(&self, destination: Option<&str>) -> Result<Option<String>, Refusal> {
-        let mut selection = Selection::from(Filter {
+        let selection = Filter {
             destination: destination.map(Into::into),
             undelivered: true,
             trouble: true,
+            account_trouble: true,
             ..Filter::default()
-        });
-        selection.refinement.account_trouble = true;
+        };
         if !self.can_resend_any(&selection)? {
             return Ok(None);
         }

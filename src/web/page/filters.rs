@@ -13,7 +13,7 @@ use crate::model::problem::ProblemKind;
 use crate::model::recipient;
 use crate::model::reports::Delivery;
 use crate::operations::text::days;
-use crate::operations::{Filter, Kind, Refinement, Refusal, Selection};
+use crate::operations::{Filter, Kind, Refusal};
 use crate::store::inbox::queries::usage::deleted_until_ms;
 
 /// The values of `show` in the form, after those of the tabs.
@@ -37,24 +37,23 @@ impl Visit<'_> {
     }
 
     /// The messages that the request's fields select for an action.
-    pub(super) fn selection(&self) -> Result<Selection, Refusal> {
+    pub(super) fn selection(&self) -> Result<Filter, Refusal> {
         self.check_days()?;
-        let refinement = Refinement {
+        let days = days::between(self.field("from"), self.field("until"), &self.words.zone)?;
+        Ok(Filter {
             delivered: self.shown() == "delivered",
             no_lists: self.field("no_lists").is_some(),
             account_trouble: self.field("account").is_some(),
-            ..days::between(self.field("from"), self.field("until"), &self.words.zone)?
-        };
-        Ok(Selection {
-            refinement,
-            ..self.filter().into()
+            from_ms: days.from_ms,
+            until_ms: days.until_ms,
+            ..self.filter()
         })
     }
 
     /// The messages of "Send all again". A problem's list has only those of the last week.
-    pub(super) fn selected_failures(&self) -> Result<Selection, Refusal> {
+    pub(super) fn selected_failures(&self) -> Result<Filter, Refusal> {
         let mut selection = self.selection()?;
-        selection.filter.trouble = matches!(
+        selection.trouble = matches!(
             self.listed_problem(),
             Some(ProblemKind::Rejected | ProblemKind::Undelivered)
         );
@@ -62,11 +61,11 @@ impl Visit<'_> {
     }
 
     /// The messages that the list shows. "Needs attention" has all that the home page counts.
-    pub(super) fn listed(&self) -> Result<Selection, Refusal> {
+    pub(super) fn listed(&self) -> Result<Filter, Refusal> {
         let mut selection = self.selection()?;
         if self.shown() == "needs" && self.field("q").is_none() {
-            selection.filter.states.clear();
-            selection.filter.trouble = true;
+            selection.states.clear();
+            selection.trouble = true;
         }
         Ok(selection)
     }
@@ -187,11 +186,8 @@ impl Visit<'_> {
     }
 
     /// A warning, if retention has deleted messages of the selected days.
-    pub(super) fn retention_warning(
-        &self,
-        selection: &Selection,
-    ) -> Result<Option<String>, Refusal> {
-        let Some(period) = selection.refinement.period() else {
+    pub(super) fn retention_warning(&self, selection: &Filter) -> Result<Option<String>, Refusal> {
+        let Some(period) = selection.period() else {
             return Ok(None);
         };
         let wiped_after = self.operator.settings.retention.bodies;

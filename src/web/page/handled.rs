@@ -7,7 +7,7 @@ use super::{Visit, redirect, url_encode};
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::messages::queue::Page;
-use crate::operations::{Filter, MarkHandled, Refusal, Selection, Show};
+use crate::operations::{Filter, MarkHandled, Refusal, Show};
 use crate::store::inbox;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::COUNT_MAX;
@@ -36,7 +36,7 @@ impl Visit<'_> {
     pub(super) fn with_problem(
         &self,
         kind: ProblemKind,
-        selection: &Selection,
+        selection: &Filter,
     ) -> Result<Vec<i64>, Refusal> {
         let reader = self.operator.read()?;
         let open = attention::open(&reader, &[kind], self.words.now_ms, COUNT_MAX)?;
@@ -195,7 +195,7 @@ impl Visit<'_> {
         until_ms: i64,
     ) -> Result<MarkHandled, Refusal> {
         let mut selection = self.selection()?;
-        selection.filter.as_of = Some(as_of);
+        selection.as_of = Some(as_of);
         Ok(MarkHandled {
             all: Some(selection),
             problems: vec![kind],

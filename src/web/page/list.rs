@@ -17,7 +17,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::Reason;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::messages::successor::Successor;
-use crate::operations::{Queue, QueueSelection, Refusal};
+use crate::operations::{Queue, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
 use crate::store::inbox::actions::handled::is_result_handled;
@@ -38,9 +38,9 @@ impl Visit<'_> {
         let is_number = filter.to.is_some();
         // A customer has few messages, so fetch all states and count them for the tabs.
         if is_search {
-            filter.filter.states.clear();
-            filter.filter.undelivered = false;
-            filter.refinement.delivered = false;
+            filter.states.clear();
+            filter.undelivered = false;
+            filter.delivered = false;
         }
         let deleted = self.retention_warning(&filter)?;
         let problem = if is_search {
@@ -60,7 +60,7 @@ impl Visit<'_> {
         } else if let Some(found) = &customers {
             Page::of_ids(self.operator, &found.ids, after, PAGE_SIZE)?
         } else {
-            self.run(&QueueSelection {
+            self.run(&Queue {
                 filter,
                 after,
                 limit: PAGE_SIZE,

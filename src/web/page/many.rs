@@ -13,7 +13,7 @@ use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::lift::Lift;
-use crate::operations::{Action, Change, ChangeSelection, QueueSelection, Refusal, Selection};
+use crate::operations::{Action, Change, Filter, Queue, Refusal};
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
@@ -28,16 +28,13 @@ impl Visit<'_> {
         let selection = self.held_selection(action)?;
         let change = Change {
             action,
-            all: Some(selection.filter.clone()),
+            all: Some(selection.clone()),
             dry_run: true,
             ..Change::default()
         };
-        let plan = self.run(&ChangeSelection {
-            refinement: selection.refinement,
-            ..ChangeSelection::new(change, None)
-        })?;
+        let plan = self.run(&change)?;
 
-        let first = self.run(&QueueSelection {
+        let first = self.run(&Queue {
             filter: selection,
             after: None,
             limit: STEP,
@@ -100,12 +97,12 @@ impl Visit<'_> {
         };
 
         let mut selection = self.held_selection(action)?;
-        selection.filter.as_of = Some(as_of);
+        selection.as_of = Some(as_of);
         if number("after").is_none() {
             self.operator.check_confirmation_of_all(&selection)?;
         }
 
-        let page = self.run(&QueueSelection {
+        let page = self.run(&Queue {
             filter: selection,
             after: number("after"),
             limit: STEP,
@@ -158,10 +155,9 @@ impl Visit<'_> {
     }
 
     /// The list's selection, narrowed to HELD and PARKED.
-    fn held_selection(&self, action: Action) -> Result<Selection, Refusal> {
+    fn held_selection(&self, action: Action) -> Result<Filter, Refusal> {
         let mut selection = self.selection()?;
         selection
-            .filter
             .states
             .retain(|status| matches!(status, Status::Held | Status::Parked));
 

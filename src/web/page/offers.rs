@@ -6,7 +6,7 @@ use crate::operations::messages::change::way_to_send;
 use crate::operations::messages::lift::OperatorHold;
 use crate::operations::messages::named::Found;
 use crate::operations::messages::resend::{is_possible, is_possible_in_bulk};
-use crate::operations::{Action, Filter, Refusal, Selection};
+use crate::operations::{Action, Filter, Refusal};
 use crate::store::inbox::actions::resend::Proof;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record};
@@ -60,17 +60,16 @@ impl Visit<'_> {
         self.can_resend_any(&filter.clone().into())
     }
 
-    pub(super) fn can_release_any(&self, mut selection: Selection) -> Result<bool, Refusal> {
+    pub(super) fn can_release_any(&self, mut selection: Filter) -> Result<bool, Refusal> {
         if selection.states.is_empty() {
-            selection.filter.states = Action::Release.states().to_vec();
+            selection.states = Action::Release.states().to_vec();
         }
         self.any(&selection, |record| {
             way_to_send(record, self.operator) == Some(Action::Release)
         })
     }
 
-    pub(super) fn can_resend_any(&self, selection: &Selection) -> Result<bool, Refusal> {
-        let filter = &selection.filter;
+    pub(super) fn can_resend_any(&self, filter: &Filter) -> Result<bool, Refusal> {
         let can = |record: &Record| {
             self.operator
                 .read()
@@ -85,13 +84,12 @@ impl Visit<'_> {
             ..filter.clone()
         };
 
-        let has_failed = !filter.undelivered && selection.can_match(Status::Failed);
-        Ok(has_failed && self.any(&selection.with(failed), can)?
-            || self.any(&selection.with(undelivered), can)?)
+        let has_failed = !filter.undelivered && filter.can_match(Status::Failed);
+        Ok(has_failed && self.any(&failed, can)? || self.any(&undelivered, can)?)
     }
 
     /// Whether `can` holds for a matching message, or there are too many to tell.
-    fn any(&self, selection: &Selection, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
+    fn any(&self, selection: &Filter, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
         let region = self.operator.settings.agent.region;
         let reader = self.operator.read()?;
         let found = selection.find_in(region, &reader, i64::MAX, READ_MAX)?;

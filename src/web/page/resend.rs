@@ -49,11 +49,10 @@ impl Visit<'_> {
         let selection = self.selected_failures()?;
         let all = Some(Filter {
             as_of: Some(as_of),
-            ..selection.filter
+            ..selection
         });
         Ok(Resend {
             all,
-            refinement: selection.refinement,
             is_on_page: true,
             lost_fallbacks_max: self.waived_fallbacks(),
             ..Resend::default()

@@ -2,7 +2,7 @@
 //! masked number.
 
 use super::Visit;
-use crate::operations::{Filter, Refusal, Selection};
+use crate::operations::{Filter, Refusal};
 use crate::store::inbox::queries::search::{self, Candidates};
 
 /// The two digits of a search such as `78` or `010****78`.
@@ -21,7 +21,7 @@ impl Visit<'_> {
     pub(super) fn customers(
         &self,
         q: &str,
-        selection: &Selection,
+        selection: &Filter,
     ) -> Result<Option<Candidates>, Refusal> {
         let reader = self.operator.read()?;
         let batch = self.batch_pattern();
@@ -39,10 +39,10 @@ impl Visit<'_> {
 
         let filter = Filter {
             key: batch,
-            ..selection.filter.clone()
+            ..selection.clone()
         };
         let region = self.operator.settings.agent.region;
-        let ids = selection.with(filter).among(region, &reader, &found.ids)?;
+        let ids = filter.among(region, &reader, &found.ids)?;
         Ok(Some(Candidates { ids, ..found }))
     }
 }

@@ -186,34 +186,41 @@ trait ReadWrite: Read + Write {}
 impl<T: Read + Write> ReadWrite for T {}
 
 #[test]
-fn an_older_agent_is_told_that_the_run_has_failed() {
-    let world = World::new();
-    let listener = UnixListener::bind(world.path("socket")).unwrap();
-    let older_agent = std::thread::spawn(move || {
-        let mut requests = Vec::new();
-        for stream in listener.incoming().take(2) {
+fn a_job_fails_and_advises_a_restart_if_the_agent_is_older() {
+    for (status, answer) in [
+        (
+            404,
+            json!({"kind": "not_found", "text": "unknown request \"enqueue_job\""}),
+        ),
+        (
+            400,
+            json!({"kind": "usage", "text": "invalid request: x is not a known field"}),
+        ),
+        (200, json!({"report": {}})),
+    ] {
+        let world = World::new();
+        let listener = UnixListener::bind(world.path("socket")).unwrap();
+        let older_agent = std::thread::spawn(move || {
             let wait = crate::support::wait_limit();
-            let mut connection = onceward_wire::Connection::new(stream.unwrap(), wait, wait);
+            let (stream, _) = listener.accept().unwrap();
+            let mut connection = onceward_wire::Connection::new(stream, wait, wait);
             let head = connection.head().unwrap();
-            let body = String::from_utf8_lossy(connection.body(&head).unwrap());
-            requests.push(format!("{} {body}", head.path()));
+            connection.body(&head).unwrap();
 
-            let refusal = json!({"kind": "not_found", "text": "unknown request"});
-            let answer = onceward_wire::Answer::json(404, refusal.to_string());
+            let answer = onceward_wire::Answer::json(status, answer.to_string());
             connection.answer(&answer, false).unwrap();
-        }
-        requests
-    });
+        });
 
-    let file = padded(&world, &[line("b")], &[], 100);
-    let mut command = world.program(&[&JOB[..], &["cat", &file]].concat());
-    assert!(!command.output().unwrap().status.success());
-    let requests = older_agent.join().unwrap();
-    assert!(
-        requests[1].starts_with("/v1/ask/enqueue_job")
-            && requests[1].contains("needs a restart of the agent"),
-        "{requests:?}"
-    );
+        let mut command = world.program(&[&JOB[..], &["echo", &line("b").to_string()]].concat());
+        let output = command.output().unwrap();
+        older_agent.join().unwrap();
+
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            !output.status.success() && said.contains("so restart it"),
+            "{status}: {said}"
+        );
+    }
 }
 
 #[test]

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use super::RequestGate;
 use crate::model::recipient::Region;
-use crate::store::inbox::{Selection, Turn};
+use crate::store::inbox::{Filter, Turn};
 
 /// The filter of a running command.
 pub(super) struct Stop {
-    filter: Selection,
+    filter: Filter,
     region: Region,
 }
 
@@ -34,7 +34,7 @@ impl RequestGate {
     pub(crate) fn begin_stop(
         &self,
         sources: Vec<String>,
-        filter: Selection,
+        filter: Filter,
         region: Region,
     ) -> RunningStop {
         let stop = Arc::new(Stop { filter, region });

@@ -15,7 +15,7 @@ use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
-use crate::store::inbox::{self, InitialStatus, Load, Record, Selection, StatusChange};
+use crate::store::inbox::{self, Filter, InitialStatus, Load, Record, StatusChange};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::report_log::LogEntry;
 use crate::store::outbox::shared::{
@@ -285,7 +285,7 @@ impl SharedStore for Store {
         claimed_keys(&str, u32) -> Vec<String>;
         find(&str, &str) -> Option<SharedRow>;
         free(&[String], &str) -> Vec<SharedRow>;
-        search_page(&Selection, &[Route], &str, SearchPage) -> Vec<(i64, SharedRow)>;
+        search_page(&Filter, &[Route], &str, SearchPage) -> Vec<(i64, SharedRow)>;
         page(&str, i64, u32) -> OutboxPage;
         fetch(&[String], &str, &str) -> Vec<String>;
         request_reschedule(&str, i64) -> Option<i64>;

@@ -7,7 +7,7 @@ use crate::operations::messages::tests::{
     resend, serve, solapi, text_for,
 };
 use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeSelection, Filter, MarkHandled, ReleaseRestored, Settle,
+    Action, Change, ChangeNewJob, Filter, MarkHandled, ReleaseRestored, Settle,
 };
 use crate::store::inbox::mark_as_copy;
 use crate::store::tests::{add_row, select};
@@ -68,7 +68,10 @@ fn a_hold_needs_a_waiting_message_and_only_its_own_note_lifts_it() {
 
         let lifting = |change| {
             let note = Some("another".into());
-            ChangeSelection::new(change, Some(OperatorHold { note }))
+            Change {
+                operator_hold: Some(OperatorHold { note }),
+                ..change
+            }
         };
         desk.refuses(lifting(release("held")), "does not have");
         desk.refuses(lifting(every(Action::Cancel)), "only a release");

@@ -13,7 +13,7 @@ use crate::model::reason::ReasonCode;
 use crate::operations::sources::follow::NO_AUTOINCREMENT;
 use crate::operations::text::words;
 use crate::operations::verdicts::{Grade, Verdicts};
-use crate::operations::{Operator, Refusal, Selection};
+use crate::operations::{Filter, Operator, Refusal};
 use crate::store::db::migrate::{Migrations, OUTBOX};
 use crate::store::db::{DbError, Use, location, side_files};
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
@@ -194,7 +194,7 @@ impl SourceStore for FileSource<'_> {
 
     fn search(
         &mut self,
-        filter: &Selection,
+        filter: &Filter,
         before: i64,
         limit: u32,
     ) -> Result<Vec<(i64, SharedRow)>, Refusal> {

@@ -14,7 +14,7 @@ pub(crate) use self::file::OwnOutbox;
 pub(crate) use self::shared::SharedSource;
 use crate::model::message::Message;
 use crate::operations::verdicts::Verdicts;
-use crate::operations::{Operator, Refusal, Selection};
+use crate::operations::{Filter, Operator, Refusal};
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::{self, Load, SourceKind, SourceState};
@@ -38,7 +38,7 @@ pub(crate) trait SourceStore {
     /// Returns only ids below `before`.
     fn search(
         &mut self,
-        filter: &Selection,
+        filter: &Filter,
         before: i64,
         limit: u32,
     ) -> Result<Vec<(i64, SharedRow)>, Refusal>;

@@ -10,7 +10,7 @@ use crate::model::reason::ReasonCode;
 use crate::operations::sources::sharing::BULK_TIMEOUT;
 use crate::operations::sources::status::{COUNT_LIMIT, may_be_stale};
 use crate::operations::verdicts::{Grade, Verdicts};
-use crate::operations::{Kind, Operator, Refusal, Selection};
+use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::store::db::DbError;
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
@@ -113,7 +113,7 @@ impl SourceStore for SharedSource<'_> {
 
     fn search(
         &mut self,
-        filter: &Selection,
+        filter: &Filter,
         before: i64,
         limit: u32,
     ) -> Result<Vec<(i64, SharedRow)>, Refusal> {

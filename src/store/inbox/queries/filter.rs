@@ -1,7 +1,7 @@
 //! The message filter for listings and actions. Most searches use an index and take milliseconds
 //! among millions of messages. Others, such as by kind among SENT messages, return partial pages.
 //!
-//! A search runs from the newest id down, and `Selection::build_query` chooses the first method
+//! A search runs from the newest id down, and `Filter::build_query` chooses the first method
 //! that applies:
 //!
 //! 1. the index of keys, if the source and key match few rows;
@@ -12,7 +12,7 @@
 //!
 //! A scan ends its page after `SCAN_TIMEOUT`, unless it looks for a recipient or a key.
 
-use std::ops::{Deref, Range};
+use std::ops::Range;
 use std::time::Duration;
 
 use rusqlite::functions::FunctionFlags;
@@ -69,81 +69,28 @@ pub struct Filter {
     /// has every message that needs attention.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
-}
-
-/// A [`Filter`] with the conditions that were added after its fields became part of the public API.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Selection {
-    pub(crate) filter: Filter,
     /// Only messages that were meant to go before this time, UTC milliseconds.
-    pub(crate) meant_before_ms: Option<i64>,
-    #[serde(default, skip_serializing_if = "Refinement::is_empty")]
-    pub(crate) refinement: Refinement,
-    /// Whether `trouble` selects what a listing shows, which includes rejected and expired
-    /// messages, and those without a result.
-    #[serde(skip)]
-    pub(crate) is_listing: bool,
-}
-
-/// The conditions that select exactly the messages behind a figure on the page. A request omits
-/// an empty refinement, which an agent of an earlier release would refuse.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct Refinement {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub meant_before_ms: Option<i64>,
     /// Only messages that count at or after this time, UTC milliseconds. See `period.rs`.
-    pub(crate) from_ms: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from_ms: Option<i64>,
     /// Only messages that count before this time.
-    pub(crate) until_ms: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub until_ms: Option<i64>,
     /// Only messages reported as delivered.
-    pub(crate) delivered: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub delivered: bool,
     /// Only messages that are not from a list.
-    pub(crate) no_lists: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub no_lists: bool,
     /// Only messages with a report that blames the account.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) account_trouble: bool,
-}
-
-impl Refinement {
-    #[cfg(test)]
-    pub(super) fn within(period: Range<i64>) -> Self {
-        Self {
-            from_ms: Some(period.start),
-            until_ms: Some(period.end),
-            ..Self::default()
-        }
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-
-    /// Whether only messages with a delivery report can match.
-    fn needs_report(&self) -> bool {
-        self.delivered || self.account_trouble
-    }
-
-    /// `None` if it has neither a start nor an end.
-    pub(crate) fn period(&self) -> Option<Range<i64>> {
-        let is_dated = self.from_ms.is_some() || self.until_ms.is_some();
-        is_dated.then(|| self.from_ms.unwrap_or(0)..self.until_ms.unwrap_or(i64::MAX))
-    }
-}
-
-impl From<Filter> for Selection {
-    fn from(filter: Filter) -> Self {
-        Self {
-            filter,
-            ..Self::default()
-        }
-    }
-}
-
-impl Deref for Selection {
-    type Target = Filter;
-    fn deref(&self) -> &Filter {
-        &self.filter
-    }
+    pub account_trouble: bool,
+    /// Whether `trouble` selects what a listing shows, which includes rejected and expired
+    /// messages, and those without a result. No request can set it, because it widens an action.
+    #[serde(skip)]
+    pub is_listing: bool,
 }
 
 /// One page of matches.
@@ -185,19 +132,6 @@ pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) A
   SELECT name FROM known WHERE name IS NOT NULL";
 
 impl Filter {
-    /// Whether the filter can match a message that has not been ingested yet.
-    pub(crate) fn can_match_waiting(&self) -> bool {
-        self.states()
-            .is_none_or(|states| states.contains(&Status::Pending))
-            && !self.undelivered
-    }
-
-    /// Whether the filter names a recipient or a key. Only then does a search include other agents'
-    /// messages.
-    pub(crate) fn is_specific(&self) -> bool {
-        self.to.is_some() || self.key.is_some()
-    }
-
     /// The statuses that the filter allows. `None` means all.
     pub fn states(&self) -> Option<Vec<Status>> {
         if !self.trouble && self.states.is_empty() {
@@ -215,7 +149,7 @@ impl Filter {
         self.to.as_ref().map(|to| RecipientSearch::new(to, region))
     }
 
-    /// Defines the SQL function that [`Selection::conditions`] uses for the recipient.
+    /// Defines the SQL function that [`Filter::conditions`] uses for the recipient.
     pub(crate) fn prepare(&self, connection: &Connection, region: Region) -> rusqlite::Result<()> {
         let Some(search) = self.recipient(region) else {
             return Ok(());
@@ -232,23 +166,19 @@ impl Filter {
             },
         )
     }
-}
 
-impl Selection {
-    /// The same selection with another filter.
-    pub(crate) fn with(&self, filter: Filter) -> Self {
-        Self {
-            filter,
-            ..self.clone()
-        }
+    /// `None` if it has neither a start nor an end.
+    pub(crate) fn period(&self) -> Option<Range<i64>> {
+        let is_dated = self.from_ms.is_some() || self.until_ms.is_some();
+        is_dated.then(|| self.from_ms.unwrap_or(0)..self.until_ms.unwrap_or(i64::MAX))
     }
 
-    /// Whether a [`Filter`] alone expresses it.
-    pub(crate) fn is_plain(&self) -> bool {
-        self.meant_before_ms.is_none() && self.refinement.is_empty()
+    /// Whether only messages with a delivery report can match.
+    fn needs_report(&self) -> bool {
+        self.delivered || self.account_trouble
     }
 
-    /// The same selection, for showing its matches instead of changing them.
+    /// The same filter, for showing its matches instead of changing them.
     pub(crate) fn for_listing(&self) -> Self {
         Self {
             is_listing: true,
@@ -256,7 +186,7 @@ impl Selection {
         }
     }
 
-    /// The same selection for `resend` and `handled`. With a state or `undelivered`, as `status`
+    /// The same filter for `resend` and `handled`. With a state or `undelivered`, as `status`
     /// prints it, `trouble` selects what a listing shows.
     pub(crate) fn for_failures(&self) -> Self {
         Self {
@@ -273,32 +203,35 @@ impl Selection {
         self.states().is_none_or(|states| states.contains(&status))
     }
 
-    /// Whether the selection can match a message that has not been ingested yet.
+    /// Whether the filter can match a message that has not been ingested yet.
     pub(crate) fn can_match_waiting(&self) -> bool {
-        self.filter.can_match_waiting() && !self.refinement.needs_report()
+        self.states()
+            .is_none_or(|states| states.contains(&Status::Pending))
+            && !self.undelivered
+            && !self.needs_report()
     }
 
-    /// Whether a search includes other agents' messages. The report does not count those, so its
-    /// links to a list's messages omit them.
+    /// Whether a search includes other agents' messages, which needs a recipient or a key. The
+    /// report does not count those, so its links to a list's messages omit them.
     pub(crate) fn is_specific(&self) -> bool {
         let is_list = |key: &String| key.starts_with(PREFIX) && key.ends_with('*');
         let is_from_report = self.to.is_none()
             && self.key.as_ref().is_some_and(is_list)
-            && !self.refinement.is_empty();
+            && (self.period().is_some() || self.needs_report() || self.no_lists);
 
-        self.filter.is_specific() && !is_from_report
+        (self.to.is_some() || self.key.is_some()) && !is_from_report
     }
 
     /// SQL conditions on an outbox, each beginning with AND. Appends their parameters to `values`.
     pub(crate) fn conditions(&self, values: &mut Vec<Value>) -> String {
         let mut sql = self.conditions_with("dedup_key = ?", values);
-        if let Some(Range { start, end }) = self.refinement.period() {
+        if let Some(Range { start, end }) = self.period() {
             sql.push_str(&format!(
                 " AND {} BETWEEN {start} AND {end} - 1",
                 period::MEANT_MS
             ));
         }
-        if self.refinement.needs_report() {
+        if self.needs_report() {
             sql.push_str(" AND FALSE");
         }
         sql
@@ -332,7 +265,7 @@ impl Selection {
         if let Some(before_ms) = self.meant_before_ms {
             sql.push_str(&format!(" AND {} < {before_ms}", period::MEANT_MS));
         }
-        if self.refinement.no_lists {
+        if self.no_lists {
             sql.push_str(&format!(" AND dedup_key NOT GLOB '{PREFIX}*:*'"));
         }
         if self.to.is_some() {
@@ -364,7 +297,7 @@ impl Selection {
             first = first.max(first_unwiped(inbox)?.unwrap_or(last + 1));
         }
         let mut before = before.min(last + 1);
-        if let Some(until_ms) = self.refinement.until_ms
+        if let Some(until_ms) = self.until_ms
             && self.possible_states() == [Status::Sent]
         {
             before = before.min(period::sent_id_bound(inbox, until_ms)?);
@@ -448,13 +381,13 @@ impl Selection {
             values.push(change.into());
             conditions.push_str(&format!(" AND coalesce(change, 0) <= ?{}", values.len()));
         }
-        if self.refinement.delivered {
+        if self.delivered {
             conditions.push_str(" AND delivery = 'DELIVERED' AND +status = 'SENT'");
         }
-        if self.refinement.account_trouble {
+        if self.account_trouble {
             conditions.push_str(&format!(" AND {ACCOUNT_IS_BLAMED}"));
         }
-        if let Some(Range { start, end }) = self.refinement.period() {
+        if let Some(Range { start, end }) = self.period() {
             let counted_ms = period::counted_ms(inbox)?;
             conditions.push_str(&format!(" AND {counted_ms} BETWEEN {start} AND {end} - 1"));
         }
@@ -499,8 +432,8 @@ impl Selection {
             return Ok((sql, SCAN_ROWS));
         }
 
-        if let Some(start) = self.refinement.from_ms {
-            let period = start..self.refinement.until_ms.unwrap_or(i64::MAX);
+        if let Some(start) = self.from_ms {
+            let period = start..self.until_ms.unwrap_or(i64::MAX);
             let candidates = period::candidates(inbox, &self.possible_states(), &period)?;
             let sql = walk(BY_ID, &format!("id IN ({candidates}) AND ({any})"));
             return Ok((sql, i64::MAX));
@@ -520,7 +453,7 @@ impl Selection {
 
     /// The statuses that a match can have.
     fn possible_states(&self) -> Vec<Status> {
-        if self.undelivered || self.refinement.delivered {
+        if self.undelivered || self.delivered {
             vec![Status::Sent]
         } else if self.states.is_empty() {
             Status::ALL.to_vec()
@@ -727,7 +660,7 @@ mod tests {
             let mut found = Vec::new();
             let mut before = Some(i64::MAX);
             while let Some(last) = before {
-                let page = Selection::from(parsed.clone())
+                let page = parsed
                     .find_in(Region::KOREA, &inbox, last, 5_000)
                     .expect("found");
                 found.extend(page.ids);

@@ -119,7 +119,7 @@ mod tests {
     use super::*;
     use crate::model::recipient::Region;
     use crate::store::db;
-    use crate::store::inbox::queries::filter::{Filter, Refinement, Selection};
+    use crate::store::inbox::queries::filter::Filter;
     use crate::store::inbox::queries::usage;
 
     const PERIOD: Range<i64> = 1_000_000..2_000_000;
@@ -169,9 +169,10 @@ mod tests {
             (r#"{"undelivered": true}"#, 100),
         ] {
             let filter: Filter = serde_json::from_str(filter).expect("a filter");
-            let selection = Selection {
-                refinement: Refinement::within(PERIOD),
-                ..filter.into()
+            let selection = Filter {
+                from_ms: Some(PERIOD.start),
+                until_ms: Some(PERIOD.end),
+                ..filter
             };
             let found = selection
                 .find_in(Region::KOREA, &inbox, i64::MAX, 1_000)
@@ -206,16 +207,11 @@ mod tests {
         usage::visit(&inbox, PERIOD, None, |_| counted += 1).expect("counted");
         assert_eq!(counted, 20);
 
-        for period in [
-            Refinement::within(PERIOD),
-            Refinement {
+        for from_ms in [Some(PERIOD.start), None] {
+            let selection = Filter {
+                from_ms,
                 until_ms: Some(PERIOD.end),
-                ..Refinement::default()
-            },
-        ] {
-            let selection = Selection {
-                refinement: period,
-                ..Selection::default()
+                ..Filter::default()
             };
             let found = selection.find_in(Region::KOREA, &inbox, i64::MAX, 1_000);
             assert_eq!(found.expect("found").ids.len(), 20);

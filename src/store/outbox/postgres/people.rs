@@ -11,7 +11,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{self, ReasonCode};
 use crate::model::reports::Delivery;
 use crate::store::db::DbError;
-use crate::store::inbox::Selection;
+use crate::store::inbox::Filter;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Load, Record};
 pub(crate) use crate::store::outbox::shared::Among;
@@ -114,7 +114,7 @@ impl Server {
 
     pub(crate) fn search_page(
         &mut self,
-        filter: &Selection,
+        filter: &Filter,
         routes: &[Route],
         this: &str,
         page: SearchPage,
@@ -176,10 +176,10 @@ impl Server {
                 (&destinations, Type::TEXT_ARRAY),
                 (&before, Type::INT8),
                 (&filter.meant_before_ms, Type::INT8),
-                (&filter.refinement.from_ms.unwrap_or(i64::MIN), Type::INT8),
-                (&filter.refinement.until_ms.unwrap_or(i64::MAX), Type::INT8),
-                (&filter.refinement.delivered, Type::BOOL),
-                (&filter.refinement.no_lists, Type::BOOL),
+                (&filter.from_ms.unwrap_or(i64::MIN), Type::INT8),
+                (&filter.until_ms.unwrap_or(i64::MAX), Type::INT8),
+                (&filter.delivered, Type::BOOL),
+                (&filter.no_lists, Type::BOOL),
             ],
             this,
         )?;

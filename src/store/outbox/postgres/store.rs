@@ -14,7 +14,7 @@ use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
-use crate::store::inbox::{Load, Record, Selection};
+use crate::store::inbox::{Filter, Load, Record};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::report_log::LogEntry;
 use crate::store::outbox::shared::{
@@ -109,7 +109,7 @@ impl SharedStore for Server {
         Server => claimed_keys(this: &str, limit: u32) -> Vec<String>;
         Server => find(name: &str, this: &str) -> Option<SharedRow>;
         Server => free(names: &[String], this: &str) -> Vec<SharedRow>;
-        Server => search_page(filter: &Selection, routes: &[Route], this: &str, page: SearchPage) -> Vec<(i64, SharedRow)>;
+        Server => search_page(filter: &Filter, routes: &[Route], this: &str, page: SearchPage) -> Vec<(i64, SharedRow)>;
         Server => page(this: &str, after: i64, limit: u32) -> OutboxPage;
         Server => fetch(ids: &[String], this: &str, reason: &str) -> Vec<String>;
         Server => request_reschedule(key: &str, not_before_ms: i64) -> Option<i64>;

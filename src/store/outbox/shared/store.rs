@@ -18,7 +18,7 @@ use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
-use crate::store::inbox::{Load, Record, Selection};
+use crate::store::inbox::{Filter, Load, Record};
 use crate::store::outbox::Outbox;
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::sqlite::waiting::OutboxPage;
@@ -85,7 +85,7 @@ pub(crate) trait SharedStore: Send {
     /// Up to `limit` matching messages that `this` agent does not own, or is still ingesting.
     fn search(
         &mut self,
-        filter: &Selection,
+        filter: &Filter,
         routes: &[Route],
         this: &str,
         limit: u32,
@@ -102,7 +102,7 @@ pub(crate) trait SharedStore: Send {
     /// One page of [`Self::search`], with the id of each row.
     fn search_page(
         &mut self,
-        filter: &Selection,
+        filter: &Filter,
         routes: &[Route],
         this: &str,
         page: SearchPage,

@@ -7,7 +7,7 @@ use super::{MESSAGE, read};
 use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::store::db::{Lossy, dropped_sync};
-use crate::store::inbox::Selection;
+use crate::store::inbox::Filter;
 use crate::store::inbox::lists::batches::{Member, MemberQuery, row_id};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::{Place, Row};
@@ -93,7 +93,7 @@ pub(crate) fn has_waiting_rows(outbox: &Connection) -> rusqlite::Result<bool> {
 /// The ids of the matching rows that the agent may not have ingested yet.
 pub(crate) fn waiting_ids(
     outbox: &Connection,
-    filter: &Selection,
+    filter: &Filter,
     region: Region,
 ) -> rusqlite::Result<Vec<i64>> {
     filter.prepare(outbox, region)?;

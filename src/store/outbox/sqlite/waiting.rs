@@ -10,7 +10,7 @@ use super::claim::PRIORITY_VERSION;
 use super::{MESSAGE, OutboxFile, key, read};
 use crate::model::recipient::Region;
 use crate::store::db::{DbError, Lossy};
-use crate::store::inbox::Selection;
+use crate::store::inbox::Filter;
 use crate::store::outbox::{Place, Row};
 
 /// How many rows at the front of the queue may be in the inbox without being marked PUBLISHED.
@@ -72,7 +72,7 @@ fn front_of_queue(version: u32) -> String {
 pub(crate) fn list_before(
     region: Region,
     path: &Path,
-    filter: &Selection,
+    filter: &Filter,
     before: i64,
     limit: u32,
 ) -> Result<Vec<Row>, DbError> {
@@ -84,7 +84,7 @@ pub(crate) fn list_before(
 fn matching(
     outbox: &OutboxFile,
     region: Region,
-    filter: &Selection,
+    filter: &Filter,
     before: i64,
     limit: u32,
 ) -> rusqlite::Result<Vec<Row>> {

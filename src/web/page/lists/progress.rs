@@ -10,7 +10,7 @@ use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
 use crate::operations::messages::lift::OperatorHold;
 use crate::operations::messages::list_origin::is_kept_by_job;
-use crate::operations::{Action, Change, ChangeSelection, Filter, Kind, Refusal};
+use crate::operations::{Action, Change, Filter, Kind, Refusal};
 use crate::store::inbox::results::lost_fallback;
 use crate::web::page::{Visit, redirect, url_encode};
 
@@ -42,7 +42,10 @@ impl Visit<'_> {
         let operator_hold = (change.action == Action::Release).then(|| OperatorHold {
             note: self.field("hold").map(str::to_owned),
         });
-        let changed = self.run(&ChangeSelection::new(change.clone(), operator_hold))?;
+        let changed = self.run(&Change {
+            operator_hold,
+            ..change.clone()
+        })?;
 
         let remaining = self.stoppable(batch, change.action)?;
         let mark = if remaining + changed.left > 0 {
@@ -68,12 +71,12 @@ impl Visit<'_> {
     /// What "Continue sending" would do. It lifts the holds with one note, and links to the others.
     fn plan_to_continue(&self, batch: &str, change: Change) -> Result<Value, Refusal> {
         let plan_for = |note: Option<&str>| {
-            let change = Change {
-                dry_run: true,
-                ..change.clone()
-            };
             let note = note.map(str::to_owned);
-            self.run(&ChangeSelection::new(change, Some(OperatorHold { note })))
+            self.run(&Change {
+                dry_run: true,
+                operator_hold: Some(OperatorHold { note }),
+                ..change.clone()
+            })
         };
 
         let holds = plan_for(None)?.lifted;
