@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use super::new_message::NewMessage;
 use super::validate::FieldError;
 use crate::base::text::limits;
-use crate::base::text::lines::{Line, Lines};
+use crate::base::text::lines::{Line, LineError, Lines};
 
 pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
     match parse(text.as_bytes()) {
@@ -74,10 +74,15 @@ pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, Invalid>>, Str
     // Read each line separately, so that one bad line does not affect the others.
     let messages: Vec<_> = lines.iter().filter_map(line).collect();
     if messages.iter().any(Result::is_ok) {
-        Ok(messages)
-    } else {
-        Err(error)
+        return Ok(messages);
     }
+
+    for Line { number, text } in &lines {
+        if let Err(unreadable @ LineError::Encoding { .. }) = text {
+            return Err(format!("not JSON: line {number} {unreadable}"));
+        }
+    }
+    Err(error)
 }
 
 fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, Invalid>>> {
@@ -165,8 +170,7 @@ mod tests {
     use super::*;
     use crate::base::text::lines::tests::{for_seeds, save};
 
-    const GOOD: &str =
-        r#"{"dedup_key":"예약:1","kind":"K","recipient":"01012345678","payload":{"type":"sms"}}"#;
+    const GOOD: &str = r#"{"dedup_key":"예약:1","kind":"K","recipient":"01012345678","payload":{"text":"예약이 확정되었습니다"}}"#;
 
     #[test]
     fn an_error_names_the_field_but_no_value_or_rust_type() {
@@ -210,6 +214,20 @@ mod tests {
                 Some(1_798_642_800_123)
             );
         }
+    }
+
+    #[test]
+    fn a_body_in_another_encoding_is_refused_with_its_line_and_advice() {
+        let text = GOOD
+            .replace("예약이 확정되었습니다", "CONCEIÇÃO")
+            .replace("예약", "A");
+
+        let error = body(&encoding_rs::WINDOWS_1252.encode(&text).0).unwrap_err();
+
+        assert!(
+            error.contains("line 1 ") && error.contains("as UTF-8"),
+            "{error}"
+        );
     }
 
     #[test]

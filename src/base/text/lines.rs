@@ -1,24 +1,36 @@
 //! Reads lines in any supported encoding and with any line ending, in bounded memory. Every text
 //! file is read through here.
 //!
-//! The first bytes show whether the input is UTF-16, which is then converted to UTF-8 as it is
-//! read. Whether it is CP949 is decided at the first line that is not ASCII, from that line and the
-//! rest of the buffer. Each line is then decoded separately, so a line that is invalid or too long
-//! does not affect its neighbours.
+//! A byte order mark decides the encoding. Without one, `guess` does, at the first line that is not
+//! ASCII. Each line is then decoded separately, so a line that is invalid or too long is refused
+//! alone.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 
-use encoding_rs_io::DecodeReaderBytesBuilder;
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs::{EUC_KR, Encoding, UTF_8};
+use encoding_rs_io::DecodeReaderBytes;
 
-use super::encoding;
 use super::limits::{self, Limit, invalid};
 
-/// The size of the sample that is examined for UTF-16.
-const START_BYTES: u64 = 512;
-/// The read buffer, which is also the sample that is examined for CP949.
-const BUFFER_BYTES: usize = 64 << 10;
+/// The length of the longest byte order mark.
+const MARK_BYTES: u64 = 3;
+const SAMPLE_BYTES: u64 = 64 << 10;
+
+/// The encoding of a file without a byte order mark. The detector gets no hint, because `kr` makes
+/// it take Western names for Korean. Its other guesses are too often wrong to send a message by.
+fn guess(sample: &[u8]) -> &'static Encoding {
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(sample, false);
+
+    if detector.guess(None, Utf8Detection::Allow) == EUC_KR {
+        EUC_KR
+    } else {
+        UTF_8
+    }
+}
 
 /// A line without its line ending.
 pub(crate) struct Line {
@@ -32,7 +44,7 @@ pub(crate) struct Line {
 pub(crate) enum LineError {
     #[error("is too long: the limit is {}", limits::LINE)]
     TooLong,
-    #[error("is not valid UTF-8, UTF-16 or CP949; save the file as UTF-8")]
+    #[error("has unreadable characters; save the file as UTF-8")]
     Encoding {
         /// The line with U+FFFD in place of the invalid bytes.
         lossy: String,
@@ -41,13 +53,14 @@ pub(crate) enum LineError {
 
 /// An iterator over lines. Callers stop at the first `io::Error`.
 pub(crate) struct Lines<'a> {
-    input: BufReader<Box<dyn Read + 'a>>,
+    input: Box<dyn BufRead + 'a>,
     limit: Limit,
     bytes_read: u64,
     number: u64,
+    /// Whether `input` is converted from UTF-16, with U+FFFD in place of what was invalid.
     is_utf16: bool,
-    /// Whether the input is CP949. It is decided at the first line that is not ASCII.
-    is_cp949: Option<bool>,
+    /// The encoding of `input`. `None` while it has been ASCII.
+    encoding: Option<&'static Encoding>,
     /// Whether the last line ended in CR, so that an LF after it ends no further line.
     follows_cr: bool,
     /// Whether the rest of a line that was reported as too long remains to be skipped.
@@ -56,32 +69,22 @@ pub(crate) struct Lines<'a> {
 
 impl<'a> Lines<'a> {
     /// Starts reading. `limit` applies to the whole input.
-    pub(crate) fn new(mut input: impl Read + 'a, limit: Limit) -> io::Result<Self> {
-        let mut start = Vec::new();
-        input.by_ref().take(START_BYTES).read_to_end(&mut start)?;
-        let utf16 = encoding::detect_utf16(&start);
+    pub(crate) fn new(input: impl Read + 'a, limit: Limit) -> io::Result<Self> {
+        let mut input: Box<dyn BufRead> = Box::new(BufReader::new(input));
+        let marked = Encoding::for_bom(&peek(&mut input, MARK_BYTES)?);
 
-        // Fills the first sample with what is available, without waiting for a slow pipe to fill it
-        // completely.
-        let has_more = start.len() as u64 == START_BYTES;
-        if has_more {
-            start.extend_from_slice(BufReader::with_capacity(BUFFER_BYTES, &mut input).fill_buf()?);
+        let is_utf16 = marked.is_some_and(|(encoding, _)| encoding != UTF_8);
+        if is_utf16 {
+            input = Box::new(BufReader::new(DecodeReaderBytes::new(input)));
         }
 
-        // A terminal reports the end of input only once.
-        let input = Cursor::new(start).chain(input.take(if has_more { u64::MAX } else { 0 }));
-        let input: Box<dyn Read> = match utf16 {
-            Some(_) => Box::new(DecodeReaderBytesBuilder::new().encoding(utf16).build(input)),
-            None => Box::new(input),
-        };
-
         Ok(Self {
-            input: BufReader::with_capacity(BUFFER_BYTES, input),
+            input,
             limit,
             bytes_read: 0,
             number: 0,
-            is_utf16: utf16.is_some(),
-            is_cp949: None,
+            is_utf16,
+            encoding: marked.map(|_| UTF_8),
             follows_cr: false,
             is_inside_long_line: false,
         })
@@ -102,9 +105,15 @@ impl<'a> Lines<'a> {
             }
 
             let end = memchr::memchr2(b'\r', b'\n', buffer);
+            let part = &buffer[..end.unwrap_or(buffer.len())];
+            if self.encoding.is_none() && !part.is_ascii() {
+                self.encoding = Some(guess(&peek(&mut self.input, SAMPLE_BYTES)?));
+                continue;
+            }
+
             let is_skipped = self.is_inside_long_line;
             if !is_skipped {
-                bytes.extend_from_slice(&buffer[..end.unwrap_or(buffer.len())]);
+                bytes.extend_from_slice(part);
             }
 
             self.follows_cr = end.is_some_and(|end| buffer[end] == b'\r');
@@ -121,11 +130,6 @@ impl<'a> Lines<'a> {
         }
 
         self.number += 1;
-        if self.is_cp949.is_none() && !bytes.is_ascii() {
-            let sample = [&bytes[..], b"\n", self.input.buffer()].concat();
-            self.is_cp949 = Some(encoding::is_cp949(&sample));
-        }
-
         Ok(Some(Line {
             number: self.number,
             text: self.decode(&bytes),
@@ -144,12 +148,33 @@ impl<'a> Lines<'a> {
         // The end-of-file mark of `copy` on Windows.
         let bytes = bytes.strip_suffix(b"\x1a").unwrap_or(bytes);
 
-        encoding::decode_line(bytes, self.is_cp949 == Some(true))
-            .filter(|text| !(self.is_utf16 && text.contains(char::REPLACEMENT_CHARACTER)))
-            .ok_or_else(|| LineError::Encoding {
-                lossy: String::from_utf8_lossy(bytes).into_owned(),
-            })
+        let encoding = self.encoding.unwrap_or(UTF_8);
+        let (text, has_errors) = encoding.decode_without_bom_handling(bytes);
+        let text = text.into_owned();
+
+        // No text has a NUL, although it is valid in each encoding.
+        if has_errors
+            || text.contains('\0')
+            || self.is_utf16 && text.contains(char::REPLACEMENT_CHARACTER)
+        {
+            return Err(LineError::Encoding { lossy: text });
+        }
+        Ok(text)
     }
+}
+
+/// The next `count` bytes, or all that are left. They remain to be read.
+fn peek<'a>(input: &mut Box<dyn BufRead + 'a>, count: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    input.take(count).read_to_end(&mut bytes)?;
+
+    // A terminal reports the end of input only once.
+    let has_more = bytes.len() as u64 == count;
+    let rest = std::mem::replace(input, Box::new(io::empty()));
+    let rest = rest.take(if has_more { u64::MAX } else { 0 });
+
+    *input = Box::new(Cursor::new(bytes.clone()).chain(rest));
+    Ok(bytes)
 }
 
 impl Iterator for Lines<'_> {
@@ -196,16 +221,13 @@ pub(crate) mod tests {
     /// Saves text with a random encoding and line ending.
     pub(crate) fn save(text: &str, random: &mut fastrand::Rng) -> Vec<u8> {
         let text = text.replace('\n', ["\n", "\r\n", "\r"][random.usize(..3)]);
-        let marked = if random.bool() {
-            format!("\u{feff}{text}")
-        } else {
-            text.clone()
-        };
-        match random.u8(..4) {
+        let marked = format!("\u{feff}{text}");
+        match random.u8(..5) {
             0 => marked.into_bytes(),
             1 => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             2 => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-            _ => encoding_rs::EUC_KR.encode(&text).0.into_owned(),
+            3 => text.into_bytes(),
+            _ => EUC_KR.encode(&text).0.into_owned(),
         }
     }
 
@@ -249,6 +271,43 @@ pub(crate) mod tests {
             Ok("홍".into())
         );
         assert_eq!(read("café\n예약\n".as_bytes())[0], Ok("café".into()));
+    }
+
+    #[test]
+    fn the_sample_is_whole_wherever_the_first_korean_line_is() {
+        let korean = EUC_KR.encode("홍\n예약이 확정되었습니다\n").0;
+        for ascii_bytes in [0, (8 << 10) - 3, (64 << 10) - 3, 200_000] {
+            let bytes = [&vec![b'\n'; ascii_bytes][..], &korean].concat();
+            let (first, second) = bytes.split_at(ascii_bytes + 3);
+            assert_eq!(read(first.chain(second))[ascii_bytes], Ok("홍".into()));
+        }
+    }
+
+    #[test]
+    fn other_encodings_are_refused_and_never_read_as_korean() {
+        let unmarked_utf16 = "Bob".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let western = |text| encoding_rs::WINDOWS_1252.encode(text).0.into_owned();
+        for bytes in [
+            western("CONCEIÇÃO"),
+            western("O’Brien"),
+            western("Müller"),
+            encoding_rs::SHIFT_JIS.encode("ご予約の確認").0.into_owned(),
+            unmarked_utf16,
+            b"\xff\xfea\0\0\xd8b\0".to_vec(),
+        ] {
+            let lines = read(&bytes[..]);
+            let is_refused = matches!(lines[..], [Err(LineError::Encoding { .. })]);
+            assert!(is_refused, "{lines:?}");
+        }
+    }
+
+    #[test]
+    fn a_file_has_one_encoding_and_its_mark_decides() {
+        let cp949 = EUC_KR.encode("예약이 확정되었습니다").0;
+        for first in ["\u{feff}a\n", "예약이 취소되었습니다\n"] {
+            let lines = read(first.as_bytes().chain(&*cp949));
+            assert!(matches!(lines[..], [Ok(_), Err(_)]), "{lines:?}");
+        }
     }
 
     #[test]

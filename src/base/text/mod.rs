@@ -2,7 +2,6 @@
 //! times.
 
 pub(crate) mod charset;
-pub(crate) mod encoding;
 pub(crate) mod euckr;
 pub(crate) mod format;
 pub(crate) mod identifier;

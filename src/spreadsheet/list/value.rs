@@ -72,11 +72,6 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
             "the cell has unreadable characters. Retype it, or save the file as xlsx or CSV (UTF-8)",
             "읽을 수 없는 글자가 있습니다. 다시 입력하거나 xlsx나 CSV(UTF-8)로 저장해 주세요"
         ),
-        Some(Flaw::GuessedEncoding) => remark!(
-            "UNCERTAIN_ENCODING",
-            "the encoding of the file is uncertain, so the cell may read differently. Save the file as xlsx or CSV (UTF-8)",
-            "파일의 인코딩이 확실하지 않아 글자가 달라질 수 있습니다. xlsx나 CSV(UTF-8)로 저장해 주세요"
-        ),
         Some(Flaw::Uncalculated) => remark!(
             "UNCALCULATED_FORMULA",
             "the cell is a formula that has not been calculated. Open the file in a spreadsheet, recalculate it and save it",

@@ -75,7 +75,7 @@ fn decode(input: impl Read) -> io::Result<String> {
             None => error,
         })?;
         match text {
-            Ok(text) | Err(LineError::Encoding { lossy: text }) if text.contains('\0') => {
+            Err(LineError::Encoding { lossy: text }) if text.contains('\0') => {
                 binary_lines += 1;
                 all += &text.replace('\0', "\u{fffd}");
             }

@@ -50,7 +50,6 @@ pub(crate) enum Flaw {
     UnsupportedFormat,
     /// A formula that no spreadsheet has calculated.
     Uncalculated,
-    GuessedEncoding,
     PartlyStruck,
     /// It has content, but a merged cell hides it.
     Covered,

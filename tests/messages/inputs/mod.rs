@@ -2,6 +2,7 @@
 //! and numbers are invented. Several fixtures in `files/` are deliberately not UTF-8, so do not
 //! save them from an editor.
 
+mod encodings;
 mod lists;
 mod messages;
 mod rows;
