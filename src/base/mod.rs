@@ -4,6 +4,7 @@ pub(crate) mod channel;
 pub(crate) mod clock;
 pub(crate) mod current;
 pub(crate) mod disk;
+pub(crate) mod file;
 pub(crate) mod health;
 pub(crate) mod json;
 pub(crate) mod kill;

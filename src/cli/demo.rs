@@ -1,6 +1,8 @@
 //! `demo`: sends sample messages to a sandbox vendor that injects faults, and prints each status
 //! beside the vendor's own counts.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +17,7 @@ use crate::base::text::shell;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
-use crate::operations::maintenance::init::{Owner, init_for};
+use crate::operations::maintenance::init::{Owner, cannot, init_for};
 use crate::operations::messages::enqueue::Put;
 use crate::operations::messages::lines;
 use crate::operations::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show};
@@ -70,8 +72,23 @@ struct Row {
 }
 
 pub(super) fn run(args: &Args) -> Result<(), Refusal> {
-    let temporary = std::env::temp_dir().join(format!("onceward-demo-{}", std::process::id()));
-    let folder = args.dir.clone().unwrap_or(temporary);
+    match &args.dir {
+        Some(folder) => demo_and_keep(folder)?,
+        None => {
+            let temporary = tempfile::Builder::new()
+                .prefix("onceward-demo-")
+                .permissions(Permissions::from_mode(0o700))
+                .tempdir()
+                .map_err(|error| cannot(&std::env::temp_dir(), &error))?;
+            demo(temporary.path())?;
+        }
+    }
+
+    outln!("\nNext, send a message of your own: docs/tutorial.md");
+    Ok(())
+}
+
+fn demo_and_keep(folder: &Path) -> Result<(), Refusal> {
     if folder.exists() {
         return Err(Refusal::new(
             Kind::CannotCreate,
@@ -79,21 +96,13 @@ pub(super) fn run(args: &Args) -> Result<(), Refusal> {
         ));
     }
 
-    let folder = std::path::absolute(&folder).unwrap_or(folder);
-    let done = demo(&folder);
-    if args.dir.is_none() {
-        let _ = std::fs::remove_dir_all(&folder);
-    } else if done.is_ok() {
-        outln!(
-            "\nTo inspect the messages: onceward --config {} queue",
-            shell::path(&folder.join("onceward.toml"))
-        );
-    }
-    if done.is_ok() {
-        outln!("\nNext, send a message of your own: docs/tutorial.md");
-    }
-
-    done
+    let folder = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
+    demo(&folder)?;
+    outln!(
+        "\nTo inspect the messages: onceward --config {} queue",
+        shell::path(&folder.join("onceward.toml"))
+    );
+    Ok(())
 }
 
 fn demo(folder: &Path) -> Result<(), Refusal> {

@@ -7,7 +7,7 @@
 //! upload.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
@@ -15,6 +15,7 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::identity::Batch;
+use crate::base::file::{Draft, Mode};
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::lists::batches::MemberQuery;
@@ -123,12 +124,7 @@ impl Witness {
     }
 
     fn write(&self, path: &Path) -> io::Result<()> {
-        let draft = path.with_extension("new");
-        fs::write(&draft, serde_json::to_vec(self)?)?;
-        File::open(&draft)?.sync_all()?;
-
-        fs::rename(draft, path)?;
-        File::open(path.parent().expect("it is in the witness directory"))?.sync_all()
+        Draft::new(path, &serde_json::to_vec(self)?, Mode::ByUmask)?.replace()
     }
 }
 

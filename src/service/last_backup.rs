@@ -1,16 +1,15 @@
 //! When the last backup completed, and the damage that the last daily one found. Each is in a file
 //! of its own, because `backup` only reads the databases.
 
-use std::fs::{self, File, Permissions};
-use std::io::{self, Write};
-use std::os::unix::fs::PermissionsExt;
+use std::fs;
+use std::io;
 use std::path::Path;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::model::fingerprint::random;
+use crate::base::file::{Draft, Mode};
 
 const FILE: &str = "last-backup";
 const DAMAGE_FILE: &str = "backup-damage.json";
@@ -30,18 +29,7 @@ pub(crate) fn record(state_dir: &Path) {
 
 /// Replaces a file with one that every user can read.
 pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let new = path.with_added_extension(random::<4>());
-    let mut file = File::create_new(&new)?;
-
-    let replaced = file
-        .set_permissions(Permissions::from_mode(0o644))
-        .and_then(|()| writeln!(file, "{text}"))
-        .and_then(|()| file.sync_all())
-        .and_then(|()| fs::rename(&new, path));
-    if replaced.is_err() {
-        let _ = fs::remove_file(&new);
-    }
-    replaced
+    Draft::new(path, format!("{text}\n").as_bytes(), Mode::Exactly(0o644))?.replace()
 }
 
 /// The age of the last backup, or `None` if none is recorded. A time in the future counts by its

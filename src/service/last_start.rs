@@ -1,13 +1,13 @@
 //! Two files in the state directory that describe the last start: the settings that worked, or why
 //! it failed. They are not in a database, because a start can fail before it opens one.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
+use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::file::{Draft, Mode};
 use crate::config::Settings;
 
 /// A copy of the settings file, which has only references to secrets.
@@ -65,16 +65,5 @@ fn heading(file: &Path) -> String {
 
 /// Replaces a file with one that only its owner can read.
 pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let new = path.with_extension("new");
-    let _ = fs::remove_file(&new);
-
-    let mut file = File::options()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&new)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-
-    fs::rename(&new, path)
+    Draft::new(path, text.as_bytes(), Mode::Exactly(0o600))?.replace()
 }

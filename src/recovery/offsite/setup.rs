@@ -2,15 +2,16 @@
 //! its units' drop-ins.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown, lchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::drop_ins::{DropIns, entries};
 use super::environment;
+use crate::base::file::{Draft, Mode, is_draft, remove_drafts_beside};
 use crate::base::{clock, user};
 use crate::config::{DEFAULT_PATH, JOBS_FOLDER, Preset, Reference, Settings};
 use crate::operations::maintenance::init::{cannot, make_folder};
@@ -62,8 +63,9 @@ impl Setup {
 
         let mut paths =
             BTreeSet::from_iter(drop_ins.files.iter().cloned().chain(drop_ins.named_files()));
-        let is_current_file =
-            |path: &PathBuf| path.is_file() && !path.to_string_lossy().contains(".old-");
+        let is_current_file = |path: &PathBuf| {
+            path.is_file() && !is_draft(path) && !path.to_string_lossy().contains(".old-")
+        };
         if is_default {
             paths.extend(entries(folder).filter(is_current_file));
         }
@@ -283,15 +285,10 @@ impl SetupFile {
     /// Writes the file atomically. `service` has the service's user and group ids, if this process
     /// may change owners.
     fn write(&self, path: &Path, service: Option<(u32, u32)>) -> io::Result<()> {
-        let new = db::beside(path, ".restoring");
-        let _ = fs::remove_file(&new);
-        let mut file = File::options()
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&new)?;
-
-        if let Some((service_uid, gid)) = service {
+        let set_owner = |file: &File| {
+            let Some((service_uid, gid)) = service else {
+                return Ok(());
+            };
             let uid = if self.belongs_to_job_user {
                 user::job_user().unwrap_or(service_uid)
             } else {
@@ -299,21 +296,39 @@ impl SetupFile {
             };
             let owner = (!self.belongs_to_root).then_some(uid);
             let group = self.has_service_group.then_some(gid);
-            fchown(&file, owner, group)?;
-        }
+            fchown(file, owner, group)
+        };
 
-        file.write_all(&self.bytes)?;
-        file.set_permissions(Permissions::from_mode(self.mode & 0o777))?;
-        file.sync_all()?;
-
-        fs::rename(new, path)?;
-        File::open(path.parent().unwrap_or(Path::new("/")))?.sync_all()
+        // An interrupted restore may have left a secret there.
+        remove_drafts_beside(path);
+        Draft::with_owner(
+            path,
+            &self.bytes,
+            Mode::Exactly(self.mode & 0o777),
+            set_owner,
+        )?
+        .replace()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_repeated_restore_deletes_the_secret_that_a_kill_has_left() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let [path, other] = ["key", "other"].map(|name| folder.path().join(name));
+        fs::write(&other, "secret").expect("written");
+        let file = SetupFile::read(&other, folder.path(), 0).expect("read");
+        std::mem::forget(Draft::new(&path, b"sec", Mode::Exactly(0o600)).expect("written"));
+        assert_eq!(entries(folder.path()).count(), 2);
+
+        file.write(&path, None).expect("written");
+
+        let left = BTreeSet::from_iter(entries(folder.path()));
+        assert_eq!(left, [path, other].into());
+    }
 
     /// Root gives the files to a made-up service user, and any other user to itself.
     #[test]

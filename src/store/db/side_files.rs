@@ -1,19 +1,18 @@
 //! The `-wal` and `-shm` files of a database that other programs open too. All of them must use the
 //! same two files.
 
-use std::fs::{File, Metadata, Permissions};
+use std::fs::{File, Metadata};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::Path;
 
 use onceward_wal::DatabaseFile;
 use rusqlite::Connection;
-use rustix::fs::{CWD, RenameFlags, renameat_with};
 
 use super::file_place::unexamined;
 use super::{BUSY_TIMEOUT, DbError, FilePlace, Use, beside, holder, is_busy};
+use crate::base::file::{Draft, Mode};
 use crate::base::{clock, user};
-use crate::model::fingerprint::random;
 
 /// The error for side files that are not shared. It is meant to follow the database's path.
 pub(crate) const NOT_SHARED: &str = "a program has it open with a -wal or -shm file that is not in its folder. If those were deleted, restart \
@@ -92,20 +91,12 @@ fn prepare_locked(file: &DatabaseFile<'_>, path: &Path, purpose: Use) -> rusqlit
 /// sets the mode only after it has created the file, and a program that opens the file in between
 /// fails, or can only read.
 fn create_like(database: &Metadata, path: &Path) -> io::Result<()> {
-    let temporary = beside(path, &format!(".{}", random::<4>()));
-    let file = File::create_new(&temporary)?;
-
-    let _ = copy_ownership(database, &file);
-    let prepared = file.set_permissions(Permissions::from_mode(database.mode() & 0o777));
-    drop(file); // before SQLite can have locks on it
-
-    let created = prepared.and_then(|()| {
-        renameat_with(CWD, &temporary, CWD, path, RenameFlags::NOREPLACE).map_err(Into::into)
-    });
-    if created.is_err() {
-        let _ = std::fs::remove_file(&temporary);
-    }
-    created
+    let mode = Mode::Exactly(database.mode() & 0o777);
+    let set_owner = |file: &File| {
+        let _ = copy_ownership(database, file);
+        Ok(())
+    };
+    Draft::with_owner(path, &[], mode, set_owner)?.create()
 }
 
 /// Gives a file the database's group and, as root, its owner. The unit's system call filter denies
