@@ -11,12 +11,13 @@
 //!   their system calls.
 
 use std::cell::RefCell;
+use std::ffi::CString;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::process::Command;
 use std::sync::OnceLock;
 
+use nix::unistd::{User, getgrouplist};
 use rustix::process::{Gid, Uid, getegid, geteuid, getgroups, getuid};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
@@ -64,10 +65,7 @@ impl Ids {
         let (user, group) = owner_of(folder)?;
 
         // An application's database may be accessible only through a supplementary group.
-        let groups = run_id("-G", &user.to_string())
-            .into_iter()
-            .map(Gid::from_raw)
-            .collect();
+        let groups = groups(user).into_iter().map(Gid::from_raw).collect();
         Some(Self {
             user: Uid::from_raw(user),
             group: Gid::from_raw(group),
@@ -160,19 +158,20 @@ pub(crate) fn is_root() -> bool {
     geteuid().is_root()
 }
 
-/// The user's name in `/etc/passwd`.
+fn with_id(uid: u32) -> Option<User> {
+    User::from_uid(uid.into()).ok()?
+}
+
+/// The user's name, if the system knows that user.
 pub(crate) fn name(uid: u32) -> Option<String> {
-    let users = fs::read_to_string("/etc/passwd").unwrap_or_default();
-    users.lines().find_map(|line| {
-        let mut fields = line.split(':');
-        let name = fields.next()?;
-        (fields.nth(1)?.parse() == Ok(uid)).then(|| name.to_owned())
-    })
+    Some(with_id(uid)?.name)
 }
 
 /// The ids of a user's groups. Empty if the user is unknown.
 pub(crate) fn groups(uid: u32) -> Vec<u32> {
-    run_id("-G", &uid.to_string())
+    let found =
+        with_id(uid).and_then(|user| getgrouplist(&CString::new(user.name).ok()?, user.gid).ok());
+    found.into_iter().flatten().map(u32::from).collect()
 }
 
 /// The service's user and group ids, if the package has created them.
@@ -180,16 +179,17 @@ pub(crate) fn service() -> Option<(u32, u32)> {
     ids(SERVICE_USER)
 }
 
-/// A user's id and the id of its primary group, if that user exists.
+/// A user's id and the id of its primary group, if that user exists. As in a unit's `User=`, the
+/// name may be a number.
 pub(crate) fn ids(name: &str) -> Option<(u32, u32)> {
-    let user = *run_id("-u", name).first()?;
-    let group = *run_id("-g", name).first()?;
-    Some((user, group))
+    let named = User::from_name(name).ok().flatten();
+    let user = named.or_else(|| with_id(name.parse().ok()?))?;
+    Some((user.uid.into(), user.gid.into()))
 }
 
 /// The id of [`JOB_USER`], if the package has created it.
 pub(crate) fn job_user() -> Option<u32> {
-    run_id("-u", JOB_USER).first().copied()
+    ids(JOB_USER).map(|(uid, _)| uid)
 }
 
 /// Whether the file modes let the service's user reach `state_dir` and create `socket`, if it owned
@@ -202,7 +202,7 @@ pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
         return false;
     };
 
-    let groups = run_id("-G", SERVICE_USER);
+    let groups = groups(uid);
     let permits = |folder: &Path, access: u32| {
         let mode = match fs::metadata(folder) {
             Ok(found) if found.uid() == uid || folder == state_dir => found.mode() >> 6,
@@ -218,16 +218,18 @@ pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
         && socket.parent().is_some_and(|folder| permits(folder, WRITE))
 }
 
-/// The numbers that `id FLAG USER` prints. Unlike `/etc/passwd`, `id` covers every kind of user
-/// directory.
-fn run_id(flag: &str, user: &str) -> Vec<u32> {
-    let answer = Command::new("id")
-        .args([flag, user])
-        .output()
-        .map(|output| output.stdout);
-    let answer = String::from_utf8(answer.unwrap_or_default()).unwrap_or_default();
-    answer
-        .split_whitespace()
-        .filter_map(|number| number.parse().ok())
-        .collect()
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_is_found_by_name_and_by_number() {
+        assert_eq!(name(0).as_deref(), Some("root"));
+        assert_eq!([ids("root"), ids("0")], [Some((0, 0)); 2]);
+        assert!(groups(0).contains(&0));
+
+        let unknown = 3_999_999_999;
+        assert_eq!((name(unknown), groups(unknown)), (None, vec![]));
+        assert_eq!([ids("no such user"), ids("3999999999")], [None; 2]);
+    }
 }
