@@ -1,0 +1,62 @@
+//! Files that release 0.15.1 wrote (see `fixtures/0.15.1/generate`).
+
+use crate::fixture;
+use crate::from_0_3_0::GATEWAY;
+use crate::from_0_4_0::{is_adopted_in_doubt, restore_off_site_snapshot, world_with_mirror};
+use crate::from_0_6_0::send_these_too;
+use crate::from_0_10_0::{rebuilt_world, stored_world};
+
+const RELEASE: &str = "0.15.1";
+
+#[test]
+fn every_row_survives_and_only_the_waiting_messages_are_sent() {
+    let world = world_with_mirror(RELEASE);
+    let orders = "[[destination]]\nname = 'orders'\ntype = 'http'\nurl = 'http://VENDOR/send'";
+    world.configure(&format!("{GATEWAY}\n{orders}"));
+
+    send_these_too(world, &["throttled"]);
+}
+
+#[test]
+fn its_snapshot_that_is_ahead_still_stands_for_a_revert_or_a_clone() {
+    let status = rebuilt_world(RELEASE).command(&["status"]).unwrapped();
+    assert!(status.contains("This machine was reverted"), "{status}");
+}
+
+#[test]
+fn its_replaced_server_stays_suspended_and_is_told_to_stay_off() {
+    let world = stored_world(RELEASE, "replaced");
+    let agent = world.start();
+
+    let status = world.command(&["status"]).unwrapped();
+    for words in ["Sending is suspended", "this is the old machine"] {
+        assert!(status.contains(words), "{status}");
+    }
+
+    world.exits(0, &["adopt", "--yes"]);
+    world.ends("waiting", "HELD", 0);
+    agent.stop();
+    fixture::assert_requests(&world, &[]);
+}
+
+#[test]
+fn its_backup_is_restored_in_doubt() {
+    let world = world_with_mirror(RELEASE);
+    world.lose_disk();
+    world.exits(0, &["restore", world.path("backup").to_str().unwrap()]);
+
+    is_adopted_in_doubt(&world);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn its_off_site_snapshot_is_restored_in_doubt() {
+    restore_off_site_snapshot(RELEASE);
+}
+
+#[test]
+#[cfg(feature = "postgres")]
+#[ignore = "needs PostgreSQL"]
+fn its_shared_outbox_is_served_and_its_agent_counts_as_old() {
+    crate::from_0_4_0::serve_shared_outbox(RELEASE);
+}
