@@ -1,8 +1,11 @@
 //! Upgrades from earlier releases, and the way back. Most tests start from files that 0.1.0 wrote
-//! (see `fixtures/0.1.0/generate`). Some run that release itself:
+//! (see `fixtures/0.1.0/generate`). Some run that release itself, or the previous one:
 //!
-//! `ONCEWARD_0_1_0=$(tests/support/build-release 0.1.0) cargo test --test upgrade --
-//! --include-ignored`
+//! ```text
+//! export ONCEWARD_0_1_0=$(tests/support/build-release 0.1.0)
+//! export ONCEWARD_PREVIOUS=$(tests/support/build-release previous)
+//! cargo test --test upgrade -- --include-ignored
+//! ```
 //!
 //! A migrated schema must equal a fresh one.
 
@@ -37,6 +40,7 @@ mod from_0_9_0;
 mod interrupted;
 mod messages;
 mod own_files;
+mod previous_release;
 #[cfg(feature = "postgres")]
 mod rolling;
 #[cfg(feature = "postgres")]

@@ -1,4 +1,4 @@
-//! Runs either release 0.1.0 or the current build in a [`World`].
+//! Runs release 0.1.0, the previous release or the current build in a [`World`].
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -10,7 +10,10 @@ use crate::support::{World, programs, wait};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Release {
+    /// 0.1.0.
     Old,
+    /// The one from which users upgrade.
+    Previous,
     Current,
 }
 
@@ -19,7 +22,8 @@ impl Release {
     pub fn program(self, world: &World, arguments: &[&str]) -> Command {
         let current = world.program(arguments);
         let mut command = programs::command(match self {
-            Self::Old => old_binary(),
+            Self::Old => released_binary("ONCEWARD_0_1_0", "0.1.0"),
+            Self::Previous => released_binary("ONCEWARD_PREVIOUS", "previous"),
             Self::Current => current.get_program().into(),
         });
         command.envs(
@@ -32,6 +36,16 @@ impl Release {
             .current_dir(world.folder.path())
             .stdin(Stdio::null());
         command
+    }
+
+    /// A world whose state folder this release has created.
+    pub fn world(self, settings: &str) -> World {
+        let world = World::with(settings);
+        for folder in ["state", "state-witness"] {
+            std::fs::remove_dir_all(world.path(folder)).expect("removed");
+        }
+        self.run(&world, &["init"]);
+        world
     }
 
     /// Runs a command that must succeed, and returns its standard output.
@@ -75,9 +89,11 @@ impl Release {
     }
 }
 
-fn old_binary() -> PathBuf {
-    let path = std::env::var_os("ONCEWARD_0_1_0").and_then(|path| std::fs::canonicalize(path).ok());
-    path.expect("set ONCEWARD_0_1_0 to the path that `tests/support/build-release 0.1.0` prints")
+fn released_binary(variable: &str, release: &str) -> PathBuf {
+    let path = std::env::var_os(variable).and_then(|path| std::fs::canonicalize(path).ok());
+    path.unwrap_or_else(|| {
+        panic!("set {variable} to the path that `tests/support/build-release {release}` prints")
+    })
 }
 
 /// A child that writes to the world's log. Dropping it kills it.

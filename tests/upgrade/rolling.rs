@@ -1,6 +1,6 @@
-//! A rolling upgrade under load, with kills. Release 0.1.0 sets up two hosts, each with its own
-//! outbox and an application's file, and one PostgreSQL outbox for both. The vendor counts requests
-//! by `dedup_key`, so a duplicate shows even under a new message id.
+//! A rolling upgrade under load, with kills. Release 0.1.0, or the previous one, sets up two hosts,
+//! each with its own outbox and an application's file, and one PostgreSQL outbox for both. The vendor
+//! counts requests by `dedup_key`, so a duplicate shows even under a new message id.
 //!
 //! The long proof: `UPGRADE_MESSAGES=50000 UPGRADE_KILLS=200 cargo test --test upgrade rolling --
 //! --ignored --nocapture`. Both numbers are minimums. `UPGRADE_SEED` repeats the random choices,
@@ -16,8 +16,8 @@ use onceward_sandbox::Ledger;
 use crate::inspect::{execute, own_versions, query, version};
 use crate::postgres::Server;
 use crate::release::Process;
-use crate::release::Release::{self, Current, Old};
-use crate::shared_outbox::{old_world, server_with, source_settings};
+use crate::release::Release::{self, Current, Old, Previous};
+use crate::shared_outbox::{server_with, source_settings};
 use crate::support::{World, wait, wait_limit};
 use crate::{INBOX_VERSION, OUTBOX_VERSION, POSTGRES_VERSION};
 
@@ -85,6 +85,8 @@ struct Host<'a> {
 
 struct Fleet<'a> {
     hosts: [Host<'a>; 2],
+    /// The earlier release's format versions of an inbox and of a SQLite outbox.
+    old_versions: [u32; 2],
     ledger: &'a Ledger,
     kills: &'a AtomicU64,
     random: fastrand::Rng,
@@ -134,13 +136,15 @@ impl Fleet<'_> {
         println!("{name}: {} requests", self.ledger.totals().arrived - first);
     }
 
-    /// Kills 0.1.0, and then the current release before and after the commit of each file's
-    /// migration.
+    /// Kills the earlier release, and then the current one before and after the commit of each
+    /// file's migration.
     fn upgrade(&mut self, index: usize) {
         self.kill(index);
         let world = self.hosts[index].world;
-        assert_eq!(own_versions(world), [1, 1]);
-        for point in ["migrate-before-commit", "migrate-after-commit"].repeat(2) {
+        assert_eq!(own_versions(world), self.old_versions);
+        let [inbox, outbox] = self.old_versions;
+        let migrations = usize::from(inbox < INBOX_VERSION) + usize::from(outbox < OUTBOX_VERSION);
+        for point in ["migrate-before-commit", "migrate-after-commit"].repeat(migrations) {
             world.dies_at(point);
         }
         assert_eq!(own_versions(world), [INBOX_VERSION, OUTBOX_VERSION]);
@@ -153,15 +157,15 @@ impl Fleet<'_> {
 
     fn migrate(&self, index: usize) {
         let world = self.hosts[index].world;
-        assert_eq!(version(&world.path("app.db")), 1);
+        assert_eq!(version(&world.path("app.db")), self.old_versions[1]);
         Current.run(world, &["migrate"]);
         assert_eq!(version(&world.path("app.db")), OUTBOX_VERSION);
     }
 }
 
-fn old_host(server: &Server, vendor: &World, journal_mode: &str) -> World {
+fn old_host(release: Release, server: &Server, vendor: &World, journal_mode: &str) -> World {
     let source = source_settings(server);
-    let world = old_world(&format!(
+    let world = release.world(&format!(
         "threads = {THREADS}\nreference_header = ''\nclose_after_unknown = 0\n{source}"
     ));
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("the settings");
@@ -177,19 +181,39 @@ fn old_host(server: &Server, vendor: &World, journal_mode: &str) -> World {
         &world.path("app.db"),
         "CREATE TABLE orders (id INTEGER PRIMARY KEY)",
     );
-    Old.run(&world, &["source", "add", "app", "app.db"]);
+    release.run(&world, &["source", "add", "app", "app.db"]);
     world
 }
 
 #[test]
 #[ignore = "needs PostgreSQL and release 0.1.0"]
 fn every_message_is_sent_once_or_visible_as_error() {
+    upgrade_under_load(Old);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and the previous release"]
+fn so_it_is_from_the_previous_release() {
+    upgrade_under_load(Previous);
+}
+
+/// The format version of the shared outbox. Version 1 does not store it.
+fn shared_version(server: &Server) -> String {
+    match &*server.sql("SELECT to_regclass('onceward.schema_version')") {
+        "" => "1".into(),
+        _ => server.sql("SELECT version FROM onceward.schema_version"),
+    }
+}
+
+fn upgrade_under_load(release: Release) {
     let (begun, seed) = (Instant::now(), variable("UPGRADE_SEED", 1));
     println!("UPGRADE_SEED={seed}");
     let vendor = World::new();
     vendor.faults(&[&format!("every={LOST_RESPONSE_EVERY},reset"), "delay=5ms"]);
-    let server = server_with(&Old.run(&vendor, &["schema", "--postgres"]));
-    let worlds = ["WAL", "DELETE"].map(|journal_mode| old_host(&server, &vendor, journal_mode));
+    let server = server_with(&release.run(&vendor, &["schema", "--postgres"]));
+    let old_shared_version = shared_version(&server);
+    let worlds =
+        ["WAL", "DELETE"].map(|journal_mode| old_host(release, &server, &vendor, journal_mode));
     let files = worlds
         .iter()
         .flat_map(|world| [world.database("outbox"), world.path("app.db")]);
@@ -200,11 +224,12 @@ fn every_message_is_sent_once_or_visible_as_error() {
     let (ledger, kills) = (vendor.vendor.ledger(), AtomicU64::new(0));
     let hosts = worlds.each_ref().map(|world| Host {
         world,
-        release: Old,
-        agent: Old.start(world),
+        release,
+        agent: release.start(world),
     });
     let mut fleet = Fleet {
         hosts,
+        old_versions: own_versions(&worlds[0]),
         ledger,
         kills: &kills,
         random: fastrand::Rng::with_seed(seed),
@@ -213,18 +238,12 @@ fn every_message_is_sent_once_or_visible_as_error() {
     let inserted = std::thread::scope(|scope| {
         let (producing, stop) = channel();
         let producer = scope.spawn(|| produce(&outboxes, ledger, &kills, stop));
-        fleet.run_stage("both hosts on 0.1.0");
+        fleet.run_stage("both hosts on the earlier release");
         fleet.upgrade(0);
         fleet.run_stage("one host upgraded");
-        assert_eq!(
-            server.sql("SELECT to_regclass('onceward.schema_version')"),
-            ""
-        );
+        assert_eq!(shared_version(&server), old_shared_version);
         fleet.migrate(0);
-        assert_eq!(
-            server.sql("SELECT version FROM onceward.schema_version"),
-            POSTGRES_VERSION.to_string()
-        );
+        assert_eq!(shared_version(&server), POSTGRES_VERSION.to_string());
         fleet.run_stage("PostgreSQL migrated");
         fleet.upgrade(1);
         fleet.run_stage("both hosts upgraded");
@@ -246,7 +265,7 @@ fn every_message_is_sent_once_or_visible_as_error() {
     let (totals, kills) = (ledger.totals(), kills.into_inner());
     let lost_responses = totals.arrived / LOST_RESPONSE_EVERY;
     println!(
-        "{inserted} messages, {kills} kills under load and 8 during migrations, {lost_responses} lost responses: \
+        "{inserted} messages, {kills} kills under load, {lost_responses} lost responses: \
          {} SENT, {errors} ERROR, {} requests, {} duplicates, {} s",
         inserted - errors,
         totals.arrived,

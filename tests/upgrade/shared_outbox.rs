@@ -35,16 +35,6 @@ pub fn source_settings(server: &Server) -> String {
     Server::settings(server.port).replace("postgres@", "agent@")
 }
 
-/// A world whose state folder was created by 0.1.0.
-pub fn old_world(settings: &str) -> World {
-    let world = World::with(settings);
-    for folder in ["state", "state-witness"] {
-        std::fs::remove_dir_all(world.path(folder)).expect("removed");
-    }
-    Old.run(&world, &["init"]);
-    world
-}
-
 /// The schema with its owners and privileges.
 fn schema(server: &Server) -> Vec<String> {
     let mut pg_dump = programs::command(programs::postgres("pg_dump"));
@@ -94,13 +84,13 @@ fn assert_equals_fresh(server: &Server, world: &World) {
     }
 }
 
-fn insert(server: &Server, id: &str) {
+pub fn insert(server: &Server, id: &str) {
     server.sql(&format!(
         "INSERT INTO onceward.outbox (message_id, dedup_key, kind, recipient, payload) VALUES ('{id}', '{id}', 'K', '01000000001', '{{}}')"
     ));
 }
 
-fn status(server: &Server, id: &str) -> String {
+pub fn status(server: &Server, id: &str) -> String {
     server.sql(&format!(
         "SELECT status FROM onceward.outbox WHERE message_id = '{id}'"
     ))
@@ -108,7 +98,7 @@ fn status(server: &Server, id: &str) -> String {
 
 /// Inserts a message unless it exists, and waits until an agent has sent it.
 #[track_caller]
-fn send(server: &Server, id: &str) {
+pub fn send(server: &Server, id: &str) {
     insert(server, id);
     wait(&format!("{id} is SENT"), || status(server, id) == "SENT");
 }
@@ -229,7 +219,7 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
     let server = fixture_server();
     let oldest_agent = || server.sql("SELECT oldest_agent FROM onceward.schema_version");
     let (old, current) = (
-        old_world(&source_settings(&server)),
+        Old.world(&source_settings(&server)),
         World::with(&source_settings(&server)),
     );
     let agent = Old.start(&old);
@@ -264,7 +254,7 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
     agent.stop();
 
     insert(&server, "last");
-    let latecomer = old_world(&source_settings(&server));
+    let latecomer = Old.world(&source_settings(&server));
     let mut refused = Old.start(&latecomer);
     refused.wait_for_log(env!("CARGO_PKG_VERSION"));
     assert_eq!(status(&server, "last"), "PENDING");
@@ -289,7 +279,7 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
 fn a_retired_old_agent_that_returns_claims_nothing() {
     let server = fixture_server();
     let (old, current) = (
-        old_world(&source_settings(&server)),
+        Old.world(&source_settings(&server)),
         World::with(&source_settings(&server)),
     );
     let agent = Old.start(&old);

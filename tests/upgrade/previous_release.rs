@@ -1,0 +1,108 @@
+//! The way back to the previous release, and its agents beside current ones. `rolling.rs` has the
+//! upgrade from it under load.
+
+use crate::fixture::assert_requests;
+use crate::inspect::own_versions;
+use crate::release::Release::{Current, Previous};
+use crate::support::wait;
+
+/// With the same formats, the previous release runs on the existing state. Otherwise it sends
+/// nothing, and the current one resumes.
+#[test]
+#[ignore = "needs the previous release"]
+fn a_downgrade_loses_nothing_and_sends_nothing_twice() {
+    let world = Previous.world("timeout = '60s'");
+    let old_versions = own_versions(&world);
+    let agent = Previous.start(&world);
+    let before = world.insert("before");
+    world.ends(&before, "SENT", 1);
+    agent.stop();
+
+    let [held, cancelled] = ["held", "cancelled"].map(|key| world.insert(key));
+    Current.run(&world, &["hold", &held]);
+    Current.run(&world, &["cancel", &cancelled]);
+    Current.run(&world, &["suppress", "add", "01000000009"]);
+    world.faults(&["hang=60s"]);
+    let mut agent = Current.start(&world);
+    let in_flight = world.insert("in-flight");
+    wait("the request is in flight", || {
+        world.requests(&in_flight) == 1
+    });
+    agent.kill();
+
+    world.faults(&[]);
+    let waiting = world.insert("waiting");
+    let opted_out = world.insert_with("opted-out", &[("recipient", "'01000000009'")]);
+    let agent = if own_versions(&world) == old_versions {
+        Previous.start(&world)
+    } else {
+        let refusal = Previous.refuses(&world, &["run"]);
+        assert!(refusal.contains("format version"), "{refusal}");
+        assert_requests(&world, &[&before, &in_flight]);
+        Current.start(&world)
+    };
+    world.ends(&waiting, "SENT", 1);
+    world.ends(&in_flight, "ERROR", 1);
+    world.ends(&opted_out, "SKIPPED", 0);
+    world.ends(&cancelled, "CANCELLED", 0);
+    assert_eq!(world.status(&held), "HELD");
+    agent.stop();
+
+    let agent = Current.start(&world);
+    for key in ["before", "in-flight", "waiting", "cancelled"] {
+        world.insert(key);
+    }
+    Current.run(&world, &["release", &held]);
+    Current.run(&world, &["drain"]);
+    agent.stop();
+    assert_requests(&world, &[&before, &in_flight, &waiting, &held]);
+}
+
+#[test]
+#[cfg(feature = "postgres")]
+#[ignore = "needs PostgreSQL and the previous release"]
+fn its_agent_shares_an_outbox_until_it_is_refused_and_again_after_a_downgrade() {
+    use crate::shared_outbox::{insert, send, server_with, source_settings, status};
+    use crate::support::World;
+
+    const REFUSE: &[&str] = &["migrate", "shop", "--refuse-old-agents"];
+    let schema = Previous.run(&World::new(), &["schema", "--postgres"]);
+    let server = server_with(&schema);
+    let settings = source_settings(&server);
+    let (old, current) = (Previous.world(&settings), World::with(&settings));
+    let printed = Previous.run(&old, &["--version"]);
+    let previous = printed.split_whitespace().nth(1).expect("a version");
+
+    // Each sends from the outbox that the other has used, and knows its keys.
+    let agent = Current.start(&current);
+    send(&server, "by-current");
+    agent.stop();
+    let agent = Previous.start(&old);
+    insert(&server, "by-current");
+    send(&server, "by-previous");
+    let refusal = Current.refuses(&current, REFUSE);
+    assert!(refusal.contains(&format!("({previous})")), "{refusal}");
+    agent.stop();
+
+    let agent = Current.start(&old);
+    send(&server, "after-upgrade");
+    Current.run(&old, REFUSE);
+    agent.stop();
+
+    insert(&server, "last");
+    let latecomer = Previous.world(&settings);
+    let mut refused = Previous.start(&latecomer);
+    refused.wait_for_log(env!("CARGO_PKG_VERSION"));
+    assert_eq!(status(&server, "last"), "PENDING");
+    refused.stop();
+
+    // The manual's step for a downgrade.
+    server.sql(&format!(
+        "UPDATE onceward.schema_version SET oldest_agent = '{previous}'"
+    ));
+    let _agent = Previous.start(&latecomer);
+    send(&server, "last");
+    assert_requests(&current, &["by-current"]);
+    assert_requests(&old, &["by-previous", "after-upgrade"]);
+    assert_requests(&latecomer, &["last"]);
+}
