@@ -46,6 +46,7 @@ mod rolling;
 #[cfg(feature = "postgres")]
 mod shared_outbox;
 mod too_new;
+mod unmigrated;
 mod views;
 
 /// The current format version of each store. Release 0.1.0 wrote version 1.
