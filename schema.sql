@@ -830,8 +830,8 @@ CREATE VIEW ended_message AS
 SELECT * FROM inbox INDEXED BY inbox_ended WHERE status <> 'PENDING' AND status <> 'SENDING' AND status <> 'HELD' AND status <> 'PARKED';
 
 CREATE VIEW wait_reason AS
-  -- Internal view. The only definition of why a message waits: the agent runs this text too, so it must also work on every
-  -- earlier format. The first reason that applies is the one that will last longest.
+  -- Internal view. The only definition of why a message waits: the agent runs this text too.
+  -- The first reason that applies is the one that will last longest.
 SELECT inbox.id, CASE
          WHEN status IN ('HELD', 'PARKED', 'ERROR') THEN 'OPERATOR'
          WHEN status = 'SENDING' THEN iif((SELECT suspension FROM v_agent) IN ('NOT_RUNNING', 'NEEDS_ADOPT'), 'SUSPENDED', 'RESPONSE')

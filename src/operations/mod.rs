@@ -26,6 +26,7 @@ mod vendors;
 pub(crate) mod verdicts;
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -75,6 +76,7 @@ use crate::base::health::Health;
 use crate::config::Settings;
 use crate::engine::dispatcher::{NamesVersion, Suspension, ToDispatcher, WriteError};
 use crate::service::agent::{Agent, Reloader};
+use crate::service::last_start::Failure;
 use crate::service::problems::Survey;
 use crate::store::db::DbError;
 use crate::store::db::migrate::INBOX;
@@ -226,7 +228,8 @@ impl Operator {
         Survey::new(&self.settings, inbox, self.dispatcher.as_ref())
     }
 
-    /// A reader of `inbox.db`.
+    /// A reader of `inbox.db`, which has the current format. An earlier one is refused and not
+    /// migrated, or a monitor's `status` would end the chance to downgrade.
     pub fn read(&self) -> Result<Reader<'_>, Refusal> {
         // A running agent keeps its replaced file open, and `status` must be able to report that.
         let reader = match self.inbox.get() {
@@ -236,7 +239,11 @@ impl Operator {
             reader => reader?,
         };
 
-        INBOX.check(&reader, &inbox::path(&self.settings.agent.state_dir))?;
+        let state_dir = &self.settings.agent.state_dir;
+        let version = INBOX.check(&reader, &inbox::path(state_dir))?;
+        if version < INBOX.migrations.latest() {
+            return Err(not_migrated(state_dir, version));
+        }
         Ok(reader)
     }
 
@@ -309,4 +316,19 @@ impl Operator {
                 WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
             })
     }
+}
+
+/// The error for an inbox of an earlier format. A failed migration is the likely cause of a failed
+/// start, and `status` has no other way to show it.
+fn not_migrated(state_dir: &Path, version: u32) -> Refusal {
+    let mut text = format!(
+        "{} has format version {version}, and must be migrated to version {} before it can be read. Start the agent, or run \
+         `sudo onceward check`",
+        inbox::path(state_dir).display(),
+        INBOX.migrations.latest()
+    );
+    if let Some(failure) = Failure::current(state_dir) {
+        text += &format!(".\nThe agent's last start failed: {}", failure.why);
+    }
+    Refusal::new(Kind::Conflict, text)
 }

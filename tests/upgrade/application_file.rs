@@ -97,6 +97,7 @@ fn a_killed_migrate_changes_nothing() {
 #[test]
 fn sql_prints_an_equivalent_script_and_changes_nothing() {
     let world = fixture::world();
+    Current.run(&world, &["migrate", "outbox"]);
     let shop = world.path("shop.db");
     let files =
         || [&shop, &world.database("inbox"), &world.database("outbox")].map(|file| bytes(file));

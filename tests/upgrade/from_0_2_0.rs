@@ -57,7 +57,7 @@ fn the_state_keeps_its_messages_and_their_doubt() {
             .exits(0, &["show", "adopted", "--json"])
             .contains(r#""in_doubt": true"#)
     };
-    assert!(is_shown_in_doubt(), "before the migration");
+    world.exits(1, &["show", "adopted"]);
     world.exits(0, &["resume"]);
     assert_eq!(own_versions(&world), [INBOX_VERSION, OUTBOX_VERSION]);
     assert_eq!(query(&world.database("inbox"), MESSAGES), before);

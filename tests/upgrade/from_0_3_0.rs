@@ -80,6 +80,7 @@ fn every_row_survives_and_only_the_waiting_messages_are_sent() {
         )
     };
     let (before, shop) = (messages(), Snapshot::of(&world.path("shop.db")));
+    world.exits(0, &["migrate", "outbox"]);
     assert!(world.command(&["status"]).out.contains("stocktaking"));
     world.exits(0, &["resume"]);
     assert_eq!(own_versions(&world), [INBOX_VERSION, OUTBOX_VERSION]);

@@ -80,6 +80,7 @@ fn every_row_survives_and_only_the_waiting_messages_are_sent() {
     let sql = "SELECT message_id, status, reason, payload, not_before_ms FROM inbox WHERE message_id NOT GLOB '*new' ORDER BY id";
     let before = query(&world.database("inbox"), sql);
     let shop = Snapshot::of(&world.path("shop.db"));
+    world.exits(0, &["migrate", "outbox"]);
     assert!(world.command(&["status"]).out.contains("stocktaking"));
     world.exits(0, &["resume"]);
     assert_eq!(own_versions(&world), [INBOX_VERSION, OUTBOX_VERSION]);

@@ -47,7 +47,6 @@ fn every_row_survives_and_only_the_waiting_messages_are_sent() {
     };
     let before = contents();
     assert!(before.iter().all(|rows| !rows.is_empty()));
-    assert_eq!(unused_keys(&world), "job-invalid refused");
 
     world.exits(0, &["resume"]);
     assert_eq!(own_versions(&world), [INBOX_VERSION, OUTBOX_VERSION]);

@@ -1,7 +1,7 @@
 //! When `inbox.db` and `outbox.db` are migrated, and to what.
 
 use crate::fixture::{self, UNFINISHED_IN_DOUBT, assert_requests, assert_upgrade_completes};
-use crate::inspect::{Snapshot, bytes, own_versions, query, schema, version};
+use crate::inspect::{Snapshot, bytes, execute, own_versions, query, schema, version};
 use crate::release::Release::Current;
 use crate::support::World;
 use crate::{INBOX_VERSION, OUTBOX_VERSION};
@@ -59,7 +59,7 @@ fn enqueue_works_before_the_first_start() {
 }
 
 #[test]
-fn read_only_commands_work_on_version_1_without_migrating() {
+fn queries_refuse_version_1_until_a_command_has_migrated_it() {
     let world = fixture::world();
     let files = [
         world.database("inbox"),
@@ -67,28 +67,33 @@ fn read_only_commands_work_on_version_1_without_migrating() {
         world.path("shop.db"),
     ];
     let before = files.map(|file| (Snapshot::of(&file), schema(&file), file));
-    for (command, expected) in [
+    let queries = [
         (&["status"][..], "gateway"),
-        (&["queue", "--state", "HELD"], "doubt-held"),
-        (&["show", "doubt-pending"], "PENDING"),
+        (&["queue", "--state", "HELD"], "no reason given"),
+        (&["show", "doubt-pending"], "ERROR"),
+        (&["show", "pending"], "PENDING"),
         (&["show", "doubt-expired"], "EXPIRED"),
         (&["source", "list"], "shop"),
-        (&["suppress", "list"], "by phone"),
         (&["metrics"], "onceward_"),
-    ] {
-        // Exit code 1 reports that the agent is not running.
+    ];
+    for (command, _) in queries {
         let done = world.command(command);
-        assert!(
-            matches!(done.code, 0 | 1) && done.out.contains(expected),
-            "{command:?}: {}",
-            done.text()
-        );
-        assert!(
-            !done.text().contains("no such"),
-            "{command:?}: {}",
-            done.text()
-        );
+        done.exited(1);
+        for words in ["has format version 1,", "Start the agent", "onceward check"] {
+            assert!(
+                done.unwrapped().contains(words),
+                "{command:?}: {}",
+                done.text()
+            );
+        }
     }
+
+    // These need no query of the inbox.
+    assert!(
+        Current
+            .run(&world, &["suppress", "list"])
+            .contains("by phone")
+    );
     Current.run(&world, &["backup", "copy"]);
     assert_eq!(
         ["copy/inbox.db", "copy/outbox.db"].map(|name| version(&world.path(name))),
@@ -97,6 +102,31 @@ fn read_only_commands_work_on_version_1_without_migrating() {
     for (rows, old_schema, file) in before {
         assert_eq!((version(&file), schema(&file)), (1, old_schema));
         rows.assert_survives_in(&file);
+    }
+
+    world.command(&["check"]).exited_with_one_of(&[0, 1]);
+    for (command, expected) in queries {
+        // Exit code 1 reports that the agent is not running.
+        let done = world.command(command);
+        assert!(
+            matches!(done.code, 0 | 1) && done.out.contains(expected),
+            "{command:?}: {}",
+            done.text()
+        );
+    }
+}
+
+#[test]
+fn status_says_why_the_migration_failed() {
+    let world = fixture::world();
+    execute(&world.database("inbox"), "CREATE TABLE fact (of_a_person)");
+    Current.refuses(&world, &["run"]);
+
+    let done = world.command(&["status"]);
+
+    done.exited(1);
+    for words in ["last start failed", "table fact already exists"] {
+        assert!(done.unwrapped().contains(words), "{}", done.text());
     }
 }
 

@@ -176,7 +176,6 @@ pub(crate) fn is_possible(
     operator: &Operator,
     inbox: &Connection,
 ) -> bool {
-    // A file that has not been migrated has no proof to read.
     matches!(is_advisable(inbox, record, proof), Ok(true)) && copy_can_go(record, operator).is_ok()
 }
 

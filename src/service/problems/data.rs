@@ -202,7 +202,6 @@ impl Survey<'_> {
         let current = attention::still_current(self.inbox, kind, self.now_ms, 20)?;
         let sample = inbox::records(self.inbox, &current)?;
 
-        // A file that has not been migrated has no proof to read.
         let can_resend = || {
             sample.iter().any(|record| {
                 matches!(
@@ -258,10 +257,6 @@ impl Survey<'_> {
     }
 
     pub(super) fn opt_outs(&mut self) -> rusqlite::Result<()> {
-        if !self.inbox.table_exists(None, "opt_out")? {
-            return Ok(()); // written by 0.1.0, and not migrated yet
-        }
-
         for rows in inbox::opt_outs::defective_rows(self.inbox, self.settings)? {
             let (subject, severity) = match rows.defect {
                 Defect::Unreadable => ("recipient", Critical),

@@ -50,11 +50,8 @@ impl From<&Problem> for StoredProblem {
     }
 }
 
-/// The stored problems, ordered by kind and subject. Empty in a format that has no such table.
+/// The stored problems, ordered by kind and subject.
 pub(crate) fn stored_problems(inbox: &Connection) -> rusqlite::Result<Vec<StoredProblem>> {
-    if !inbox.table_exists(None, "problem")? {
-        return Ok(Vec::new());
-    }
     inbox
         .prepare_cached("SELECT * FROM problem ORDER BY kind, subject")?
         .query_map([], |row| crate::store::db::from_row!(row => StoredProblem { kind, subject, severity, since_ms, count, what, to_do, suspends }))?

@@ -23,7 +23,6 @@ pub(crate) mod actions;
 pub(crate) mod destinations;
 pub(crate) mod doubt;
 pub(crate) mod events;
-mod formats;
 pub(crate) mod history;
 pub(crate) mod inspection;
 pub(crate) mod jobs;

@@ -14,7 +14,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::doubt::trace;
-use crate::store::inbox::{Fact, Record, formats, is_retained, known_key, records};
+use crate::store::inbox::{Fact, Record, is_retained, known_key, records};
 
 /// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in
 /// stored reports, and at the vendor.
@@ -81,9 +81,7 @@ pub(super) fn members_where(
     key: &str,
     is_wanted: impl Fn(Role) -> bool,
 ) -> rusqlite::Result<Vec<Record>> {
-    let ids: Vec<i64> = formats::prepare(
-        inbox,
-        "SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2 UNION ALL
+    let ids: Vec<i64> = inbox.prepare_cached("SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2 UNION ALL
          SELECT id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$' AND inbox.role IS NOT NULL",
     )?
     .query_map([source, key], |row| row.get(0))?
@@ -99,7 +97,8 @@ pub(crate) fn released_members(
     source: &str,
     key: &str,
 ) -> rusqlite::Result<Vec<Record>> {
-    let ids: Vec<i64> = formats::prepare(inbox, SELECT_RELEASED)?
+    let ids: Vec<i64> = inbox
+        .prepare_cached(SELECT_RELEASED)?
         .query_map([source, key], |row| row.get(0))?
         .collect::<rusqlite::Result<_>>()?;
 
@@ -179,7 +178,7 @@ pub(crate) fn is_resent(inbox: &Connection, id: &str) -> rusqlite::Result<bool> 
     let sql = format!(
         "SELECT 1 FROM inbox, inbox AS copy WHERE inbox.message_id = ?1 AND {IS_CHILD} AND copy.role = 'COPY'"
     );
-    formats::prepare(inbox, &sql)?.exists([id])
+    inbox.prepare_cached(&sql)?.exists([id])
 }
 
 /// The event's key conflicts that are newer than this message or, if it is a copy, newer than the

@@ -30,7 +30,7 @@ use crate::model::reason;
 use crate::policy::{Policy, route};
 use crate::store::inbox::problems::causes::is_account_blamed;
 use crate::store::inbox::results::lost_fallback;
-use crate::store::inbox::{By, Fact, Record, Turn, formats};
+use crate::store::inbox::{By, Fact, Record, Turn};
 
 /// A bulk action that follows the rule.
 #[derive(Clone, Copy, PartialEq)]
@@ -171,7 +171,7 @@ pub(crate) fn with_failure(inbox: &Connection, ids: &[i64], failure: Failure) ->
     let has_failure = match failure {
         Failure::Known => format!(
             "status = 'FAILED' OR delivery IS NOT NULL OR {}",
-            lost_fallback::without_result_sql(inbox)?
+            lost_fallback::without_result_sql()
         ),
         Failure::Possible => "TRUE".into(),
     };
@@ -180,7 +180,7 @@ pub(crate) fn with_failure(inbox: &Connection, ids: &[i64], failure: Failure) ->
           WHERE status IN ('SENDING', 'ERROR', 'SENT', 'FAILED') AND fingerprint IS NULL AND delivery IS NOT 'DELIVERED' AND ({has_failure})"
     );
 
-    let mut statement = formats::prepare(inbox, &sql)?;
+    let mut statement = inbox.prepare_cached(&sql)?;
     let found = statement.query_map([serde_json::json!(ids).to_string()], |row| row.get(0))?;
     found.collect()
 }

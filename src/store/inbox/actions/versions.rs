@@ -25,7 +25,6 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::{Reason, ReasonCode};
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::doubt::{has_provably_failed, was_never_requested};
 use crate::store::inbox::{
     By, Did, Fact, Record, Turn, known_key, needs_adopt, predates_adoption, records,
@@ -230,11 +229,6 @@ pub(super) fn is_replaced(inbox: &Connection, record: &Record) -> Result<bool> {
 
 /// The version that goes instead of a message that did not arrive, as the views name it.
 pub(crate) fn replacement(inbox: &Connection, record: &Record) -> Result<Option<Record>> {
-    // Read-only commands do not migrate.
-    if INBOX.version(inbox)? < 26 {
-        return Ok(None);
-    }
-
     let id: Option<i64> = inbox
         .prepare_cached(
             "SELECT inbox.id FROM replacement CROSS JOIN inbox ON message_id = replaced_by WHERE replacement.id = ?1",

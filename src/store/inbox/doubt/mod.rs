@@ -71,24 +71,12 @@ impl Cause {
     }
 }
 
-/// SQL for the [`Cause`] of the current `inbox` row, or NULL. Handles old formats, because
-/// read-only commands do not migrate.
-pub(super) fn cause_sql(inbox: &Connection) -> rusqlite::Result<String> {
-    let retry = match INBOX.version(inbox)? {
-        11.. => return Ok("(SELECT cause FROM doubt WHERE message = inbox.id)".into()),
-        1 => "EXISTS (SELECT 1 FROM attempt WHERE message = inbox.id AND outcome = 'UNKNOWN')",
-        _ => "EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)",
-    };
-
-    Ok(format!(
-        "CASE WHEN {retry} AND status NOT IN ('SENT', 'ERROR') THEN 'RETRY'
-              WHEN reason GLOB 'ADOPTED:*' OR reason GLOB 'MAY_BE_SENT:*' THEN 'UNRECORDED' END"
-    ))
-}
+/// SQL for the [`Cause`] of the current `inbox` row, or NULL.
+pub(super) const CAUSE: &str = "(SELECT cause FROM doubt WHERE message = inbox.id)";
 
 /// Puts all open messages in doubt, when the inbox turns out to be a copy.
 pub(crate) fn doubt_all(inbox: &Connection) -> rusqlite::Result<()> {
-    // An inbox in an older format gets this doubt when it is migrated.
+    // `backup` does not migrate. An inbox in an older format gets this doubt when it is migrated.
     if INBOX.version(inbox)? < 11 {
         return Ok(());
     }

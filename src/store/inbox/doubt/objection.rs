@@ -19,7 +19,7 @@ use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
 use crate::store::inbox::recovery::{forgotten, unadopted};
 use crate::store::inbox::results::lost_fallback;
-use crate::store::inbox::{Fact, Meta, Record, formats, records};
+use crate::store::inbox::{Fact, Meta, Record, records};
 
 /// Why the caller believes that the customer does not have the message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -170,7 +170,7 @@ impl History {
         let was_overruled = Fact::Overruled.sql();
         let needs_person = Fact::NeedsPerson.sql();
 
-        formats::prepare(inbox, &format!(
+        inbox.prepare_cached(&format!(
                 "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
                         EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure AND {IS_PROOF}) AS has_final_failure,
                         (SELECT group_concat(outcome) FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT') AS outcomes,

@@ -7,7 +7,6 @@ use rusqlite::Connection;
 use crate::base::clock;
 use crate::config::{Route, Settings};
 use crate::model::message::MessageId;
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{
@@ -29,10 +28,6 @@ const ROUTES: Meta = Meta::Routes;
 
 /// Whether a lookup's "not found" is reliable. False if the message may have been sent anyway.
 pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    if INBOX.version(inbox)? < 11 {
-        return Ok(true);
-    }
-
     let is_untraceable = inbox
         .prepare_cached("SELECT 1 FROM doubt WHERE message = ?1 AND NOT is_traceable")?
         .exists([id])?;

@@ -87,21 +87,10 @@ pub(crate) struct Feed {
 }
 
 impl Feed {
-    /// Reads the feed's bounds. An inbox that is not migrated yet has an empty feed.
+    /// Reads the feed's bounds.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
         let hash = digest(&SHA256, agent_id(inbox)?.as_bytes());
         let agent = u32::from_be_bytes(*hash.as_ref().first_chunk().expect("SHA-256 has 32 bytes"));
-
-        if !inbox
-            .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'event'")?
-            .exists([])?
-        {
-            return Ok(Self {
-                agent,
-                start: Position::default(),
-                end: Position::default(),
-            });
-        }
 
         let position = |sql| inbox.prepare_cached(sql)?.query_row([], Position::read);
         Ok(Self {

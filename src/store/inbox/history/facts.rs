@@ -1,11 +1,12 @@
 //! The table `fact`: what past actions mean for later decisions. A restore takes the union of both
 //! files' facts, and retention deletes them with their message.
 
-use rusqlite::{Connection, Result, params};
+use rusqlite::{CachedStatement, Connection, Result, params};
 
 use super::{By, Did};
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, formats};
+use crate::store::db::migrate::{DECLARED_STATE, INBOX};
+use crate::store::inbox::Turn;
 
 /// How `By::who` begins when an application asked for the action through `outbox_request`.
 pub(in crate::store::inbox) const APPLICATION: &str = "application (";
@@ -74,6 +75,22 @@ crate::base::named::named_enum! {
     }
 }
 
+/// Prepares a query that has `FROM fact`. The off-site copy and the comparison at boot read facts
+/// before the agent has migrated the inbox. If it lacks the table, the query gets the rows with which
+/// the migration would fill it.
+fn prepare<'a>(inbox: &'a Connection, sql: &str) -> Result<CachedStatement<'a>> {
+    let prepared = inbox.prepare_cached(sql);
+    if prepared.is_ok() || INBOX.version(inbox)? >= 18 {
+        return prepared;
+    }
+
+    let (facts, _) = DECLARED_STATE
+        .split_once("-- begin facts\n")
+        .and_then(|(_, rest)| rest.split_once("-- end"))
+        .expect("the migration has these marks");
+    inbox.prepare_cached(&sql.replace("FROM fact", &format!("FROM ({facts}) AS fact")))
+}
+
 impl Fact {
     /// SQL: whether it is true of the current row of `inbox`.
     pub(in crate::store::inbox) fn sql(self) -> String {
@@ -85,7 +102,7 @@ impl Fact {
 
     /// The values of this fact for one subject, oldest first.
     pub(crate) fn values(self, inbox: &Connection, subject: &str) -> Result<Vec<String>> {
-        formats::prepare(
+        prepare(
             inbox,
             "SELECT value FROM fact WHERE subject = ?1 AND kind = ?2 ORDER BY id",
         )?
@@ -95,7 +112,7 @@ impl Fact {
 
     /// Everything of which this fact is true. It reads the whole table.
     pub(crate) fn subjects(self, inbox: &Connection) -> Result<Vec<String>> {
-        formats::prepare(inbox, "SELECT subject FROM fact WHERE kind = ?1")?
+        prepare(inbox, "SELECT subject FROM fact WHERE kind = ?1")?
             .query_map([self.as_str()], |row| row.lossy(0))?
             .collect()
     }

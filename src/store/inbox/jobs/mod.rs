@@ -18,13 +18,8 @@ pub(crate) const ENQUEUE: &str = "enqueue";
 pub(crate) const SEND: &str = "send";
 
 const COLUMNS: &str = "name, command, overdue_ms, is_new, failure, since_ms, boot_id, uptime_ms, agent, last_new_ms, oldest_key_ms,
-                       gap_from_ms, gap_until_ms, cancelled_at_ms";
-const COLUMNS_SINCE_25: &str =
-    "started_boot_id, started_uptime_ms, has_printed, warnings, time_zone";
-/// Stand-ins for those columns in an earlier format, because read-only commands do not migrate.
-const COLUMNS_BEFORE_25: &str = "'' AS started_boot_id, 0 AS started_uptime_ms, 1 AS has_printed, '{}' AS warnings, NULL AS time_zone";
-const COLUMNS_SINCE_26: &str = "has_strict_quoting";
-const COLUMNS_BEFORE_26: &str = "0 AS has_strict_quoting";
+                       gap_from_ms, gap_until_ms, cancelled_at_ms, started_boot_id, started_uptime_ms, has_printed, warnings, time_zone,
+                       has_strict_quoting";
 
 const WARNINGS_KEPT_MS: i64 = 86_400_000;
 
@@ -130,22 +125,10 @@ impl Job {
     }
 }
 
-/// All jobs, ordered by name. Empty in a format that has no such table.
+/// All jobs, ordered by name.
 pub(crate) fn all(inbox: &Connection) -> Result<Vec<Job>> {
-    if !inbox.table_exists(None, "job")? {
-        return Ok(Vec::new());
-    }
-
-    let newer_columns = if inbox.column_exists(None, "job", "has_strict_quoting")? {
-        [COLUMNS_SINCE_25, COLUMNS_SINCE_26]
-    } else if inbox.column_exists(None, "job", "warnings")? {
-        [COLUMNS_SINCE_25, COLUMNS_BEFORE_26]
-    } else {
-        [COLUMNS_BEFORE_25, COLUMNS_BEFORE_26]
-    };
-    let newer_columns = newer_columns.join(", ");
     inbox
-        .prepare_cached(&format!("SELECT {COLUMNS}, {newer_columns} FROM job ORDER BY name"))?
+        .prepare_cached(&format!("SELECT {COLUMNS} FROM job ORDER BY name"))?
         .query_map([], |row| {
             from_row!(row => Job {
                 name, command, overdue_ms, is_new, failure, since_ms, boot_id, uptime_ms, agent, last_new_ms, oldest_key_ms,
@@ -223,8 +206,8 @@ impl Turn<'_> {
     pub(crate) fn store_job(&self, job: &Job) -> Result<()> {
         const VALUES: &str = "?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20";
         self.prepare_cached(&format!(
-            "INSERT INTO job ({COLUMNS}, {COLUMNS_SINCE_25}, {COLUMNS_SINCE_26}) VALUES ({VALUES})
-             ON CONFLICT DO UPDATE SET ({COLUMNS}, {COLUMNS_SINCE_25}, {COLUMNS_SINCE_26}) = ({VALUES})"
+            "INSERT INTO job ({COLUMNS}) VALUES ({VALUES})
+             ON CONFLICT DO UPDATE SET ({COLUMNS}) = ({VALUES})"
         ))?
         .execute(params![
             job.name,

@@ -6,8 +6,9 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
+use crate::store::inbox::doubt::{self, CAUSE};
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Fact, Meta, OWN, Turn, doubt, formats, meta, set_meta};
+use crate::store::inbox::{Fact, Meta, OWN, Turn, meta, set_meta};
 
 /// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that
 /// range.
@@ -128,12 +129,11 @@ pub(crate) fn members(
     query: MemberQuery<'_>,
     visit: &mut dyn FnMut(Member),
 ) -> rusqlite::Result<()> {
-    let doubt = doubt::cause_sql(inbox)?;
     let has_request = doubt::has_request_sql();
     let sql = format!(
-            "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt,
-                    {doubt} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,
-                    {doubt} IS 'RETRY' AS is_retrying, delivery IS 'DELIVERED' AS is_delivered, updated_at_ms,
+            "SELECT status = 'CANCELLED' AND {CAUSE} IS NOT NULL AS is_in_doubt,
+                    {CAUSE} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,
+                    {CAUSE} IS 'RETRY' AS is_retrying, delivery IS 'DELIVERED' AS is_delivered, updated_at_ms,
                     iif(?2, (SELECT group_concat(fact.kind || iif(value = 'TO_CALL', ':' || value, '')) FROM fact WHERE subject = inbox.message_id), NULL) AS facts,
                     dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
                     expires_at_ms, delivery IS 'UNDELIVERED' AS is_undelivered,
@@ -155,7 +155,7 @@ pub(crate) fn members(
         })
     };
 
-    let mut select = formats::prepare(inbox, &sql)?;
+    let mut select = inbox.prepare_cached(&sql)?;
     for member in select.query_map((query.batch_key, query.with_payloads), read)? {
         visit(member?);
     }

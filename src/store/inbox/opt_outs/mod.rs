@@ -21,7 +21,6 @@ use crate::model::message::{LogPosition, Message};
 use crate::model::recipient::Region;
 use crate::policy::consent::{self, OptOut};
 use crate::store::db::Lossy;
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::{Did, Meta};
 
 /// Key in `meta`: the highest `opt_out.entry` ever deleted. If that number were reused,
@@ -159,10 +158,6 @@ impl Turn<'_> {
         }
         Ok(())
     }
-}
-
-pub(crate) fn has_index(inbox: &Connection) -> rusqlite::Result<bool> {
-    Ok(INBOX.version(inbox)? >= 3)
 }
 
 /// The last entry of `suppress_log` that the index contains.

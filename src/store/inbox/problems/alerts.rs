@@ -59,7 +59,7 @@ pub(crate) fn explained_trouble(
     inbox: &Connection,
     after: i64,
 ) -> rusqlite::Result<(Vec<Explained>, i64)> {
-    let changed = changed_sql(inbox, "(SELECT change FROM turn)")?;
+    let changed = changed_sql("(SELECT change FROM turn)");
     let last: Option<i64> = inbox
         .prepare_cached(&format!("SELECT max(change) FROM ({changed})"))?
         .query_row([after], |row| row.lossy(0))?;
@@ -71,12 +71,12 @@ pub(crate) fn explained_trouble(
 }
 
 /// A query for the messages in trouble whose change number is above ?1, and at most the SQL `last`.
-fn changed_sql(inbox: &Connection, last: &str) -> rusqlite::Result<String> {
-    Ok(format!(
+fn changed_sql(last: &str) -> String {
+    format!(
         "SELECT id, change FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= {last}
          UNION ALL SELECT id, change FROM inbox NOT INDEXED WHERE {} AND change > ?1 AND change <= {last}",
-        lost_fallback::without_result_sql(inbox)?
-    ))
+        lost_fallback::without_result_sql()
+    )
 }
 
 /// The SQL condition that a gate of the claim has held the current row.
@@ -96,7 +96,7 @@ pub(crate) fn trouble_between(
     last: i64,
 ) -> rusqlite::Result<Vec<Explained>> {
     let is_held_by_a_gate = is_held_by_a_gate();
-    let changed = changed_sql(inbox, "?2")?;
+    let changed = changed_sql("?2");
     let mut statement = inbox
         .prepare_cached(&format!(
             "SELECT id, status, destination, reason, kind, message_id, dedup_key,

@@ -82,7 +82,7 @@ impl Outage {
         let was_late = "EXISTS (SELECT 1 FROM attempt WHERE message = id AND started_at_ms >= max(?1, created_at_ms + ?3, not_before_ms + ?3))";
         let lost = format!(
             "SELECT id FROM inbox WHERE {}",
-            lost_fallback::without_result_sql(inbox)?
+            lost_fallback::without_result_sql()
         );
         // The report that closes a destination precedes the outage.
         let undelivered = format!(
@@ -92,7 +92,7 @@ impl Outage {
                 AND ({ACCOUNT_IS_BLAMED} OR {was_late})",
             in_status("inbox NOT INDEXED", "SENT")
         );
-        let troubled = troubled_messages(inbox, now_ms)?;
+        let troubled = troubled_messages(now_ms);
 
         let sql = format!(
             "SELECT ({} AND updated_at_ms >= ?1 AND delivery IS NOT 'UNDELIVERED' AND id NOT IN ({lost}) AND {was_late}) AS sent_late,

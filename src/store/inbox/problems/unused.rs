@@ -29,11 +29,8 @@ const IS_OPEN: &str = "abs(?1 - at_ms) < ?2 AND NOT (source = 'outbox'
     AND NOT (origin GLOB 'job *' AND field IN ('action', 'dedup_key')) AND EXISTS (
     SELECT 1 FROM inbox WHERE inbox.source = 'outbox' AND inbox.dedup_key = unused_input.dedup_key))";
 
-/// The open entries, latest first. Empty in a format that has no such table.
+/// The open entries, latest first.
 pub(crate) fn open(inbox: &Connection, now_ms: i64) -> Result<Vec<UnusedInput>> {
-    if !inbox.table_exists(None, "unused_input")? {
-        return Ok(Vec::new());
-    }
     inbox
         .prepare_cached(&format!(
             "SELECT * FROM unused_input WHERE {IS_OPEN} ORDER BY at_ms DESC, id DESC"

@@ -6,7 +6,6 @@ use super::views::troubled_messages;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::Reason;
 use crate::store::db::Lossy;
-use crate::store::inbox::formats;
 use crate::store::inbox::problems::causes::{ACCOUNT_IS_BLAMED, AccountFailures, REPORTED_CAUSE};
 
 /// One problem of one message.
@@ -25,7 +24,7 @@ pub(crate) fn open(
     now_ms: i64,
     limit: u32,
 ) -> Result<Vec<OpenProblem>> {
-    let view = troubled_messages(inbox, now_ms)?;
+    let view = troubled_messages(now_ms);
     let mut found = Vec::new();
     for &kind in kinds {
         let sql = format!(
@@ -39,7 +38,7 @@ pub(crate) fn open(
                 since_ms: row.lossy(1)?,
             })
         };
-        for problem in formats::prepare(inbox, &sql)?.query_map([limit], read)? {
+        for problem in inbox.prepare_cached(&sql)?.query_map([limit], read)? {
             found.push(problem?);
         }
     }
@@ -56,9 +55,10 @@ pub(crate) fn of_message(
 ) -> Result<Vec<ProblemKind>> {
     let sql = format!(
         "SELECT problem FROM ({}) WHERE id = (SELECT id FROM inbox WHERE message_id = ?1)",
-        troubled_messages(inbox, now_ms)?
+        troubled_messages(now_ms)
     );
-    let names: Vec<String> = formats::prepare(inbox, &sql)?
+    let names: Vec<String> = inbox
+        .prepare_cached(&sql)?
         .query_map([message_id], |row| row.get(0))?
         .collect::<Result<_>>()?;
 
@@ -79,11 +79,12 @@ pub(crate) fn still_current(
     let sql = format!(
         "SELECT id FROM (SELECT id FROM ({}) WHERE problem = '{}' LIMIT {}) CROSS JOIN inbox USING (id)
           WHERE fingerprint IS NULL AND (expires_at_ms IS NULL OR expires_at_ms > ?1) LIMIT ?2",
-        troubled_messages(inbox, now_ms)?,
+        troubled_messages(now_ms),
         kind.as_str(),
         super::views::COUNT_MAX
     );
-    formats::prepare(inbox, &sql)?
+    inbox
+        .prepare_cached(&sql)?
         .query_map((now_ms, limit), |row| row.get(0))?
         .collect()
 }
@@ -97,10 +98,10 @@ pub(crate) fn account_failures(
     let sql = format!(
         "SELECT coalesce({REPORTED_CAUSE}, '') FROM (SELECT id FROM ({}) WHERE problem = 'UNDELIVERED' LIMIT {}) CROSS JOIN inbox USING (id)
           WHERE destination = coalesce(?1, destination) AND {ACCOUNT_IS_BLAMED}",
-        troubled_messages(inbox, now_ms)?,
+        troubled_messages(now_ms),
         super::views::COUNT_MAX
     );
-    let mut statement = formats::prepare(inbox, &sql)?;
+    let mut statement = inbox.prepare_cached(&sql)?;
     let mut rows = statement.query([destination])?;
 
     let mut failures = AccountFailures::default();
@@ -121,10 +122,11 @@ pub(crate) fn lost_to_account(
     let sql = format!(
         "SELECT id FROM (SELECT id FROM ({}) WHERE problem = 'UNDELIVERED' LIMIT {}) CROSS JOIN inbox USING (id)
           WHERE destination = ?1 AND {ACCOUNT_IS_BLAMED} ORDER BY id DESC LIMIT ?2",
-        troubled_messages(inbox, now_ms)?,
+        troubled_messages(now_ms),
         super::views::COUNT_MAX
     );
-    formats::prepare(inbox, &sql)?
+    inbox
+        .prepare_cached(&sql)?
         .query_map((destination, limit), |row| row.get(0))?
         .collect()
 }

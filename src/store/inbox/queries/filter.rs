@@ -26,7 +26,6 @@ use crate::base::clock::{self, wall_ms};
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
-use crate::store::inbox::formats;
 use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::problems::causes::ACCOUNT_IS_BLAMED;
 use crate::store::inbox::results::lost_fallback;
@@ -305,7 +304,7 @@ impl Filter {
 
         let mut values = vec![Value::Null; 3];
         let (sql, mut step) = self.build_query(inbox, region, &mut values)?;
-        let mut statement = inbox.prepare(&formats::adapt(inbox, &sql)?)?;
+        let mut statement = inbox.prepare(&sql)?;
 
         let mut found = Matches::default();
         let end = clock::mono() + SCAN_TIMEOUT;
@@ -345,9 +344,9 @@ impl Filter {
             serde_json::json!(ids).to_string().into(),
             self.since_ms.unwrap_or(i64::MIN).into(),
         ];
-        let conditions = self.inbox_conditions(inbox, &mut values)?;
+        let conditions = self.inbox_conditions(&mut values);
         let any: String = self
-            .groups(inbox)?
+            .groups()
             .iter()
             .map(|(_, condition)| format!("{condition} OR "))
             .collect();
@@ -357,17 +356,13 @@ impl Filter {
                 AND ({any} FALSE) {conditions} ORDER BY id DESC"
         );
         inbox
-            .prepare(&formats::adapt(inbox, &sql)?)?
+            .prepare(&sql)?
             .query_map(params_from_iter(&values), |row| row.get(0))?
             .collect()
     }
 
     /// Like [`Self::conditions`], for the inbox.
-    fn inbox_conditions(
-        &self,
-        inbox: &Connection,
-        values: &mut Vec<Value>,
-    ) -> rusqlite::Result<String> {
+    fn inbox_conditions(&self, values: &mut Vec<Value>) -> String {
         let mut conditions = format!(
             "{} AND {}",
             self.conditions_with(OF_EVENT, values),
@@ -388,10 +383,10 @@ impl Filter {
             conditions.push_str(&format!(" AND {ACCOUNT_IS_BLAMED}"));
         }
         if let Some(Range { start, end }) = self.period() {
-            let counted_ms = period::counted_ms(inbox)?;
+            let counted_ms = period::counted_ms();
             conditions.push_str(&format!(" AND {counted_ms} BETWEEN {start} AND {end} - 1"));
         }
-        Ok(conditions)
+        conditions
     }
 
     /// Returns SQL that selects at most ?3 matching ids in the range ?1..?2, and the number of ids
@@ -402,14 +397,14 @@ impl Filter {
         region: Region,
         values: &mut Vec<Value>,
     ) -> rusqlite::Result<(String, i64)> {
-        let conditions = self.inbox_conditions(inbox, values)?;
+        let conditions = self.inbox_conditions(values);
         let walk = |index: &str, condition: &str| {
             format!(
                 "SELECT id FROM (SELECT id FROM inbox {index} WHERE id >= ?1 AND id < ?2 AND ({condition}) {conditions}
                                   ORDER BY id DESC LIMIT ?3)"
             )
         };
-        let groups = self.groups(inbox)?;
+        let groups = self.groups();
         let any: String = groups
             .iter()
             .map(|(_, condition)| format!("{condition} OR "))
@@ -463,35 +458,35 @@ impl Filter {
     }
 
     /// The wanted messages as alternatives, each an index and a condition that it can serve.
-    fn groups(&self, inbox: &Connection) -> rusqlite::Result<Vec<(&'static str, String)>> {
+    fn groups(&self) -> Vec<(&'static str, String)> {
         if self.undelivered {
             if !self.states.is_empty() && !self.states.contains(&Status::Sent) {
-                return Ok(Vec::new());
+                return Vec::new();
             }
 
             let mut groups = vec![
                 (UNDELIVERED, NOT_ARRIVED.to_owned()),
-                ("", lost_fallback::without_result_sql(inbox)?),
+                ("", lost_fallback::without_result_sql()),
             ];
             if self.trouble {
                 for (_, condition) in &mut groups {
                     *condition = undelivered_since(condition, wall_ms());
                 }
             }
-            return Ok(groups);
+            return groups;
         }
 
         if self.trouble && self.is_listing {
-            let troubled = views::troubled_messages(inbox, wall_ms())?;
+            let troubled = views::troubled_messages(wall_ms());
             let states = self.possible_states();
             let names =
                 Vec::from_iter(states.iter().map(|status| format!("'{status}'"))).join(", ");
             let condition = format!("id IN (SELECT id FROM ({troubled})) AND +status IN ({names})");
-            return Ok(vec![("", condition)]);
+            return vec![("", condition)];
         }
 
         let Some(states) = self.states() else {
-            return Ok(vec![(BY_ID, "TRUE".to_owned())]);
+            return vec![(BY_ID, "TRUE".to_owned())];
         };
 
         let group = |status| {
@@ -509,11 +504,11 @@ impl Filter {
             let ids = format!(
                 "SELECT id FROM ({}) AS troubled WHERE problem IN ('UNDELIVERED', 'TO_CALL', 'REJECTED', 'EXPIRED')
                     AND (problem IN ('UNDELIVERED', 'TO_CALL') OR (SELECT copy.role FROM inbox AS copy WHERE copy.id = troubled.id) = 'COPY')",
-                views::troubled_messages(inbox, wall_ms())?
+                views::troubled_messages(wall_ms())
             );
             groups.push(("", format!("id IN ({ids})")));
         }
-        Ok(groups)
+        groups
     }
 
     /// Whether the source and key match so few rows that the key index is fastest, despite the

@@ -1,5 +1,4 @@
-//! Queries for commands, the API, the page and metrics. Read-only commands do not migrate the
-//! inbox, so the queries must also work on earlier formats (see `src/store/inbox/formats.rs`).
+//! Queries for commands, the API, the page and metrics.
 
 pub(crate) mod attention;
 pub(crate) mod counters;

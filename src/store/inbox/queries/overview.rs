@@ -8,10 +8,10 @@ use crate::model::condition::{DestinationCondition, SourceCondition};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::SourceKind;
 use crate::store::inbox::actions::relation::IS_CHILD;
 use crate::store::inbox::queue::due::VALID_URGENCIES;
 use crate::store::inbox::results::lost_fallback;
-use crate::store::inbox::{SourceKind, formats};
 
 /// Message counts for a destination.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -125,7 +125,7 @@ pub(crate) fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(St
         }
     };
     add(count(inbox, Status::Sending)?, |load| &mut load.sending);
-    for failure in [NOT_ARRIVED, &lost_fallback::without_result_sql(inbox)?] {
+    for failure in [NOT_ARRIVED, &lost_fallback::without_result_sql()] {
         let undelivered = count_where(inbox, &undelivered_since(failure, now_ms))?;
         add(undelivered, |load| &mut load.undelivered);
     }
@@ -185,9 +185,7 @@ pub(crate) fn count(inbox: &Connection, status: Status) -> rusqlite::Result<Vec<
 }
 
 fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(String, u32)>> {
-    formats::prepare(
-        inbox,
-        &format!("SELECT destination, count(*) AS count FROM inbox WHERE {condition} GROUP BY destination"),
+    inbox.prepare_cached(&format!("SELECT destination, count(*) AS count FROM inbox WHERE {condition} GROUP BY destination"),
     )?
     .query_map([], |row| Ok((row.lossy("destination")?, row.lossy("count")?)))?
     .collect()

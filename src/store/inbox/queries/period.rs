@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use rusqlite::{Connection, OptionalExtension, Result};
 
-use super::usage::requested_ms;
+use super::usage::REQUESTED_MS;
 use crate::model::lifecycle::Status;
 use crate::store::db::Lossy;
 use crate::store::inbox::last_adoption_ms;
@@ -24,11 +24,10 @@ const HAS_ENDED: &str =
 
 /// SQL for the time at which the current `inbox` row counts: that of its last request or, if there
 /// was none, when it was due.
-pub(super) fn counted_ms(inbox: &Connection) -> Result<String> {
-    let requested = requested_ms(inbox)?;
-    Ok(format!(
-        "iif({HAS_ENDED}, min(coalesce({requested}, {MEANT_MS}), updated_at_ms), {MEANT_MS})"
-    ))
+pub(super) fn counted_ms() -> String {
+    format!(
+        "iif({HAS_ENDED}, min(coalesce({REQUESTED_MS}, {MEANT_MS}), updated_at_ms), {MEANT_MS})"
+    )
 }
 
 /// The FROM and WHERE clauses for the finished messages with these statuses that may count in
@@ -38,21 +37,11 @@ pub(super) fn ended(
     statuses: &[Status],
     period: &Range<i64>,
 ) -> Result<String> {
-    // An earlier format does not have the index.
-    let has_index = inbox
-        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'inbox_ended'")?
-        .exists([])?;
-    let index = if has_index {
-        "INDEXED BY inbox_ended"
-    } else {
-        ""
-    };
-
     let names = Vec::from_iter(statuses.iter().map(|status| format!("'{status}'"))).join(", ");
     let start_ms = period.start;
     let before_id = sent_id_bound(inbox, period.end)?;
     Ok(format!(
-        "FROM inbox {index} WHERE {HAS_ENDED} AND status IN ({names}) AND updated_at_ms >= {start_ms}
+        "FROM inbox INDEXED BY inbox_ended WHERE {HAS_ENDED} AND status IN ({names}) AND updated_at_ms >= {start_ms}
             AND (id < {before_id} OR +status <> 'SENT')"
     ))
 }

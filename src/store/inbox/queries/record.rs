@@ -8,15 +8,14 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Reason, ReasonCode};
 use crate::model::reports::Delivery;
-use crate::store::db::migrate::INBOX;
 use crate::store::db::{Lossy, NamedRow, from_row};
 use crate::store::inbox::actions::relation::{Relation, Role};
 use crate::store::inbox::actions::{age, event_group};
-use crate::store::inbox::doubt::{self, Cause};
+use crate::store::inbox::doubt::{CAUSE, Cause};
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
 use crate::store::inbox::queue::due::CLOSE_DEADLINE_MS;
-use crate::store::inbox::queue::rendered;
-use crate::store::inbox::{MESSAGE, formats, message};
+use crate::store::inbox::queue::rendered::{self, RENDERED};
+use crate::store::inbox::{MESSAGE, message};
 
 /// A row of `inbox`.
 #[derive(Clone, Debug)]
@@ -113,18 +112,10 @@ impl Record {
 
 /// The messages with these ids, in the same order. Omits deleted ones.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
-    let rendered = rendered::columns(inbox)?;
-    let doubt = doubt::cause_sql(inbox)?;
-    let phone = if INBOX.version(inbox)? < 12 {
-        "NULL AS phone"
-    } else {
-        "phone"
-    };
-
-    let mut statement = formats::prepare(inbox, &format!(
-        "SELECT {MESSAGE}, {phone}, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
-                vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
-                {doubt} AS doubt, inbox.role AS role, inbox.parent AS parent,
+    let mut statement = inbox.prepare_cached(&format!(
+        "SELECT {MESSAGE}, phone, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+                vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {RENDERED},
+                {CAUSE} AS doubt, role, parent,
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
     ))?;
 

@@ -11,7 +11,7 @@ use crate::model::content::Native;
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
-use crate::store::inbox::queue::rendered;
+use crate::store::inbox::queue::rendered::RENDERED;
 use crate::store::inbox::{Meta, Turn, forgotten_before_ms, meta};
 
 /// Key in `meta`: the finish time of the newest message that retention has deleted.
@@ -38,18 +38,9 @@ pub(crate) struct Used {
 
 /// SQL for the start time of the current `inbox` row's last request that may have reached the
 /// vendor. NULL if none is recorded.
-pub(in crate::store::inbox) fn requested_ms(inbox: &Connection) -> rusqlite::Result<String> {
-    let attempt = "SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'";
-    let has_lookups = inbox
-        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'lookup'")?
-        .exists([])?;
-    if !has_lookups {
-        return Ok(format!("({attempt})"));
-    }
-    Ok(format!(
-        "(SELECT max(ms) FROM ({attempt} UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))"
-    ))
-}
+pub(in crate::store::inbox) const REQUESTED_MS: &str = "(SELECT max(ms) FROM (
+    SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'
+    UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))";
 
 /// Visits the messages that count in `period`. Reads only rows that finished after its start.
 pub(crate) fn visit(
@@ -58,12 +49,11 @@ pub(crate) fn visit(
     key_pattern: Option<&str>,
     mut visitor: impl FnMut(Used),
 ) -> rusqlite::Result<()> {
-    let rendered = rendered::columns(inbox)?;
-    let counted_ms = period::counted_ms(inbox)?;
+    let counted_ms = period::counted_ms();
     let ended = period::ended(inbox, &COUNTED, &period)?;
     let mut statement = inbox.prepare(&format!(
         "SELECT at_ms, dedup_key, kind, destination, status, delivery, message_type, iif(message_type IS NULL, payload, '') AS payload FROM (
-           SELECT {counted_ms} AS at_ms, dedup_key, kind, destination, status, delivery, payload, {rendered}
+           SELECT {counted_ms} AS at_ms, dedup_key, kind, destination, status, delivery, payload, {RENDERED}
              {ended} AND (?1 IS NULL OR dedup_key GLOB ?1))"
     ))?;
 
@@ -123,7 +113,7 @@ pub(crate) fn by_kind(
     inbox: &Connection,
     period: Range<i64>,
 ) -> rusqlite::Result<Vec<(String, Results)>> {
-    let counted_ms = period::counted_ms(inbox)?;
+    let counted_ms = period::counted_ms();
     let ended = period::ended(inbox, &COUNTED, &period)?;
     let mut statement = inbox.prepare(&format!(
         "SELECT kind, sum(status = 'SENT') AS sent, sum(status = 'SENT' AND delivery IS 'DELIVERED') AS delivered,

@@ -1,7 +1,7 @@
 //! Runs the views of `schema.sql` that define a fact.
 //!
-//! A query uses the view's text, not the stored view. It then works on an inbox of any format, and
-//! can supply the agent's own clock and state in the place of `v_agent`.
+//! A query uses the view's text, not the stored view. It can then supply the agent's own clock and
+//! state in the place of `v_agent`.
 //!
 //! # Invariants
 //!
@@ -18,7 +18,6 @@ use crate::model::problem::ProblemKind;
 use crate::model::wait::WaitReason;
 use crate::store::db::migrate::views::select_of;
 use crate::store::db::{self, Lossy};
-use crate::store::inbox::formats;
 
 /// The limit of a problem's count. Larger counts would make the list of problems as slow as the
 /// backlog is long.
@@ -102,13 +101,15 @@ pub(crate) fn troubled(
     // SQLite still skips the view's other branches without reading a row.
     let sql = format!(
         "SELECT count(*), min(updated_at_ms) FROM (SELECT updated_at_ms FROM ({}) WHERE problem = ?1 LIMIT {COUNT_MAX})",
-        troubled_messages(inbox, now_ms)?
+        troubled_messages(now_ms)
     );
-    formats::prepare(inbox, &sql)?.query_row([kind.as_str()], |row| {
-        let count: u32 = row.get(0)?;
-        let since_ms: Option<i64> = row.lossy(1)?;
-        Ok(since_ms.map(|since_ms| (count, since_ms)))
-    })
+    inbox
+        .prepare_cached(&sql)?
+        .query_row([kind.as_str()], |row| {
+            let count: u32 = row.get(0)?;
+            let since_ms: Option<i64> = row.lossy(1)?;
+            Ok(since_ms.map(|since_ms| (count, since_ms)))
+        })
 }
 
 /// How many messages of a destination need attention.
@@ -119,31 +120,19 @@ pub(crate) fn troubled_at(
 ) -> rusqlite::Result<u32> {
     let sql = format!(
         "SELECT count(*) FROM ({}) CROSS JOIN inbox USING (id) WHERE destination = ?1",
-        troubled_messages(inbox, now_ms)?
+        troubled_messages(now_ms)
     );
-    formats::prepare(inbox, &sql)?.query_row([destination], |row| row.get(0))
+    inbox
+        .prepare_cached(&sql)?
+        .query_row([destination], |row| row.get(0))
 }
 
 /// A query for the rows of the view `troubled_message`.
-pub(in crate::store::inbox) fn troubled_messages(
-    inbox: &Connection,
-    now_ms: i64,
-) -> rusqlite::Result<String> {
-    // An earlier format has neither the view nor its index, and may lack columns of `report`.
-    let has_view = inbox
-        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'ended_message'")?
-        .exists([])?;
-    let stand_in = if has_view {
-        ""
-    } else {
-        ", ended_message AS (SELECT * FROM inbox),
-           report AS (SELECT id, message_id, delivery, code, text, 0 AS fallback_open, 0 AS final_failure, 0 AS account_trouble FROM main.report WHERE FALSE)"
-    };
-
+pub(in crate::store::inbox) fn troubled_messages(now_ms: i64) -> String {
     // Round to days as the view does, so that a cached statement lasts a day.
     let day_ms = now_ms / 86_400_000 * 86_400_000;
-    Ok(format!(
-        "WITH v_agent (now_ms) AS (VALUES ({day_ms})){stand_in} {}",
+    format!(
+        "WITH v_agent (now_ms) AS (VALUES ({day_ms})) {}",
         *TROUBLED_MESSAGE
-    ))
+    )
 }

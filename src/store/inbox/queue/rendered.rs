@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use rusqlite::{Connection, params};
+use rusqlite::params;
 
 use crate::config::Settings;
 use crate::ingest::render;
@@ -15,18 +15,8 @@ use crate::store::db::NamedRow;
 use crate::store::inbox::{MESSAGE, Record, Turn, message, records};
 
 /// The columns that [`read`] reads.
-pub(super) const RENDERED: &str =
+pub(in crate::store::inbox) const RENDERED: &str =
     "rendered_payload, coalesce(rendered_class, class) AS rendered_class, message_type";
-
-/// Like [`RENDERED`], for commands that may read a file which has not been migrated.
-pub(in crate::store::inbox) fn columns(inbox: &Connection) -> rusqlite::Result<&'static str> {
-    let sql = "SELECT 1 FROM pragma_table_info('inbox') WHERE name = 'message_type'";
-    if inbox.prepare_cached(sql)?.exists([])? {
-        Ok(RENDERED)
-    } else {
-        Ok("NULL AS message_type")
-    }
-}
 
 /// Reads a row's rendering. `None` if it has none, or if it is unreadable and must be repeated.
 pub(in crate::store::inbox) fn read(row: &NamedRow<'_>) -> rusqlite::Result<Option<Rendered>> {

@@ -84,11 +84,6 @@ impl AccountFacts {
         inbox: &Connection,
         destination: &DestinationSettings,
     ) -> rusqlite::Result<Self> {
-        // The table may be missing, because read-only commands do not migrate the inbox.
-        if !inbox.table_exists(None, "vendor_account")? {
-            return Ok(Self::default());
-        }
-
         let can = destination.capabilities();
         let facts = inbox
             .prepare_cached("SELECT * FROM vendor_account WHERE destination = ?1 AND account = ?2")?

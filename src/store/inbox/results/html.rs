@@ -35,13 +35,6 @@ impl HtmlResponses {
         destination: &DestinationSettings,
         now_ms: i64,
     ) -> Result<Option<Self>> {
-        // Read-only commands do not migrate the inbox.
-        if !inbox.table_exists(None, "vendor_account")?
-            || !inbox.column_exists(None, "vendor_account", "html_responses")?
-        {
-            return Ok(None);
-        }
-
         let json: Option<Option<String>> = inbox
             .prepare_cached(
                 "SELECT html_responses FROM vendor_account WHERE destination = ?1 AND account = ?2",

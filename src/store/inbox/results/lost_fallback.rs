@@ -14,11 +14,7 @@ use std::sync::LazyLock;
 use rusqlite::{Connection, Result};
 
 use crate::store::db;
-use crate::store::db::migrate::INBOX;
-use crate::store::inbox::{Fact, formats};
-
-/// A read-only command can meet an older inbox, for which `views.rs` finds no such message either.
-const FIRST_FORMAT: u32 = 12;
+use crate::store::inbox::Fact;
 
 /// SQL: whether the report `unpaid` shows such a loss. The view `troubled_message` owns the condition.
 static IS_UNPAID: LazyLock<&str> = LazyLock::new(|| {
@@ -29,16 +25,12 @@ static IS_UNPAID: LazyLock<&str> = LazyLock::new(|| {
 });
 
 /// SQL that selects the rows of `inbox` with such a loss, until they become UNDELIVERED after a day.
-pub(in crate::store::inbox) fn without_result_sql(inbox: &Connection) -> Result<String> {
-    if INBOX.version(inbox)? < FIRST_FORMAT {
-        return Ok("FALSE".into());
-    }
-
-    Ok(format!(
+pub(in crate::store::inbox) fn without_result_sql() -> String {
+    format!(
         "id IN (SELECT (SELECT id FROM inbox AS lost WHERE lost.message_id = unpaid.message_id AND lost.delivery IS NULL AND lost.status = 'SENT')
                   FROM report AS unpaid INDEXED BY report_fallback WHERE fallback_open AND {})",
         *IS_UNPAID
-    ))
+    )
 }
 
 /// How many of those rows have a key like this GLOB pattern, and no copy.
@@ -46,7 +38,7 @@ pub(crate) fn count(inbox: &Connection, keys: &str) -> Result<u32> {
     let sql = format!(
         "SELECT count(*) FROM inbox WHERE {} AND +dedup_key GLOB ?1
             AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key AND copy.role = 'COPY')",
-        without_result_sql(inbox)?
+        without_result_sql()
     );
     inbox.query_row(&sql, [keys], |row| row.get(0))
 }
@@ -54,10 +46,6 @@ pub(crate) fn count(inbox: &Connection, keys: &str) -> Result<u32> {
 /// Whether the message has such a loss, however long ago. A report from a vendor from which it has
 /// failed over says nothing about its last request.
 pub(crate) fn applies_to(inbox: &Connection, message_id: &str) -> Result<bool> {
-    if INBOX.version(inbox)? < FIRST_FORMAT {
-        return Ok(false);
-    }
-
     let sql = format!(
         "SELECT 1 FROM inbox WHERE message_id = ?1 AND status = 'SENT' AND delivery IS NOT 'DELIVERED' AND EXISTS (
            SELECT 1 FROM report AS unpaid WHERE unpaid.message_id = ?1 AND {}
@@ -65,7 +53,9 @@ pub(crate) fn applies_to(inbox: &Connection, message_id: &str) -> Result<bool> {
                    OR NOT EXISTS (SELECT 1 FROM fact WHERE subject = ?1 AND fact.kind = ?2 AND value = unpaid.destination)))",
         *IS_UNPAID
     );
-    formats::prepare(inbox, &sql)?.exists([message_id, Fact::FailedOver.as_str()])
+    inbox
+        .prepare_cached(&sql)?
+        .exists([message_id, Fact::FailedOver.as_str()])
 }
 
 /// Whether a later report has put such a loss in doubt, without proving the failure. A person has

@@ -6,7 +6,7 @@ use rusqlite::{Connection, params};
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::views;
-use crate::store::inbox::{Meta, Turn, formats, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const OVERDUE_MS: i64 = 86_400_000;
 /// How far back the scan reaches. Older messages would no longer count as a problem.
@@ -29,31 +29,25 @@ pub(crate) fn overdue(
     now_ms: i64,
     limit: u32,
 ) -> rusqlite::Result<Option<Overdue>> {
-    // A command may read a file that has not been migrated.
-    if !inbox
-        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'inbox_no_result'")?
-        .exists([])?
-    {
-        return Ok(None);
-    }
-
     let sql = format!(
         "SELECT count(*), min(updated_at_ms), message_id FROM (
            SELECT inbox.updated_at_ms, message_id FROM ({}) CROSS JOIN inbox USING (id)
             WHERE problem = 'NO_RESULT' AND destination = ?1 LIMIT ?2)",
-        views::troubled_messages(inbox, now_ms)?
+        views::troubled_messages(now_ms)
     );
-    formats::prepare(inbox, &sql)?.query_row(params![destination, limit], |row| {
-        let count = row.get(0)?;
-        if count == 0 {
-            return Ok(None);
-        }
-        Ok(Some(Overdue {
-            count,
-            sent_ms: row.lossy(1)?,
-            message_id: row.lossy(2)?,
-        }))
-    })
+    inbox
+        .prepare_cached(&sql)?
+        .query_row(params![destination, limit], |row| {
+            let count = row.get(0)?;
+            if count == 0 {
+                return Ok(None);
+            }
+            Ok(Some(Overdue {
+                count,
+                sent_ms: row.lossy(1)?,
+                message_id: row.lossy(2)?,
+            }))
+        })
 }
 
 impl Turn<'_> {

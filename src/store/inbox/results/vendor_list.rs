@@ -7,10 +7,10 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::doubt::{Cause, cause_sql};
-use crate::store::inbox::queries::usage::requested_ms;
+use crate::store::inbox::doubt::{CAUSE, Cause};
+use crate::store::inbox::queries::usage::REQUESTED_MS;
 use crate::store::inbox::recovery::missing::MissingPeriod;
-use crate::store::inbox::{By, Fact, Move, Turn, formats, needs_adopt};
+use crate::store::inbox::{By, Fact, Move, Turn, needs_adopt};
 
 /// A message that may have been sent, and that could still be sent again.
 #[derive(Clone)]
@@ -78,7 +78,8 @@ impl LostHistory {
 
         // Each `adopt` gives the agent a new id, so the facts of former agents count too.
         let sql = "SELECT max(CAST(value AS INTEGER)) FROM fact WHERE kind = ?1";
-        let accounted_ms = formats::prepare(inbox, sql)?
+        let accounted_ms = inbox
+            .prepare_cached(sql)?
             .query_row([Fact::Accounted.as_str()], |row| row.get(0))?;
         Ok(Self {
             missing,
@@ -149,20 +150,18 @@ impl Unsettled {
 
 /// Messages in ERROR or in doubt, and those requeued from either state but not yet sent.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
-    let last = requested_ms(inbox)?;
-    let doubt = cause_sql(inbox)?;
     let lost = LostHistory::read(inbox)?;
 
-    formats::prepare(inbox, &format!(
+    inbox.prepare_cached(&format!(
             "SELECT *, coalesce(first_request_ms, last_request_ms, created_at_ms) AS earliest_ms, coalesce(last_request_ms, updated_at_ms) AS latest_ms,
                     coalesce(last_request_ms, {DUE_MS}) AS due_ms, coalesce(last_request_ms, {DUE_MS}) AS send_at_ms
                FROM (SELECT id, message_id, dedup_key, vendor_ref, recipient, payload, destination, created_at_ms, taken_at_ms, updated_at_ms, not_before_ms,
                             (SELECT min(started_at_ms) FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT') AS first_request_ms,
-                            {last} AS last_request_ms, {doubt} AS doubt,
+                            {REQUESTED_MS} AS last_request_ms, {CAUSE} AS doubt,
                             EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = ?1) AS is_overruled
                        FROM inbox WHERE id IN (
                          SELECT id FROM inbox WHERE status = 'ERROR'
-                         UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {doubt} IS NOT NULL
+                         UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {CAUSE} IS NOT NULL
                          UNION SELECT id FROM inbox WHERE status IN ('PENDING', 'HELD', 'PARKED') AND message_id IN (SELECT subject FROM fact WHERE kind = ?1)))
               ORDER BY id"
         ))?
@@ -176,15 +175,14 @@ pub(crate) fn sent_to_same_number(
     id: i64,
     with_failed: bool,
 ) -> rusqlite::Result<Vec<Sent>> {
-    let requested = requested_ms(inbox)?;
     let missing = LostHistory::read(inbox)?.missing;
     let missing_from_ms = missing.map(|period| period.from_ms.unwrap_or(i64::MIN));
 
     let before_rerun = "CASE WHEN created_at_ms > ?3 AND ifnull(not_before_ms, 0) <= created_at_ms
                              THEN max(?3, ifnull(nullif(not_before_ms, created_at_ms), ?3)) END";
     let sql = format!(
-        "SELECT id, message_id, vendor_ref, coalesce({requested}, {before_rerun}, {DUE_MS}) AS earliest_ms,
-                coalesce({requested}, {DUE_MS}) AS send_at_ms FROM inbox
+        "SELECT id, message_id, vendor_ref, coalesce({REQUESTED_MS}, {before_rerun}, {DUE_MS}) AS earliest_ms,
+                coalesce({REQUESTED_MS}, {DUE_MS}) AS send_at_ms FROM inbox
           WHERE phone = (SELECT phone FROM inbox WHERE id = ?1) AND (+status = 'SENT' OR ?2 AND +status = 'FAILED')"
     );
     inbox

@@ -23,7 +23,7 @@ use crate::store::inbox::actions::relation::{Relation, Role};
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::queue::behind::Behind::Requests;
 use crate::store::inbox::sources::drift;
-use crate::store::inbox::{Record, Turn, could_be_sent, formats, needs_adopt, records};
+use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
 
 /// A condition on `inbox` that leaves tombstones out.
 pub(in crate::store::inbox) const IS_NO_TOMBSTONE: &str = "inbox.role IS NOT 'TOMBSTONE'";
@@ -105,7 +105,9 @@ pub(crate) fn count_incomplete(
     let sql = format!(
         "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT ({IS_NO_TOMBSTONE}) AND recipient <> ''"
     );
-    formats::prepare(inbox, &sql)?.query_row(params![source, cursor], |row| row.get(0))
+    inbox
+        .prepare_cached(&sql)?
+        .query_row(params![source, cursor], |row| row.get(0))
 }
 
 /// Reconstructs the message that a tombstone replaced, as PENDING or as HELD with its reason.

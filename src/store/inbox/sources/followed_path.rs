@@ -14,7 +14,6 @@ use rusqlite::{Connection, OptionalExtension, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::Lossy;
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -26,13 +25,8 @@ pub(crate) struct FollowedPath {
 }
 
 impl FollowedPath {
-    /// The source's path, or `None` unless it is followed. Handles old formats, because read-only
-    /// commands do not migrate.
+    /// The source's path, or `None` unless it is followed.
     pub(crate) fn read(inbox: &Connection, source: &str) -> Result<Option<Self>> {
-        if INBOX.version(inbox)? < 17 {
-            return Ok(None);
-        }
-
         let named: Option<Option<String>> = inbox
             .prepare_cached("SELECT follows FROM source WHERE name = ?1")?
             .query_row([source], |row| row.lossy(0))

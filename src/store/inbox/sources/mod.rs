@@ -8,7 +8,7 @@ use rusqlite::{Connection, params};
 
 use crate::store::db::Lossy;
 use crate::store::inbox::recovery::forgotten;
-use crate::store::inbox::{Fact, Turn, formats, last_adoption_ms};
+use crate::store::inbox::{Fact, Turn, last_adoption_ms};
 
 /// The kinds of outbox. They differ in who may claim a row, not only in the database.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,12 +39,12 @@ pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
 
 /// The names under which this file has been added, also through a link. `file` is a real path.
 pub(crate) fn former_names(inbox: &Connection, file: &str) -> rusqlite::Result<Vec<String>> {
-    let added: Vec<(String, String)> =
-        formats::prepare(inbox, "SELECT subject, value FROM fact WHERE kind = ?1")?
-            .query_map([Fact::SourceFile.as_str()], |row| {
-                Ok((row.lossy(0)?, row.lossy(1)?))
-            })?
-            .collect::<rusqlite::Result<_>>()?;
+    let added: Vec<(String, String)> = inbox
+        .prepare_cached("SELECT subject, value FROM fact WHERE kind = ?1")?
+        .query_map([Fact::SourceFile.as_str()], |row| {
+            Ok((row.lossy(0)?, row.lossy(1)?))
+        })?
+        .collect::<rusqlite::Result<_>>()?;
     Ok(added
         .into_iter()
         .filter(|(_, path)| leads_to(path, file))

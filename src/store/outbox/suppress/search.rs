@@ -71,8 +71,8 @@ impl Matches {
 
         let is_complete = match inbox {
             _ if matches.by_key.is_empty() => true,
-            Some(inbox) if index::has_index(inbox)? => matches.read_index(outbox, inbox)?,
-            _ => false,
+            Some(inbox) => matches.read_index(outbox, inbox)?,
+            None => false,
         };
         if !is_complete {
             for page in rows::pages(outbox) {

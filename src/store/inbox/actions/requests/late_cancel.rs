@@ -6,13 +6,11 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
 use crate::store::inbox::history::facts::APPLICATION;
-use crate::store::inbox::{By, Did, Fact, Record, Turn, formats};
+use crate::store::inbox::{By, Did, Fact, Record, Turn};
 
 /// Who cancelled the message, in time or too late.
 fn canceller(inbox: &Connection, id: i64) -> rusqlite::Result<Option<String>> {
-    formats::prepare(
-        inbox,
-        "SELECT value FROM fact WHERE subject = (SELECT message_id FROM inbox WHERE id = ?1) AND kind = ?2",
+    inbox.prepare_cached("SELECT value FROM fact WHERE subject = (SELECT message_id FROM inbox WHERE id = ?1) AND kind = ?2",
     )?
     .query_row((id, Fact::Cancelled.as_str()), |row| row.lossy(0))
     .optional()

@@ -307,16 +307,13 @@ fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
         .query_map([Scope::All.as_str()], |row| Ok((row.lossy("name")?, None)))?
         .collect::<rusqlite::Result<Stored>>()?;
 
-    // The table may be missing, because read-only commands do not migrate the inbox.
-    if inbox.table_exists(None, "vendor_account")? {
-        let mut select = inbox.prepare("SELECT destination, account FROM vendor_account")?;
-        let accounts = select.query_map([], |row| {
-            Ok((row.lossy("destination")?, row.lossy("account")?))
-        })?;
-        for row in accounts {
-            let (name, account) = row?;
-            stored.insert(name, account);
-        }
+    let mut select = inbox.prepare("SELECT destination, account FROM vendor_account")?;
+    let accounts = select.query_map([], |row| {
+        Ok((row.lossy("destination")?, row.lossy("account")?))
+    })?;
+    for row in accounts {
+        let (name, account) = row?;
+        stored.insert(name, account);
     }
     Ok(stored)
 }

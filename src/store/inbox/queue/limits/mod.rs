@@ -338,10 +338,6 @@ pub(crate) fn same_text_window(configured: Duration, is_scheduled: bool) -> Dura
 
 /// How many messages were counted since this time of the wall clock.
 pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
-    if meta(inbox, CLOCK_KEY)?.is_none() {
-        return Ok(0); // an inbox that is not migrated yet lacks the table
-    }
-
     let offset_ms = wall_offset_ms(inbox)?;
     inbox.query_row(
         "SELECT count(*) FROM admission WHERE at_ms > ?1",

@@ -39,10 +39,8 @@ pub(super) fn find_among(
     window: Duration,
     counts: impl Fn(Option<&str>) -> Result<bool>,
 ) -> Result<Found> {
-    // `SELECT *`, because a read-only command may open an unmigrated file, whose `admission` has no
-    // `message_id`.
     let mut select = inbox.prepare_cached(
-        "SELECT * FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
+        "SELECT seq, message_id FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
     )?;
     let mut rows = select.query([content, due_ms, ms(window)])?;
 
@@ -50,7 +48,7 @@ pub(super) fn find_among(
     while !found.is_repeat
         && let Some(row) = rows.next()?
     {
-        let message_id = row.lossy::<Option<String>>("message_id").ok().flatten();
+        let message_id: Option<String> = row.lossy("message_id")?;
         match message_id.as_deref() {
             Some(id) if ended_unsent(inbox, id)? => found.unsent.push(row.get("seq")?),
             id => found.is_repeat = counts(id)?,

@@ -25,11 +25,6 @@ pub(crate) struct LookupFindings {
 
 impl LookupFindings {
     pub(crate) fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
-        // The table may be missing, because read-only commands do not migrate the inbox.
-        if !inbox.table_exists(None, "lookup")? {
-            return Ok(Self::default());
-        }
-
         let found = inbox.query_row(
             "SELECT resemblances, error FROM lookup WHERE message = ?1",
             [id],
