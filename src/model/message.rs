@@ -238,6 +238,8 @@ pub enum Outcome {
         code: String,
         /// The code's meaning, never the vendor's free text (which may repeat a number).
         reason: String,
+        /// Whether it probably comes from a proxy, and so concerns the destination, not the message.
+        is_from_proxy: bool,
     },
     /// Provably not sent: the claim is released.
     NotSent {

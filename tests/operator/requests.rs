@@ -116,6 +116,7 @@ impl World {
             State::Failed => Some(Outcome::Rejected {
                 code: "3001".into(),
                 reason: "no such number".into(),
+                is_from_proxy: false,
             }),
             State::Error => Some(Outcome::Unknown {
                 code: None,

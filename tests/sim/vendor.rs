@@ -95,6 +95,7 @@ impl Vendor for Simulated {
             3 => Outcome::Rejected {
                 code,
                 reason: "no such number".into(),
+                is_from_proxy: false,
             },
             4 | 5 => Outcome::Unknown {
                 code: None,

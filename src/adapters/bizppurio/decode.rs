@@ -76,6 +76,7 @@ fn with_body(answer: &Answer, json: &Value, reference: &str) -> Decoded {
         Class::Rejected => Outcome::Rejected {
             code: code.to_string(),
             reason: row.reason(),
+            is_from_proxy: false,
         },
         Class::TokenInvalid => refused(NotSentKind::Refused, row),
         Class::Denied => refused(NotSentKind::Denied, row),

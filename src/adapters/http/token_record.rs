@@ -10,7 +10,6 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::rules::is_from_proxy;
 use crate::model::message::{MessageId, NotSentKind, Outcome};
 use crate::settings::secret::Secret;
 
@@ -81,8 +80,13 @@ impl TokenRecord {
         outcome: &Outcome,
     ) -> Standing {
         let is_accepted = matches!(outcome, Outcome::Accepted { .. });
-        let is_rejected =
-            matches!(outcome, Outcome::Rejected { reason, .. } if !is_from_proxy(reason));
+        let is_rejected = matches!(
+            outcome,
+            Outcome::Rejected {
+                is_from_proxy: false,
+                ..
+            }
+        );
         let is_denied = matches!(
             outcome,
             Outcome::NotSent {
@@ -191,6 +195,7 @@ mod tests {
             400 => Outcome::Rejected {
                 code: String::new(),
                 reason: String::new(),
+                is_from_proxy: false,
             },
             _ => not_sent(NotSentKind::Denied, None, String::new()),
         };
@@ -286,7 +291,13 @@ mod tests {
             headers: Vec::new(),
         };
         let by_proxy = crate::adapters::http::rules::read(&settings, &answer);
-        assert!(matches!(&by_proxy, Outcome::Rejected { reason, .. } if is_from_proxy(reason)));
+        assert!(matches!(
+            &by_proxy,
+            Outcome::Rejected {
+                is_from_proxy: true,
+                ..
+            }
+        ));
 
         let token = secret("t1");
         let message = MessageId::new("a");

@@ -50,6 +50,7 @@ impl Refusals {
                 return Outcome::Rejected {
                     code: code.unwrap_or_default(),
                     reason,
+                    is_from_proxy: false,
                 };
             }
             Refusal::Setup => NotSentKind::Refused,

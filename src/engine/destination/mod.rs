@@ -42,7 +42,6 @@ pub(crate) use self::rate::TokenLives;
 pub(crate) use self::trials::NextTrial;
 use self::trials::Trials;
 use self::unknown::Kind;
-use crate::adapters::http;
 use crate::base::clock;
 use crate::config::DestinationSettings;
 use crate::model::message::{DestinationName, NotSentKind, Outcome};
@@ -244,7 +243,11 @@ impl Destination {
                 self.polls.count_accepted();
                 self.succeeded(kind, now);
             }
-            Outcome::Rejected { reason, .. } if http::is_from_proxy(reason) => {
+            Outcome::Rejected {
+                reason,
+                is_from_proxy: true,
+                ..
+            } => {
                 self.learn_proxys_rejection(kind, began, reason, now);
             }
             Outcome::Rejected { .. } => self.succeeded(kind, now),

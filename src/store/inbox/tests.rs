@@ -106,6 +106,7 @@ pub(crate) fn rejected(code: &str) -> Outcome {
     Outcome::Rejected {
         code: code.into(),
         reason: "VENDOR_REJECTED: for good".into(),
+        is_from_proxy: false,
     }
 }
 

@@ -159,13 +159,7 @@ fn is_error_page(answer: &Answer) -> bool {
     answer.is_html() || has_markup && !is_soap && answer.json().is_none()
 }
 
-/// Whether a rejection that [`read`] has just returned probably concerns the destination, and not
-/// the message. `Outcome` is public and cannot gain a field for this.
-pub(crate) fn is_from_proxy(reason: &str) -> bool {
-    [NO_ROUTE, NO_CERTIFICATE].contains(&reason::detail(reason))
-}
-
-/// Recognises the rejections that [`is_from_proxy`] is about, and returns their detail.
+/// The detail of a rejection that probably concerns the destination, and not the message.
 fn proxys_rejection(settings: &HttpSettings, answer: &Answer, body: &Body) -> Option<&'static str> {
     let [.., accepted] = settings.rules();
     let is_about_certificate =
@@ -253,10 +247,12 @@ fn outcome(
             };
         }
         RuleKind::Rejected => {
-            let detail = proxys_rejection(settings, answer, body).map_or_else(why, str::to_owned);
+            let from_proxy = proxys_rejection(settings, answer, body);
+            let detail = from_proxy.map_or_else(why, str::to_owned);
             return Outcome::Rejected {
                 reason: ReasonCode::VendorRejected.with(detail),
                 code,
+                is_from_proxy: from_proxy.is_some(),
             };
         }
         RuleKind::Denied if status == 402 => {

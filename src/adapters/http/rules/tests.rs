@@ -290,7 +290,7 @@ fn an_unsafe_pattern_is_refused() {
 fn the_named_code_is_kept_unless_it_may_be_personal() {
     let settings = with_rules("vendor_code = '/error/code'");
     let body = r#"{"error":{"code":"CARD_EXPIRED"}}"#;
-    let Outcome::Rejected { code, reason } = read(&settings, &answer(400, body, true)) else {
+    let Outcome::Rejected { code, reason, .. } = read(&settings, &answer(400, body, true)) else {
         panic!()
     };
     assert!(
@@ -434,12 +434,12 @@ fn only_a_404_without_json_that_the_default_rejects_is_taken_for_a_proxys() {
             false,
         ),
     ] {
-        let Outcome::Rejected { reason, .. } =
+        let Outcome::Rejected { is_from_proxy, .. } =
             read(&with_rules(rules), &answer(status, body, true))
         else {
             panic!("{rules} {status}")
         };
-        assert_eq!(is_from_proxy(&reason), is_proxys, "{rules} {status} {body}");
+        assert_eq!(is_from_proxy, is_proxys, "{rules} {status} {body}");
     }
 }
 

@@ -244,7 +244,7 @@ impl<'a> OutcomeColumns<'a> {
                 vendor_ref: vendor_ref.as_deref(),
                 reason: None,
             },
-            Outcome::Rejected { code, reason } => Self {
+            Outcome::Rejected { code, reason, .. } => Self {
                 outcome: "REJECTED",
                 code: Some(code),
                 vendor_ref: None,
