@@ -219,7 +219,10 @@ fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outco
             let outcome = read(&answer);
             let pause = match &outcome {
                 Outcome::NotSent {
-                    kind: NotSentKind::Throttled(Some(wait)),
+                    kind:
+                        NotSentKind::Throttled {
+                            wait: Some(wait), ..
+                        },
                     ..
                 } => Some(*wait),
                 _ => pace::pause(&answer),

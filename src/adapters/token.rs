@@ -168,7 +168,7 @@ impl Tokens {
 /// the queue, and uses no attempt.
 pub(super) fn overtaken_by_login() -> Reply {
     let reason = ReasonCode::AccessDenied.with("the access token is being renewed");
-    let kind = NotSentKind::Throttled(Some(Duration::ZERO));
+    let kind = NotSentKind::throttled(Some(Duration::ZERO));
     Reply::without_answer(not_sent(kind, None, reason))
 }
 

@@ -207,7 +207,13 @@ pub enum NotSentKind {
     /// DNS, TCP, TLS or the proxy failed. Closes the destination; does not count as an attempt.
     Unreachable,
     /// Rate-limited. The destination waits at least this long; does not count as an attempt.
-    Throttled(Option<Duration>),
+    Throttled {
+        /// The time that the vendor has asked for.
+        wait: Option<Duration>,
+        /// Whether the vendor has in fact denied a token that is now renewed. That is a refusal,
+        /// but no account trouble.
+        is_denial: bool,
+    },
     /// The account is refused (password, IP allowlist, suspension). Closes the destination with an
     /// alert; does not count as an attempt.
     Denied,
@@ -220,6 +226,16 @@ pub enum NotSentKind {
     Expired,
     /// A temporary refusal. Counts as an attempt; the message is retried, and finally PARKED.
     Refused,
+}
+
+impl NotSentKind {
+    /// Throttling that is no denial.
+    pub const fn throttled(wait: Option<Duration>) -> Self {
+        Self::Throttled {
+            wait,
+            is_denial: false,
+        }
+    }
 }
 
 /// The outcome of one request. `Unknown` must never be treated as one of the others.

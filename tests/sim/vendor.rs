@@ -76,7 +76,7 @@ impl Vendor for Simulated {
         if answer < 3 {
             let kinds = [
                 NotSentKind::Refused,
-                NotSentKind::Throttled(None),
+                NotSentKind::throttled(None),
                 NotSentKind::Denied,
             ];
             return Reply::without_answer(not_sent(

@@ -81,7 +81,7 @@ fn with_body(answer: &Answer, json: &Value, reference: &str) -> Decoded {
         Class::TokenInvalid => refused(NotSentKind::Refused, row),
         Class::Denied => refused(NotSentKind::Denied, row),
         Class::Throttled => refused(
-            NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            NotSentKind::throttled(pace::wait_after_refusal(answer)),
             row,
         ),
         Class::Unknown => unknown(answer, Some(code), row.meaning),
@@ -117,7 +117,7 @@ fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
     let (kind, meaning) = match answer.status {
         401 | 403 => (NotSentKind::Refused, "access denied"),
         429 => (
-            NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            NotSentKind::throttled(pace::wait_after_refusal(answer)),
             "too many requests",
         ),
         _ => return unknown(answer, code, why),
@@ -231,7 +231,11 @@ mod tests {
                 "not sent Refused, token invalid",
             );
             check(status, r#"{"code":3010}"#, "not sent Denied");
-            check(status, r#"{"code":5002}"#, "not sent Throttled(None)");
+            check(
+                status,
+                r#"{"code":5002}"#,
+                "not sent Throttled { wait: None, is_denial: false }",
+            );
             check(status, r#"{"code":9000}"#, "unknown");
         }
     }
@@ -277,7 +281,11 @@ mod tests {
         check(401, "", "not sent Refused");
         check(403, "<html>", "not sent Refused");
         check(403, r#"{"code":7777}"#, "not sent Refused");
-        check(429, "<html>", "not sent Throttled(None)");
+        check(
+            429,
+            "<html>",
+            "not sent Throttled { wait: None, is_denial: false }",
+        );
     }
 
     #[test]

@@ -80,9 +80,9 @@ fn read_login(answer: &Answer, timing: Timing) -> Result<Issued, Box<Reply>> {
 
     let row = decode::code(&json).and_then(codes::look_up);
     let kind = match row.map(|row| row.class) {
-        Some(Class::Throttled) => NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+        Some(Class::Throttled) => NotSentKind::throttled(pace::wait_after_refusal(answer)),
         Some(Class::Denied) => NotSentKind::Denied,
-        _ if answer.status == 429 => NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+        _ if answer.status == 429 => NotSentKind::throttled(pace::wait_after_refusal(answer)),
         // A proxy's page, a truncated response or an unexpected code. The probe retries the login.
         _ => NotSentKind::Unreachable,
     };
@@ -97,7 +97,9 @@ fn read_login(answer: &Answer, timing: Timing) -> Result<Issued, Box<Reply>> {
 
     let mut failed = login_failed(kind, Some(code), &why, Some(answer.status), timing);
     failed.pause = match kind {
-        NotSentKind::Throttled(Some(wait)) => Some(wait),
+        NotSentKind::Throttled {
+            wait: Some(wait), ..
+        } => Some(wait),
         _ => pace::pause(answer),
     };
     Err(failed)
@@ -197,8 +199,8 @@ mod tests {
                 "{code}"
             );
         }
-        assert_eq!(kind(429, r#"{"code":5002}"#), NotSentKind::Throttled(None));
-        assert_eq!(kind(429, "<html>"), NotSentKind::Throttled(None));
+        assert_eq!(kind(429, r#"{"code":5002}"#), NotSentKind::throttled(None));
+        assert_eq!(kind(429, "<html>"), NotSentKind::throttled(None));
         for (status, body) in [
             (200, "{}"),
             (200, ""),

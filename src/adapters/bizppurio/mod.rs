@@ -117,7 +117,7 @@ impl Vendor for BizPpurio {
         let Some(token) = self.tokens.at_hand() else {
             return Reply {
                 outcome: not_sent(
-                    NotSentKind::Throttled(Some(TOKEN_LOST_WAIT)),
+                    NotSentKind::throttled(Some(TOKEN_LOST_WAIT)),
                     None,
                     ReasonCode::AccessDenied
                         .with("the access token became invalid just before the request and will be renewed"),

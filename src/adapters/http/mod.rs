@@ -41,7 +41,6 @@ use self::encode::{Encoder, borrowed};
 pub(crate) use self::lookup::LookUpSettings;
 use self::lookup_probe::LookupProbe;
 pub(crate) use self::registration::TYPE;
-pub(crate) use self::session::is_quiet_denial;
 use self::session::{Renewal, Session, TokenInUse};
 pub(crate) use self::settings::HttpSettings;
 use self::template::ENCODED;

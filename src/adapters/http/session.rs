@@ -152,7 +152,7 @@ impl Grant {
 
         let (kind, code) = match status {
             429 => (
-                NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+                NotSentKind::throttled(pace::wait_after_refusal(answer)),
                 ReasonCode::VendorBusy,
             ),
             _ if is_refused || matches!(status, 400 | 401 | 403) => {
@@ -331,7 +331,11 @@ impl TokenInUse<'_> {
             (Standing::Expired, _) if status == 401 => token_lost(),
             (Standing::Expired, Outcome::NotSent { code, .. }) => {
                 let reason = ReasonCode::AccessDenied.with(QUIET_DENIAL);
-                not_sent(NotSentKind::Throttled(Some(RENEWAL_WAIT)), code, reason)
+                let kind = NotSentKind::Throttled {
+                    wait: Some(RENEWAL_WAIT),
+                    is_denial: true,
+                };
+                not_sent(kind, code, reason)
             }
             (_, outcome) => outcome,
         }
@@ -347,17 +351,11 @@ impl TokenInUse<'_> {
     }
 }
 
-/// Whether a request that counts as throttled was in fact denied. `Outcome` is public and cannot
-/// gain a field for this.
-pub(crate) fn is_quiet_denial(reason: &str) -> bool {
-    reason::detail(reason) == QUIET_DENIAL
-}
-
 /// The outcome if the token is gone: the message waits for the next login, and uses no attempt.
 pub(super) fn token_lost() -> Outcome {
     let reason =
         ReasonCode::AccessDenied.with("the access token is no longer valid and will be renewed");
-    not_sent(NotSentKind::Throttled(Some(RENEWAL_WAIT)), None, reason)
+    not_sent(NotSentKind::throttled(Some(RENEWAL_WAIT)), None, reason)
 }
 
 #[cfg(test)]

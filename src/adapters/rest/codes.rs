@@ -55,7 +55,7 @@ impl Refusals {
             }
             Refusal::Setup => NotSentKind::Refused,
             Refusal::Account => NotSentKind::Denied,
-            Refusal::Rate => NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            Refusal::Rate => NotSentKind::throttled(pace::wait_after_refusal(answer)),
         };
         not_sent(kind, code, reason)
     }

@@ -62,7 +62,7 @@ fn no_adapter_lets_a_claimed_message_wait_for_a_login() {
         let Outcome::NotSent { kind, .. } = reply.outcome else {
             panic!("{keys}")
         };
-        assert_eq!(kind, NotSentKind::Throttled(Some(Duration::ZERO)));
+        assert_eq!(kind, NotSentKind::throttled(Some(Duration::ZERO)));
         assert!(adapter.is_ready(), "{keys}");
     }
     assert_eq!(with_login, 3);

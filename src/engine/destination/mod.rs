@@ -258,7 +258,9 @@ impl Destination {
                 self.learn_not_sent(kind, began, now);
                 match why {
                     NotSentKind::Unreachable => self.link.fail(began, UNREACHABLE, reason, now),
-                    NotSentKind::Throttled(asked) => pause = asked.or(pause).or(Some(SLOW_DOWN)),
+                    NotSentKind::Throttled { wait: asked, .. } => {
+                        pause = asked.or(pause).or(Some(SLOW_DOWN))
+                    }
                     // These concern the account or the message, not the connection.
                     NotSentKind::Denied
                     | NotSentKind::Postponed
@@ -282,7 +284,7 @@ impl Destination {
         match outcome {
             Ok(()) | Err(Outcome::Accepted { .. }) => self.link.resume(),
             Err(Outcome::NotSent {
-                kind: NotSentKind::Throttled(pause),
+                kind: NotSentKind::Throttled { wait: pause, .. },
                 reason,
                 ..
             }) => {

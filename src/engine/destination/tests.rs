@@ -51,9 +51,9 @@ impl Ended {
             Unreachable => not_sent(NotSentKind::Unreachable),
             Denied => not_sent(NotSentKind::Denied),
             Refused => not_sent(NotSentKind::Refused),
-            Throttled(0) => not_sent(NotSentKind::Throttled(None)),
+            Throttled(0) => not_sent(NotSentKind::throttled(None)),
             Throttled(seconds) => {
-                not_sent(NotSentKind::Throttled(Some(Duration::from_secs(seconds))))
+                not_sent(NotSentKind::throttled(Some(Duration::from_secs(seconds))))
             }
         }
     }

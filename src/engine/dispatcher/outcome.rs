@@ -20,7 +20,6 @@
 
 use std::time::Duration;
 
-use crate::adapters::http;
 use crate::base::clock;
 use crate::config::RetrySettings;
 use crate::model::lifecycle::Status;
@@ -80,7 +79,7 @@ pub(super) fn next_status(
             NotSentKind::Expired => free_attempt(Status::Expired, Some(now_ms)),
             NotSentKind::Postponed => free_attempt(Status::Pending, Some(now_ms + POSTPONED_MS)),
             // The destination is at fault, so no attempt is used up.
-            NotSentKind::Unreachable | NotSentKind::Throttled(_) | NotSentKind::Denied => {
+            NotSentKind::Unreachable | NotSentKind::Throttled { .. } | NotSentKind::Denied => {
                 keep_its_place
             }
         },
@@ -96,14 +95,18 @@ pub(super) fn within_window(
     window: Result<Duration, NoRetry>,
     now_ms: i64,
 ) -> NextStatus {
-    let is_refusal = match outcome {
+    let is_refusal = matches!(
+        outcome,
         Outcome::NotSent {
-            kind: NotSentKind::Refused | NotSentKind::Denied,
+            kind: NotSentKind::Refused
+                | NotSentKind::Denied
+                | NotSentKind::Throttled {
+                    is_denial: true,
+                    ..
+                },
             ..
-        } => true,
-        Outcome::NotSent { reason, .. } => http::is_quiet_denial(reason),
-        _ => false,
-    };
+        }
+    );
 
     match window {
         Ok(left) if !is_refusal => {
@@ -165,7 +168,7 @@ mod tests {
                 false,
             ),
             (
-                &not_sent(NotSentKind::Throttled(None)),
+                &not_sent(NotSentKind::throttled(None)),
                 OnUnknown::Error,
                 100,
                 Status::Pending,

@@ -12,8 +12,6 @@
 //! - **Decisions in Rust and SQL use only the code,** so that details can be reworded freely.
 //!   These are the exceptions, whose details must keep their words:
 //!   - `holds.rs` tells the agent's own `HOLD`s from an operator's by their text.
-//!   - The HTTP adapter's `is_quiet_denial` and `is_from_proxy` compare a detail, because `Outcome`
-//!     is public and cannot gain a field.
 //!   - `versions.rs` and the view `replacement` read the id in a cancellation's `replaced by ID`.
 //!   - The page's timeline and `src/wording/` recognise some details, to translate them.
 //! - **Codes never change their spelling.**

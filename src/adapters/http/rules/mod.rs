@@ -269,7 +269,7 @@ fn outcome(
             (NotSentKind::Denied, ReasonCode::AccessDenied.with(detail))
         }
         _ if status == 429 || verdict == RuleKind::Throttled => (
-            NotSentKind::Throttled(pace::wait_after_refusal(answer)),
+            NotSentKind::throttled(pace::wait_after_refusal(answer)),
             ReasonCode::VendorBusy.with(why()),
         ),
         _ if matches!(status, 307 | 308) => (

@@ -79,7 +79,7 @@ fn rules_are_read_in_their_order() {
     check(422, r#"{"code":1000}"#, "unknown");
     check(401, "", "not sent Refused");
     check(500, r#"{"code":1000}"#, "unknown");
-    let wait = NotSentKind::Throttled(Some(Duration::from_secs(5)));
+    let wait = NotSentKind::throttled(Some(Duration::from_secs(5)));
     check(429, "<html>", &format!("not sent {wait:?}"));
 }
 
@@ -400,7 +400,7 @@ fn only_a_matching_rule_for_the_body_of_a_403_comes_before_the_defaults() {
             rule("403, 429"),
             429,
             declined,
-            "not sent Throttled(Some(5s))",
+            "not sent Throttled { wait: Some(5s), is_denial: false }",
         ),
         (
             rule("403") + "\nnot_sent = { status = [429] }\ndenied = { status = [401, 403] }",
@@ -504,7 +504,12 @@ fn only_a_written_rule_takes_a_403_with_a_web_page_for_a_refusal() {
             "rejected 403",
         ),
         ("", 401, page, denied),
-        ("", 429, page, "not sent Throttled(Some(5s))"),
+        (
+            "",
+            429,
+            page,
+            "not sent Throttled { wait: Some(5s), is_denial: false }",
+        ),
         ("", 403, "Authorization failed", denied),
         ("", 403, r#"{"error": "<p>No</p>"}"#, denied),
         ("", 403, "<Error><Code>Denied</Code></Error>", denied),

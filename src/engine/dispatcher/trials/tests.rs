@@ -215,7 +215,7 @@ fn a_denied_login_is_tried_again_but_an_outage_is_not() {
 #[test]
 fn a_pause_that_the_vendor_has_asked_for_stays() {
     let rig = out_of_credit();
-    fail_probe(0, NotSentKind::Throttled(Some(MINUTE)), "VENDOR_BUSY: wait");
+    fail_probe(0, NotSentKind::throttled(Some(MINUTE)), "VENDOR_BUSY: wait");
     assert!(!ask(&rig, Confirmed));
 }
 

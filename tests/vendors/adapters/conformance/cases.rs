@@ -67,7 +67,7 @@ fn f22_throttled_with_every_way_of_saying_how_long() {
             let reply = bench.send(bench.body(throttled, headers));
             assert_eq!(
                 kind(&reply.outcome),
-                Some(NotSentKind::Throttled(wait)),
+                Some(NotSentKind::throttled(wait)),
                 "{}",
                 bench.adapter.name
             );

@@ -22,7 +22,10 @@ fn an_invalid_token_is_not_sent_and_renewed_before_the_next_claim() {
         // Nothing is sent without a token, and no login is made for it here.
         let reply = bench.send(bench.body(&bench.adapter.accepted, ""));
         assert!(
-            matches!(kind(&reply.outcome), Some(NotSentKind::Throttled(Some(_)))),
+            matches!(
+                kind(&reply.outcome),
+                Some(NotSentKind::Throttled { wait: Some(_), .. })
+            ),
             "{reply:?}"
         );
         assert_eq!((bench.server.messages(), bench.server.logins()), (1, 1));
@@ -92,9 +95,9 @@ fn whatever_goes_wrong_in_a_login_is_not_sent() {
         (code(3010), NotSentKind::Denied),
         (
             say(429, "Retry-After: 7\r\n", r#"{"code":5002}"#),
-            NotSentKind::Throttled(Some(seven)),
+            NotSentKind::throttled(Some(seven)),
         ),
-        (say(429, "", "<html>"), NotSentKind::Throttled(None)),
+        (say(429, "", "<html>"), NotSentKind::throttled(None)),
         (say(200, "", "<html>"), NotSentKind::Unreachable),
         (
             say(302, "Location: /login\r\n", ""),

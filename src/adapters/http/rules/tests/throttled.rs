@@ -4,7 +4,7 @@ use super::{answer, check_with, explain, with_rules};
 
 const RULE: &str = r#"throttled = { status = [200, 400, 403, 429], json = "/code", equals = [7] }"#;
 const BUSY: &str = r#"{"code":7}"#;
-const THROTTLED: &str = "not sent Throttled(Some(5s))";
+const THROTTLED: &str = "not sent Throttled { wait: Some(5s), is_denial: false }";
 
 #[test]
 fn a_match_acts_like_a_429_and_the_defaults_stay() {
