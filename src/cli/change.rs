@@ -259,7 +259,7 @@ fn confirm_release(
     let is_risky = plan.unverified > 0 || plan.oldest_days >= OLD_DAYS || plan.has_other_versions;
     // A script gets these warnings with the result.
     let has_warning =
-        plan.has_early_reminders() || plan.lifted.len() > 1 || !plan.cautions.is_empty();
+        plan.has_early_reminders || plan.lifted.len() > 1 || !plan.cautions.is_empty();
     let needs_answer = is_terminal && has_warning;
     if !is_risky && !needs_answer {
         return Ok(());

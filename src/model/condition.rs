@@ -1,5 +1,5 @@
-//! The states of sources and destinations, and the scope of a pause. Tables, JSON and public fields
-//! hold their spellings, which are parsed here and nowhere else.
+//! The states of sources and destinations, and the scope of a pause. Tables and JSON hold their
+//! spellings, which are parsed here and nowhere else.
 
 /// Whether a source's relay can work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

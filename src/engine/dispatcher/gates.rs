@@ -7,8 +7,8 @@
 //!
 //! # Adding a hold
 //!
-//! A rule that holds a message is a gate. It cannot be in `policy/`, whose `Verdict` is public and
-//! has no such variant.
+//! A rule that holds a message is a gate. It is not in `policy/`, because a hold is written in the
+//! claim's transaction, and the worker's final check cannot make one.
 //!
 //! 1. Add a reason code, as `src/model/reason/mod.rs` says. In `holds.rs` beside it, give the code
 //!    a new `HoldKind`, for which `is_set_by_a_gate` is true.

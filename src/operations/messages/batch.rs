@@ -97,6 +97,9 @@ pub struct Changed {
     /// For a replacement: the reasons to confirm it. `text` explains them.
     #[serde(default)]
     pub cautions: Vec<Caution>,
+    /// Whether a reminder goes before its planned time. `text` warns of that.
+    #[serde(default)]
+    pub has_early_reminders: bool,
     /// Whether rows of a list were released. `text` says that they are not rendered again.
     #[serde(skip)]
     pub has_list_rows: bool,

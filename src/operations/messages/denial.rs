@@ -1,7 +1,7 @@
 //! Why an action on a message is refused, as a code with a text in each language of the page.
 //!
-//! [`Refusal`] and [`Changed`] are public, and have room only for the English text. So an action
-//! also leaves its [`Remark`] in [`Reasons`].
+//! [`Refusal`] and [`Changed`] are what commands and the API return, in English. For the page, an
+//! action also leaves its [`Remark`] in [`Reasons`].
 
 use std::cell::OnceCell;
 

@@ -11,9 +11,6 @@ use crate::store::inbox::Record;
 use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::lists::sheet_rows;
 
-/// Part of every warning. [`Changed`] is public and cannot gain a field, so a command recognises
-/// the warning by these words.
-const NO_LATER_REMINDER: &str = "No later reminder will be sent";
 const TIME_FORMAT: &str = "%a %-d %b %H:%M";
 
 /// The reminders that one release sends early.
@@ -65,25 +62,20 @@ impl EarlyReminders {
             return;
         };
 
+        changed.has_early_reminders = true;
         changed.text += &match self.count.get() {
             1 => format!(
                 " Warning: the reminder for the appointment on {appointment} was planned for {planned}. \
-                 {NO_LATER_REMINDER} from its list."
+                 No later reminder will be sent from its list."
             ),
             count => format!(
                 " Warning: {count} reminders were planned for later, such as the one for the appointment on {appointment}, \
-                 planned for {planned}. {NO_LATER_REMINDER} from their lists."
+                 planned for {planned}. No later reminder will be sent from their lists."
             ),
         };
         changed.text += &format!(
             " Check the text for words such as \"tomorrow\" with `onceward show {} --reveal`.",
             shell::quoted(id.as_str())
         );
-    }
-}
-
-impl Changed {
-    pub(crate) fn has_early_reminders(&self) -> bool {
-        self.text.contains(NO_LATER_REMINDER)
     }
 }

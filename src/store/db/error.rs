@@ -109,7 +109,7 @@ pub(crate) fn is_about_the_file(error: &rusqlite::Error) -> bool {
     )
 }
 
-/// Asks the file system, because [`DbError`] is public and cannot gain a variant for this.
+/// Asks the file system, because the error does not say why a write is not permitted.
 fn why_not_permitted(path: &Path) -> String {
     if storage::is_read_only(path) {
         format!("is on a read-only file system. {READ_ONLY_REMEDY}")
