@@ -137,7 +137,7 @@ impl Verdicts {
         let latest = migrations.latest();
 
         if let Some(why) = drift.reason(source) {
-            let grade = if drift.needs_repair() {
+            let grade = if drift.stops_sending() {
                 Grade::Bad
             } else {
                 Grade::Warning

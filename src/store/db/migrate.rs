@@ -85,10 +85,6 @@ pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001
 /// applications' files have no opt-outs. Running it again repairs the triggers.
 pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
 
-/// A key in `outbox_meta`, set if the file had lost triggers before its migration from version 1.
-/// Until the file is repaired, the agent tolerates the same drift as in version 1.
-pub(crate) const INHERITED_DRIFT: &str = "inherited_drift";
-
 /// The migrations of the shared outbox. The relay must keep working with every version. Agents of
 /// release 0.2.0 or later stop at a version that they do not know, so each migration of a later
 /// release begins with `PERFORM onceward.require_agents('RELEASE')`.
@@ -211,14 +207,7 @@ impl Store {
     /// The SQL that migrates from `version` to the latest version. If run on a newer file, it does
     /// not lower the stored version.
     pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
-        let mut statements =
-            self.statements_between(version, self.migrations.latest(), has_opt_outs);
-
-        // Only `outbox.db` has opt-outs, and the agent migrates that file without repairing it.
-        if has_opt_outs && version == 1 {
-            statements += &record_inherited_drift();
-        }
-        statements
+        self.statements_between(version, self.migrations.latest(), has_opt_outs)
     }
 
     /// The SQL that migrates from `version` to `target`, and stores each version on the way.
@@ -296,14 +285,6 @@ impl Store {
         let sql = format!("SELECT 1 FROM {} WHERE key = 'opt_outs'", self.meta_table);
         connection.prepare(&sql)?.exists([])
     }
-}
-
-/// The SQL that sets [`INHERITED_DRIFT`] if the file lacks one of the four triggers of version 1.
-fn record_inherited_drift() -> String {
-    format!(
-        "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \
-         WHERE name IN ('outbox_same_key', 'outbox_insert', 'outbox_update', 'outbox_delete'));\n"
-    )
 }
 
 /// Defines a SQL function that the migration to inbox format 23 calls with a batch's secret and a

@@ -9,9 +9,7 @@
 //!
 //! # Invariants
 //!
-//! - **A drifted outbox sends nothing**, except for drift with which release 0.1.0 worked
-//!   (`sqlite/tolerated_drift.rs`). A missing or changed index
-//!   stops nothing.
+//! - **A drifted outbox sends nothing.** A missing or changed index stops nothing.
 //! - **After a repair, the queued messages are compared with their rows** by
 //!   `src/engine/relay/drift.rs`. `inbox.former_options` tells the agent's own changes from the
 //!   application's.
@@ -66,9 +64,6 @@ pub struct Drift {
     /// Whether the schema was repaired, and the agent has yet to compare its queued messages with
     /// their rows.
     pub(crate) was_repaired: bool,
-    /// Whether sending continues despite these differences, because they cannot cause a duplicate
-    /// and release 0.1.0 accepted them.
-    pub(crate) is_tolerated: bool,
 }
 
 impl Object {
@@ -100,7 +95,6 @@ impl Drift {
             version,
             differences,
             was_repaired: false,
-            is_tolerated: false,
         }
     }
 
@@ -140,12 +134,8 @@ impl Drift {
     }
 
     /// Whether anything but an index differs. An index affects only speed.
-    pub(crate) fn needs_repair(&self) -> bool {
-        self.objects().any(|object| object.kind != Kind::Index)
-    }
-
     pub(crate) fn stops_sending(&self) -> bool {
-        self.needs_repair() && !self.is_tolerated
+        self.objects().any(|object| object.kind != Kind::Index)
     }
 
     pub(crate) fn objects(&self) -> impl Iterator<Item = &Object> {
@@ -165,8 +155,6 @@ impl Drift {
 
         let effect = if self.stops_sending() {
             "Its messages are not sent"
-        } else if self.needs_repair() {
-            "Its messages are still sent, but corrections and deletions of rows can go unnoticed"
         } else {
             "It may be slow"
         };

@@ -1,7 +1,6 @@
-//! An outbox of release 0.1.0 that has lost its triggers keeps sending, as it did then.
+//! An outbox of release 0.1.0 that has lost its triggers sends nothing until it is repaired.
 
 use super::app::{App, insert};
-use crate::support::wait;
 
 const FORMAT_1: &str = include_str!("../../../src/store/db/migrations/outbox/0001_initial.sql");
 
@@ -31,41 +30,18 @@ fn app() -> App {
 }
 
 #[test]
-fn it_sends_each_event_once_and_alerts_until_the_repair() {
+fn it_is_suspended_until_the_repair_and_then_sends_each_event_once() {
     let app = app();
-    app.enqueue("outbox", "queued", "first");
-    app.onceward("pause");
     app.sql(&recreated());
-    app.onceward("resume");
-    let agent = app.start();
-    for (key, text) in [
-        ("a", "first"),
-        ("a", "first"),
-        ("b", "first"),
-        ("b", "corrected"),
-        ("queued", "first"),
-    ] {
-        app.enqueue("outbox", key, text);
+    let _agent = app.start();
+    for key in ["a", "a", "b"] {
+        app.enqueue("outbox", key, "first");
     }
-    app.expect("a=SENT b#=HELD b=SENT queued=SENT");
-    wait("the alert", || {
-        agent.log().contains("The outbox shop needs repair")
-    });
-    app.assert_drifted("still sent");
+    app.assert_drifted("not sent");
 
-    app.sql("DELETE FROM outbox WHERE dedup_key = 'a'; UPDATE outbox SET status = 'PENDING' WHERE dedup_key = 'queued'");
-    ["a", "c"]
-        .iter()
-        .for_each(|key| app.enqueue("outbox", key, "first"));
-    app.expect("a=SENT b#=HELD b=SENT c=SENT queued=SENT");
-
-    app.onceward("pause");
-    app.enqueue("outbox", "deleted", "first");
-    app.expect("a=SENT b#=HELD b=SENT c=SENT deleted=PENDING queued=SENT");
-    app.sql("DELETE FROM outbox WHERE dedup_key = 'deleted'");
     app.onceward("migrate shop");
     app.assert_intact();
-    app.expect("a=SENT b#=HELD b=SENT c=SENT deleted=HELD queued=SENT");
+    app.expect("a=SENT b=SENT");
 }
 
 #[test]
@@ -81,7 +57,7 @@ fn it_is_suspended_without_its_metadata_or_row_ids() {
 }
 
 #[test]
-fn the_built_in_outbox_keeps_sending_after_its_automatic_migration() {
+fn the_built_in_outbox_needs_the_repair_after_its_automatic_migration() {
     let app = App::new();
     let outbox = app.open("outbox");
     let downgrade = format!(
@@ -91,7 +67,7 @@ fn the_built_in_outbox_keeps_sending_after_its_automatic_migration() {
         recreated()
     );
     outbox.execute_batch(&downgrade).expect("downgraded");
-    let agent = app.start();
+    let _agent = app.start();
     outbox
         .execute_batch(
             &["a", "a", "b"]
@@ -99,13 +75,8 @@ fn the_built_in_outbox_keeps_sending_after_its_automatic_migration() {
                 .concat(),
         )
         .expect("inserted");
-    app.expect("a=SENT b=SENT");
-    wait("the alert", || {
-        agent.log().contains("The outbox outbox needs repair")
-    });
-    app.onceward("migrate outbox");
-    outbox
-        .execute_batch("DROP TRIGGER outbox_delete")
-        .expect("dropped");
     app.assert_drifted("not sent");
+
+    app.onceward("migrate outbox");
+    app.expect("a=SENT b=SENT");
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use rusqlite::{OptionalExtension, Result};
 
-use super::{MESSAGE, OutboxFile, key, read, shape, tolerated_drift};
+use super::{MESSAGE, OutboxFile, key, read, shape};
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, RawText};
 use crate::store::outbox::drift::{Drift, Kind};
@@ -66,7 +66,6 @@ fn inspect_meta_rows(file: &OutboxFile, drift: &mut Drift) -> Result<()> {
             drift.add_missing_row(&meta, key);
         }
     }
-    drift.is_tolerated = tolerated_drift::is_tolerated(file, drift, &keys);
     Ok(())
 }
 

@@ -11,7 +11,7 @@ use rusqlite::{Result, TransactionBehavior};
 use super::drift::Detector;
 use super::{OutboxFile, install, key, repair, shape};
 use crate::base::kill;
-use crate::store::db::migrate::{INHERITED_DRIFT, OUTBOX};
+use crate::store::db::migrate::OUTBOX;
 use crate::store::db::sql_text::quote_literal;
 use crate::store::db::{self, DbError, Use};
 use crate::store::outbox::OWN;
@@ -125,7 +125,7 @@ impl Migration<'_> {
         if self.may_become_owner(file)? {
             rows += &format!(", ('served_by', {})", quote_literal(self.agent));
         }
-        if drift.needs_repair() {
+        if drift.stops_sending() {
             rows += ", ('repaired', 1)";
         }
 
@@ -134,7 +134,6 @@ impl Migration<'_> {
         Ok(format!(
             "INSERT OR IGNORE INTO {table}_meta (key, value) VALUES {rows};\n\
              INSERT OR REPLACE INTO {table}_meta (key, value) VALUES ('schema', {latest});\n\
-             DELETE FROM {table}_meta WHERE key = '{INHERITED_DRIFT}';\n\
              UPDATE {table}_meta SET value = CAST(value AS INTEGER) WHERE key = 'told';\n\
              UPDATE {table}_meta SET value = CAST(value AS TEXT) WHERE key = 'name';\n"
         ))

@@ -64,7 +64,6 @@ pub(crate) mod retirement;
 mod revise;
 mod row;
 mod shape;
-mod tolerated_drift;
 pub(crate) mod unused;
 pub(crate) mod waiting;
 mod watch;

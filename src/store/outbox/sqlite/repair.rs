@@ -68,7 +68,7 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
         }
     }
 
-    if drift.needs_repair() {
+    if drift.stops_sending() {
         script.extend(restore_defaults(file, &fresh)?);
     }
 
