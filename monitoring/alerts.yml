@@ -73,13 +73,12 @@ groups:
           summary: "{{ $labels.instance }}: messages are not being ingested from the outbox {{ $labels.source }}"
           description: "To see the cause, run on that host: onceward source list"
 
-      # The branch's own `backlog_age` decides. Releases before 0.3.0 export no problems, and get its default.
+      # The branch's own `backlog_age` decides.
       - record: onceward:delayed
         expr: |
           (
             onceward_oldest_due_age_seconds
               and on (instance, destination) label_replace(onceward_problem{kind="LATE"}, "destination", "$1", "subject", "(.*)")
-            or onceward_oldest_due_age_seconds > 1800 and on (instance) onceward_build_info{version=~"0[.][12][.].*"}
           )
             unless on (instance, destination) onceward_destination_paused == 1
             unless on (instance) onceward_held == 1
@@ -214,11 +213,10 @@ groups:
           summary: "{{ $labels.instance }}: the {{ $labels.thread }} thread failed"
           description: "Run onceward status on that machine to see the cause."
 
-      # The branch's own `disk_free` decides. Releases before 0.3.0 export no problems, and get its default.
+      # The branch's own `disk_free` decides.
       - record: onceward:disk_low
         expr: |
           onceward_disk_free_bytes and on (instance) onceward_problem{kind="DISK_LOW"}
-          or onceward_disk_free_bytes < 256 * 1024 * 1024 and on (instance) onceward_build_info{version=~"0[.][12][.].*"}
           or onceward:disk_low and on (instance) onceward:silent
       - alert: OncewardDiskLow
         expr: onceward:disk_low

@@ -242,7 +242,7 @@ tests:
           - {labels: '{alertname="OncewardMessagesNotDelivered", kind="EXPIRED"}', value: 1}
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 280m, exp_samples: []}
 
-  - name: a branch's own thresholds decide, and an old release gets the defaults
+  - name: a branch's own thresholds decide
     interval: 1m
     input_series:
       - {series: 'onceward_disk_free_bytes{instance="strict"}', values: 5000000000x20}
@@ -252,17 +252,12 @@ tests:
       - {series: 'onceward_build_info{instance="lax", version="0.10.0"}', values: 1x20}
       - {series: 'onceward_disk_free_bytes{instance="lax"}', values: 200000000x20}
       - {series: 'onceward_oldest_due_age_seconds{instance="lax", destination="d"}', values: 4000x20}
-      - {series: 'onceward_build_info{instance="old", version="0.2.0"}', values: 1x20}
-      - {series: 'onceward_disk_free_bytes{instance="old"}', values: 200000000x20}
-      - {series: 'onceward_oldest_due_age_seconds{instance="old", destination="d"}', values: 4000x20}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="OncewardDiskLow", instance="strict"}', value: 1}
           - {labels: '{alertname="OncewardDelayed", instance="strict"}', value: 1}
-          - {labels: '{alertname="OncewardDiskLow", instance="old"}', value: 1}
-          - {labels: '{alertname="OncewardDelayed", instance="old"}', value: 1}
 
   - name: an outage fires no alert about its side effects or its end
     interval: 1m

@@ -288,10 +288,8 @@ impl TcpOptions {
             keepalives: options.number::<u64>("keepalives")? != Some(0),
             keepalives_idle: options.duration("keepalives_idle", Duration::from_secs)?,
             keepalives_interval: options.duration("keepalives_interval", Duration::from_secs)?,
-            // The second name is for settings that were written for release 0.1.0.
             keepalives_count: options
                 .number::<u32>("keepalives_count")?
-                .or(options.number("keepalives_retries")?)
                 .filter(|count| *count > 0),
         })
     }

@@ -58,18 +58,6 @@ fn set_session(operator: &Operator, head: &Head, value: &str, lifetime_ms: i64) 
     )
 }
 
-/// The browser's own session cookie, with its expiry unchanged. Releases up to 0.9.0 set
-/// `SameSite=Strict`, and a request does not show which attributes its cookie has.
-pub(super) fn reissued(
-    operator: &Operator,
-    head: &Head,
-    cookie: &str,
-    login: &StoredLogin,
-    now_ms: i64,
-) -> String {
-    set_session(operator, head, cookie, login.expires_at_ms - now_ms)
-}
-
 pub(super) fn open_link(
     operator: &Operator,
     head: &Head,

@@ -240,8 +240,7 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
         notice(&words, status, words.not_done(), &text, back)
     });
 
-    // An earlier choice is set again, for the reason that `login::reissued` gives.
-    match chosen_language(head) {
+    match head.parameter("lang") {
         Some(lang) if lang == "ko" || lang == "en" => {
             let attributes = login::cookie_attributes(operator, head);
             let cookie = format!("lang={lang}; {attributes}; Max-Age=31536000");
@@ -264,14 +263,9 @@ fn route(operator: &Operator, head: &Head, body: &[u8], words: &Words) -> Result
         return Ok(login::ended(words));
     };
 
-    let reissued = login::reissued(operator, head, cookie, &login, words.now_ms);
-    let visit = || Visit::new(operator, head, body, words, login, cookie)?.answer();
-    if head.method == "POST" {
-        visit()
-    } else if !other_site::has_begun(operator, head) {
-        Ok(visit()?.header("Set-Cookie", &reissued))
-    } else if other_site::may_open(head.path()) {
-        visit()
+    let is_own = head.method == "POST" || !other_site::has_begun(operator, head);
+    if is_own || other_site::may_open(head.path()) {
+        Visit::new(operator, head, body, words, login, cookie)?.answer()
     } else {
         Ok(other_site::ask_to_continue(head, words))
     }

@@ -56,7 +56,7 @@ fn the_url_shapes_of_providers_are_accepted() {
         ),
         (
             "0.1.0",
-            "postgres://u@/d?host=a&port=1&host=b&port=2&keepalives_retries=3&connect_timeout=0",
+            "postgres://u@/d?host=a&port=1&host=b&port=2&keepalives_count=3&connect_timeout=0",
         ),
     ] {
         assert_eq!(problem(url, ""), None, "{provider}");

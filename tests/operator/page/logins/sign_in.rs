@@ -58,18 +58,6 @@ fn links_in_a_chat_open_the_page() {
     shows(&browser, "another site");
     browser.click("main .main");
     shows(&browser, "sent again");
-
-    // The cookie as release 0.9.0 set it.
-    let mut old = cookie(&browser);
-    old["sameSite"] = "Strict".into();
-    browser.open("about:blank");
-    browser.devtools("Network.setCookie", old);
-    open_from_a_chat(&page, &browser, "/");
-    shows(&browser, "where you signed in");
-    browser.click("main .button");
-    shows(&browser, HOME);
-    open_from_a_chat(&page, &browser, "/");
-    shows(&browser, HOME);
 }
 
 #[test]
