@@ -8,14 +8,6 @@ impl Branch {
     /// A backup in between has both versions waiting, so a later restore must not bring the
     /// original back.
     pub fn replace_corrections(&mut self) {
-        let has_command = self
-            .world
-            .exits(0, &["release", "--help"])
-            .contains("--replace");
-        if !has_command && std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
-            return;
-        }
-
         let mut events = Vec::from_iter(self.books.events().rev().take(Fate::ALL.len()).cloned());
         events.retain(|event| event.fate != Fate::Unverifiable);
         self.dice.shuffle(&mut events);

@@ -10,38 +10,28 @@ use crate::support::{SOON, World, wait};
 pub const SOURCE: &str = "clinic";
 
 pub struct Clinic {
-    /// False for an earlier release, which cannot follow.
-    pub is_followed: bool,
     /// The last id at the time of its last backup.
     backed_up_id: i64,
 }
 
 impl Clinic {
     pub fn new(world: &World) -> Self {
-        let (schema, path) = (
-            world.command(&["schema", "--follow"]),
-            world.path("clinic.db"),
+        let schema = world.exits(0, &["schema", "--follow"]);
+        let path = world.path("clinic.db");
+        Connection::open(&path)
+            .and_then(|clinic| clinic.execute_batch(&schema))
+            .expect("created");
+        world.exits(
+            0,
+            &[
+                "source",
+                "add",
+                SOURCE,
+                path.to_str().expect("UTF-8"),
+                "--follow",
+            ],
         );
-        let is_followed = schema.code == 0 || std::env::var_os("ONCEWARD_UNDER_TEST").is_none();
-        if is_followed {
-            Connection::open(&path)
-                .and_then(|clinic| clinic.execute_batch(&schema.out))
-                .expect("created");
-            world.exits(
-                0,
-                &[
-                    "source",
-                    "add",
-                    SOURCE,
-                    path.to_str().expect("UTF-8"),
-                    "--follow",
-                ],
-            );
-        }
-        Self {
-            is_followed,
-            backed_up_id: 0,
-        }
+        Self { backed_up_id: 0 }
     }
 }
 
@@ -55,17 +45,12 @@ impl Branch {
     }
 
     pub fn back_up_clinic(&mut self) {
-        if self.clinic.is_followed {
-            self.clinic.backed_up_id = self.last_clinic_id();
-        }
+        self.clinic.backed_up_id = self.last_clinic_id();
     }
 
     /// While the agent is off, the table goes back to its backup, and a job inserts the lost events
     /// again, in another order.
     pub fn restore_clinic(&mut self) {
-        if !self.clinic.is_followed {
-            return;
-        }
         self.stop();
         let (id, columns) = (
             self.clinic.backed_up_id,

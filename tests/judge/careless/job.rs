@@ -13,20 +13,8 @@ fn recipient(order: u32) -> String {
 }
 
 impl Branch {
-    /// An earlier release has no jobs.
-    fn has_jobs(&self) -> bool {
-        std::env::var_os("ONCEWARD_UNDER_TEST").is_none()
-            || self
-                .world
-                .exits(0, &["enqueue", "--help"])
-                .contains("--job")
-    }
-
     /// Each scene has one order. Order 0 has no number, and is never valid.
     pub fn run_job(&self) {
-        if !self.has_jobs() {
-            return;
-        }
         let line = |order| {
             let number = (order > 0).then(|| recipient(order));
             json!({"dedup_key": key(order), "kind": "ORDER", "recipient": number, "payload": {"text": key(order)}}).to_string() + "\n"
@@ -54,9 +42,6 @@ impl Branch {
     /// The query ran before the clock was corrected, and has selected an order from before the
     /// installation.
     pub fn run_job_in_2010(&mut self) {
-        if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
-            return;
-        }
         let line = json!({"dedup_key": "ancient", "kind": "ORDER", "recipient": recipient(0), "payload": {"text": "ancient"}});
         self.world
             .write("old-clock", &(-17 * 365 * 86_400_000_i64).to_string());
@@ -101,14 +86,12 @@ impl Branch {
 
         let without_key =
             "SELECT count(*) FROM unused_input WHERE origin = 'job shipped' AND dedup_key IS NULL";
-        if std::env::var_os("ONCEWARD_UNDER_TEST").is_none() {
-            assert_eq!(self.world.ask("inbox", without_key), Some(0));
-        }
+        assert_eq!(self.world.ask("inbox", without_key), Some(0));
     }
 
     /// The books find the duplicates.
     pub fn check_orders_of_job(&self) {
-        for key in (1..=self.books.scene).filter(|_| self.has_jobs()).map(key) {
+        for key in (1..=self.books.scene).map(key) {
             let status = self.world.rows(
                 "inbox",
                 &format!("SELECT status FROM inbox WHERE dedup_key = '{key}'"),

@@ -79,8 +79,6 @@ pub struct Branch {
     repository: Option<Repository>,
     /// Whether the application's own database is a source yet.
     has_shop: bool,
-    /// False for an earlier release, which has no `bulk_resend`.
-    has_charges: bool,
     clinic: followed::Clinic,
     sheet: reminders::Sheet,
 }
@@ -154,18 +152,12 @@ impl Branch {
                      [[route]]\nkind = 'NOTICE'\ndestination = 'gateway'\non_conflict = 'keep_first'\n[[route]]";
         let mut settings = settings.replace("[[route]]", route);
 
-        let has_charges = std::env::var_os("ONCEWARD_UNDER_TEST").is_none()
-            || world
-                .exits(0, &["resend", "--help"])
-                .contains("bulk_resend");
-        if has_charges {
-            let route = "[[route]]\nkind = 'CHARGE'\ndestination = 'charges'\n[[route]]";
-            settings = settings.replacen("[[route]]", route, 1);
-            settings += &format!(
-                "[[destination]]\nname = 'charges'\ntype = 'http'\nurl = 'http://{}/pay'\nbulk_resend = false\n",
-                world.vendor.address()
-            );
-        }
+        let route = "[[route]]\nkind = 'CHARGE'\ndestination = 'charges'\n[[route]]";
+        settings = settings.replacen("[[route]]", route, 1);
+        settings += &format!(
+            "[[destination]]\nname = 'charges'\ntype = 'http'\nurl = 'http://{}/pay'\nbulk_resend = false\n",
+            world.vendor.address()
+        );
         world.write("onceward.toml", &settings);
         world.faults(FAULTS);
         let clinic = followed::Clinic::new(&world);
@@ -181,7 +173,6 @@ impl Branch {
             backups: Vec::new(),
             repository: None,
             has_shop: false,
-            has_charges,
             sheet: reminders::Sheet::new(has_key_column),
         }
     }
@@ -285,15 +276,13 @@ impl Branch {
     }
 
     fn insert_events(&mut self) {
-        if self.has_charges {
-            let charge = self.books.add_event("outbox", Fate::Declined);
-            self.insert(&charge, Version::Original);
-        }
+        let charge = self.books.add_event("outbox", Fate::Declined);
+        self.insert(&charge, Version::Original);
 
         for fate in Fate::ALL {
             let source = match self.dice.u8(..3) {
                 0 if self.has_shop => "shop",
-                1 if self.clinic.is_followed => followed::SOURCE,
+                1 => followed::SOURCE,
                 _ => "outbox",
             };
             let event = self.books.add_event(source, fate);
@@ -428,11 +417,8 @@ impl Branch {
         self.world.exits(0, &["reload"]);
     }
 
-    /// The agent keeps its settings, and the brake still works. In an earlier release, it does not.
+    /// The agent keeps its settings, and the brake still works.
     fn break_the_settings(&mut self) {
-        if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
-            return;
-        }
         let intact = std::fs::read_to_string(self.world.path("onceward.toml")).unwrap();
         let broken = format!("{intact}\n[[template]]\nname = \"unclosed\n");
         self.world.write("onceward.toml", &broken);
@@ -516,12 +502,8 @@ impl Branch {
         }
     }
 
-    /// The way back that `hold` prints must leave every earlier hold. An earlier release prints none.
+    /// The way back that `hold` prints must leave every earlier hold.
     fn hold_all_and_undo(&mut self) {
-        let help = self.world.exits(0, &["release", "--help"]);
-        if !help.contains("--operator-hold") && std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
-            return;
-        }
         let held = "SELECT message_id, reason FROM inbox WHERE status = 'HELD' ORDER BY id";
         let before = self.world.rows("inbox", held);
 
@@ -574,7 +556,6 @@ impl Branch {
         self.send();
     }
 
-    /// An earlier release has no such command, which changes nothing either.
     fn handle_and_resend(&mut self) {
         self.run(&["handled", "--all", "--yes"]);
         self.resend();

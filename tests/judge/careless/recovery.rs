@@ -1,5 +1,4 @@
-//! The procedures of docs/administrators/backup.md. A build without `backup --final` gets those of
-//! release 0.2.0's manual, so that it can be judged too.
+//! The procedures of docs/administrators/backup.md.
 
 use super::books::{Fate, Version};
 use super::{Branch, followed};
@@ -72,9 +71,6 @@ impl Branch {
 
     /// The agent's disk goes back to an image in which messages wait that have gone since.
     pub fn revert_and_boot_online(&mut self) {
-        if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
-            return;
-        }
         self.stop();
         self.shell("mkdir image && cp -a state state-witness image");
         self.boot(0);
@@ -181,10 +177,8 @@ impl Branch {
         self.world.exits(0, &["init"]);
 
         // The restore that follows must end the block of the forgotten source.
-        if self.clinic.is_followed && std::env::var_os("ONCEWARD_UNDER_TEST").is_none() {
-            let status = self.world.exits(0, &["status"]);
-            assert!(status.contains("source add clinic FILE"), "{status}");
-        }
+        let status = self.world.exits(0, &["status"]);
+        assert!(status.contains("source add clinic FILE"), "{status}");
     }
 
     /// Nothing is sent during a review, whatever the backup says.
@@ -237,14 +231,11 @@ impl Branch {
         let event = self.books.add_event("shop", Fate::Delivered);
         self.insert(&event, Version::Original);
         let mut requests = Vec::new();
-        let mut files = vec![["shop.db", "away.db"]];
-        if self.clinic.is_followed {
-            files.push(["clinic.db", "clinic-away.db"]);
-            for time_ms in [None, Some(self.world.now_ms() + 9 * 86_400_000)] {
-                let event = self.books.add_event(followed::SOURCE, Fate::Delivered);
-                self.insert(&event, Version::Original);
-                requests.push((event, time_ms));
-            }
+        let files = [["shop.db", "away.db"], ["clinic.db", "clinic-away.db"]];
+        for time_ms in [None, Some(self.world.now_ms() + 9 * 86_400_000)] {
+            let event = self.books.add_event(followed::SOURCE, Fate::Delivered);
+            self.insert(&event, Version::Original);
+            requests.push((event, time_ms));
         }
 
         self.back_up();
@@ -296,30 +287,13 @@ impl Branch {
     }
 
     pub fn move_to_a_new_server(&mut self) {
-        let (folder, has_final) = (
-            self.new_folder(),
-            self.world
-                .exits(0, &["backup", "--help"])
-                .contains("--final"),
-        );
+        let folder = self.new_folder();
         self.stop();
-        self.world.exits(
-            0,
-            &[
-                &["backup", folder.as_str()][..],
-                if has_final { &["--final"] } else { &[] },
-            ]
-            .concat(),
-        );
+        self.world.exits(0, &["backup", &folder, "--final"]);
         self.world.lose_disk();
         self.world.exits(0, &["restore", &folder]);
         self.start();
-        if has_final {
-            self.world.exits(0, &["adopt", "--moved"]);
-        } else {
-            self.world.exits(0, &["adopt"]);
-            self.run(&["release", "--all", "--yes"]);
-        }
+        self.world.exits(0, &["adopt", "--moved"]);
         self.remember(vec![folder]);
     }
 

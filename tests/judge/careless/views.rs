@@ -5,9 +5,6 @@ use serde_json::Value;
 use crate::support::{World, wait};
 
 pub fn agree(world: &World) {
-    if std::env::var_os("ONCEWARD_UNDER_TEST").is_some() {
-        return; // an earlier release has no such views
-    }
     let sql = |sql: &str| world.rows("inbox", sql);
     let json = |arguments: &[&str]| {
         serde_json::from_str::<Value>(&world.command(arguments).out).expect("JSON")
