@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use crate::base::clock;
 use crate::base::text::shell::quoted;
 use crate::config::Settings;
-use crate::model::reason::legacy;
+use crate::model::reason::markers;
 use crate::operations::Filter;
 use crate::operations::messages::summary::batch_of;
 
@@ -23,7 +23,7 @@ pub(super) fn command(
         command += &format!(" --config {}", quoted(&settings.file.to_string_lossy()));
     }
 
-    let note = quoted(note.unwrap_or(legacy::NO_NOTE));
+    let note = quoted(note.unwrap_or(markers::NO_NOTE));
     command += &format!(" release --operator-hold={note}");
 
     for (flag, value) in filters(selection, &settings.agent.timezone) {

@@ -7,7 +7,7 @@ use super::Remainder;
 use super::sweep::{Effect, Sweep};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
-use crate::model::reason::legacy;
+use crate::model::reason::markers;
 use crate::operations::Refusal;
 use crate::operations::sources::sharing::BULK_TIMEOUT;
 use crate::operations::text::words;
@@ -188,7 +188,7 @@ impl Sweep<'_> {
         // A running agent ingests unclaimed rows on hold. A later pass cancels them in the inbox,
         // which gives each its event.
         if self.operator.settings.with_secrets && !ids.is_empty() {
-            server.fetch(&ids, this, legacy::FETCHED)?;
+            server.fetch(&ids, this, markers::FETCHED)?;
         }
 
         let reader = self.operator.read()?;

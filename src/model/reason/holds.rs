@@ -7,7 +7,7 @@
 
 use std::fmt;
 
-use super::{Reason, ReasonCode, legacy};
+use super::{Reason, ReasonCode, markers};
 
 const SEPARATOR: &str = "; ";
 
@@ -112,12 +112,12 @@ impl Holds<'_> {
         Self::ROW_RETURNED,
         Self::BEHIND_UNRESOLVED,
         "HOLD: it has waited behind a message that nobody decided", // release 0.5.0
-        legacy::FETCHED,
+        markers::FETCHED,
     ];
 }
 
 impl<'a> Reason<'a> {
-    /// The stored note, if `hold` has placed this hold. Without `--note`, it is [`legacy::NO_NOTE`].
+    /// The stored note, if `hold` has placed this hold. Without `--note`, it is [`markers::NO_NOTE`].
     pub(crate) fn operators_note(self) -> Option<&'a str> {
         let is_agents = Holds::OF_AGENT.map(Reason::parse).contains(&self);
         (self.code == ReasonCode::Hold && !is_agents).then_some(self.detail)

@@ -1,23 +1,8 @@
 //! The wording of release 0.1.0. **Never reword or extend this file**: these texts are in existing
-//! databases, and 0.1.0 agents on a shared outbox still write and compare them.
+//! databases, and 0.1.0 agents on a shared outbox still write them.
 
 use super::code::ReasonCode;
 use super::code::ReasonCode::*;
-
-// Markers that are still written, because 0.1.0 recognises them only by their exact text.
-
-/// The outbox's reason for a SENT message that was not delivered.
-pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that it did not arrive";
-/// Holds a message that was fetched from a shared outbox, until the action that fetched it is
-/// applied.
-pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";
-/// The detail of HOLD and CANCEL when the operator wrote no note.
-pub(crate) const NO_NOTE: &str = "no reason given";
-/// The audit note of an outcome that was settled on the page.
-pub(crate) const ASKED: &str = "asked the vendor";
-pub(crate) const SETTLED_SENT: &str = "the vendor has sent it";
-pub(crate) const SETTLED_FAILED: &str = "it did not arrive";
-pub(crate) const SETTLED_NOT_SENT: &str = "the vendor never got it";
 
 /// Codes and the texts that identify them. The first matching row wins.
 type Table = [(ReasonCode, &'static [&'static str])];

@@ -15,13 +15,14 @@
 //!   - `versions.rs` and the view `replacement` read the id in a cancellation's `replaced by ID`.
 //!   - The page's timeline and `src/wording/` recognise some details, to translate them.
 //! - **Codes never change their spelling.**
-//! - **`legacy.rs` is frozen.** It classifies the prose that 0.1.0 stored without a code, and holds
-//!   the few whole values that 0.1.0 agents on a shared outbox compare.
+//! - **`legacy.rs` is frozen.** It classifies the prose that 0.1.0 stored without a code.
+//! - **`markers.rs` is frozen** too. It has the few whole values that are still written and compared.
 
 mod code;
 pub(crate) mod damage;
 mod holds;
-pub(crate) mod legacy;
+mod legacy;
+pub(crate) mod markers;
 #[cfg(test)]
 mod tests;
 
@@ -100,16 +101,16 @@ impl<'a> Reason<'a> {
     /// The note that an operator wrote when holding or cancelling a message.
     pub(crate) fn note(self) -> Option<&'a str> {
         let can_have_note = matches!(self.code, ReasonCode::Hold | ReasonCode::Cancel);
-        let is_generated = self.detail == legacy::NO_NOTE || self == Self::parse(legacy::FETCHED);
+        let is_generated = self.detail == markers::NO_NOTE || self == Self::parse(markers::FETCHED);
         (can_have_note && !is_generated).then_some(self.detail)
     }
 
     pub(crate) fn settlement(self) -> Option<Settlement> {
         let (marker, _note) = self.detail.split_once(" (").unwrap_or((self.detail, ""));
         match (self.code, marker) {
-            (ReasonCode::Settle, legacy::SETTLED_SENT) => Some(Settlement::Sent),
-            (ReasonCode::Settle, legacy::SETTLED_FAILED) => Some(Settlement::Failed),
-            (ReasonCode::Settle, legacy::SETTLED_NOT_SENT) => Some(Settlement::NotSent),
+            (ReasonCode::Settle, markers::SETTLED_SENT) => Some(Settlement::Sent),
+            (ReasonCode::Settle, markers::SETTLED_FAILED) => Some(Settlement::Failed),
+            (ReasonCode::Settle, markers::SETTLED_NOT_SENT) => Some(Settlement::NotSent),
             _ => None,
         }
     }

@@ -12,7 +12,7 @@ use super::batch::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
 use super::change::Action;
 use super::denial::unfitting;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{ReasonCode, legacy};
+use crate::model::reason::{ReasonCode, markers};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::event_group;
@@ -221,7 +221,7 @@ impl<'a> Canceller<'a> {
     }
 
     fn reason(&self) -> String {
-        ReasonCode::Cancel.with(self.by.note.as_deref().unwrap_or(legacy::NO_NOTE))
+        ReasonCode::Cancel.with(self.by.note.as_deref().unwrap_or(markers::NO_NOTE))
     }
 
     /// Cancels the targets in one turn, or predicts that in a dry run, and counts the outcomes.

@@ -16,7 +16,7 @@ use super::vendor_check::VendorCheck;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
-use crate::model::reason::{Holds, ReasonCode, legacy};
+use crate::model::reason::{Holds, ReasonCode, markers};
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::inbox::doubt::{Objection, awaits_its_outbox};
@@ -142,7 +142,7 @@ impl Change {
             Status::Pending => true,
             Status::Held => {
                 !record.holds().has(ReasonCode::Hold)
-                    || record.reason.as_deref() == Some(legacy::FETCHED)
+                    || record.reason.as_deref() == Some(markers::FETCHED)
             }
             _ => false,
         };
@@ -153,7 +153,7 @@ impl Change {
             return Err(unfitting(self.action, record));
         }
 
-        let own = ReasonCode::Hold.with(self.note.as_deref().unwrap_or(legacy::NO_NOTE));
+        let own = ReasonCode::Hold.with(self.note.as_deref().unwrap_or(markers::NO_NOTE));
         let holds = record.holds().with(&Holds::parse(Some(&own)));
         Ok(with_holds(record, &holds))
     }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::batch::Changed;
 use crate::base::clock;
 use crate::config::SourceSettings;
-use crate::model::reason::legacy;
+use crate::model::reason::markers;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::db::DbError;
@@ -219,7 +219,7 @@ impl Operator {
             }
 
             let asked = ids.len();
-            let ids = server.fetch(&ids, this, legacy::FETCHED)?;
+            let ids = server.fetch(&ids, this, markers::FETCHED)?;
             let missed = (asked - ids.len()) as u32;
             if ids.is_empty() {
                 if sleep_and_time_out(last_progress) {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::batch::Changed;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{Holds, Reason, ReasonCode, legacy};
+use crate::model::reason::{Holds, Reason, ReasonCode, markers};
 use crate::store::inbox::Record;
 
 /// How many causes a response lists.
@@ -75,7 +75,7 @@ impl OperatorHold {
     pub(super) fn describe(&self) -> String {
         match self.note.as_deref().map(comparable) {
             None => "an operator's hold".into(),
-            Some(legacy::NO_NOTE) => "an operator's hold without a note".into(),
+            Some(markers::NO_NOTE) => "an operator's hold without a note".into(),
             Some(note) => format!("an operator's hold with the note {note:?}"),
         }
     }
@@ -84,7 +84,7 @@ impl OperatorHold {
 /// A note without the spaces that a form drops.
 fn comparable(note: &str) -> &str {
     match note.trim() {
-        "" => legacy::NO_NOTE,
+        "" => markers::NO_NOTE,
         note => note,
     }
 }

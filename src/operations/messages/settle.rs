@@ -11,7 +11,7 @@ use super::sendable::{check_expiry, check_sendable};
 use super::vendor_check::VendorCheck;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
-use crate::model::reason::{ReasonCode, legacy};
+use crate::model::reason::{ReasonCode, markers};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
@@ -172,9 +172,9 @@ impl Settle {
         }
 
         let (to, fate) = match self.fate {
-            Fate::Sent => (Status::Sent, legacy::SETTLED_SENT),
-            Fate::Failed => (Status::Failed, legacy::SETTLED_FAILED),
-            Fate::NotSent => (Status::Pending, legacy::SETTLED_NOT_SENT),
+            Fate::Sent => (Status::Sent, markers::SETTLED_SENT),
+            Fate::Failed => (Status::Failed, markers::SETTLED_FAILED),
+            Fate::NotSent => (Status::Pending, markers::SETTLED_NOT_SENT),
         };
         let mut destination = None;
         if to == Status::Pending {

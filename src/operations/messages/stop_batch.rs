@@ -4,7 +4,7 @@
 
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason::{ReasonCode, legacy};
+use crate::model::reason::{ReasonCode, markers};
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::upload_lock::wait_for_upload;
 use crate::operations::{Action, Change, Filter, Operator, Refusal};
@@ -53,7 +53,7 @@ pub(super) fn stop_in_outbox(
 
     let stop = Stop {
         to,
-        reason: code.with(by.note.as_deref().unwrap_or(legacy::NO_NOTE)),
+        reason: code.with(by.note.as_deref().unwrap_or(markers::NO_NOTE)),
         by: by.clone(),
         dry_run: change.dry_run,
         is_impersonal: is_impersonal(filter),

@@ -11,7 +11,7 @@ use super::words::full_stop;
 use super::{Privacy, Visit, redirect};
 use crate::model::condition::Scope;
 use crate::model::lifecycle::Status;
-use crate::model::reason::legacy;
+use crate::model::reason::markers;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::denial::Denial;
 use crate::operations::messages::named::Found;
@@ -325,7 +325,7 @@ impl Visit<'_> {
 
         let id = self.field("id").unwrap_or_default();
         let messages = vec![id.to_owned()];
-        let note = Some(legacy::ASKED.to_owned());
+        let note = Some(markers::ASKED.to_owned());
         let settle = Settle {
             messages,
             source: None,

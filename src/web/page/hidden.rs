@@ -10,7 +10,7 @@ use super::Visit;
 use crate::base::text::language::Language;
 use crate::base::text::remark::Remark;
 use crate::config::Settings;
-use crate::model::reason::{Holds, NEEDS_KAKAO_CHANNEL, Reason, ReasonCode, legacy};
+use crate::model::reason::{Holds, NEEDS_KAKAO_CHANNEL, Reason, ReasonCode, markers};
 use crate::operations::messages::export::ExportRow;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::messages::show::Story;
@@ -83,7 +83,7 @@ impl Content for Story {
         for entry in &mut self.audit {
             entry
                 .note
-                .take_if(|note| note != legacy::ASKED && !names_replacement(note));
+                .take_if(|note| note != markers::ASKED && !names_replacement(note));
         }
     }
 }
@@ -137,7 +137,7 @@ fn without_detail(reason: Reason<'_>) -> String {
         ReasonCode::Hold if reason.operators_note().is_none() => code.with(reason.detail),
         ReasonCode::Cancel if names_replacement(reason.detail) => code.with(reason.detail),
         ReasonCode::Hold | ReasonCode::Cancel if reason.note().is_some() => code.with(HIDDEN_NOTE),
-        ReasonCode::Hold | ReasonCode::Cancel => code.with(legacy::NO_NOTE),
+        ReasonCode::Hold | ReasonCode::Cancel => code.with(markers::NO_NOTE),
         ReasonCode::Report => code.with(Reason::parse(reason.detail).code.with("")),
         _ if reason.settlement().is_some() => {
             code.with(reason.detail.split(" (").next().unwrap_or_default())

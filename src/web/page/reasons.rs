@@ -99,7 +99,7 @@ impl Words {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::reason::legacy;
+    use crate::model::reason::markers;
 
     #[test]
     fn korean_has_no_english_except_for_notes() {
@@ -110,9 +110,9 @@ mod tests {
         };
         let coded = ReasonCode::ALL
             .iter()
-            .map(|code| code.with(legacy::NO_NOTE));
+            .map(|code| code.with(markers::NO_NOTE));
         let others = [
-            legacy::FETCHED,
+            markers::FETCHED,
             "ntalk is empty",
             "FUTURE_CODE: detail",
             "REPORT: anything",

@@ -7,7 +7,7 @@ use super::Visit;
 use super::words::{has_generated_key, say};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
-use crate::model::reason::{self, Reason, ReasonCode, legacy};
+use crate::model::reason::{self, Reason, ReasonCode, markers};
 use crate::model::reports::Delivery;
 use crate::operations::messages::show::Story;
 use crate::store::inbox::actions::versions::{cancel_note, names_replacement};
@@ -365,7 +365,7 @@ impl Visit<'_> {
         let who = words.person(&action.who);
         let note = match action.note.as_deref() {
             None | Some(OUTDATED) => None,
-            Some(legacy::ASKED) => Some(words.say("asked the vendor", "업체에 직접 확인")),
+            Some(markers::ASKED) => Some(words.say("asked the vendor", "업체에 직접 확인")),
             Some(note) => Some(note),
         };
         Step {

@@ -6,12 +6,12 @@ use rusqlite::{Connection, Row, params};
 
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::reason::legacy;
+use crate::model::reason::markers;
 use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
 
 /// The outbox reason of a message that the vendor accepted but could not deliver.
-pub(crate) const UNDELIVERED: &str = legacy::UNDELIVERED;
+pub(crate) const UNDELIVERED: &str = markers::UNDELIVERED;
 
 /// The reason to write back to the outbox row. PENDING and SENDING messages have none.
 pub(crate) fn reason_in_outbox<'a>(

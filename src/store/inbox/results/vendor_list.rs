@@ -5,7 +5,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::reason::{ReasonCode, legacy};
+use crate::model::reason::{ReasonCode, markers};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::doubt::{CAUSE, Cause};
 use crate::store::inbox::queries::usage::REQUESTED_MS;
@@ -234,8 +234,8 @@ impl Turn<'_> {
         };
 
         let reason = match to {
-            Status::Sent => ReasonCode::Settle.with(legacy::SETTLED_SENT),
-            Status::Failed => ReasonCode::Settle.with(legacy::SETTLED_FAILED),
+            Status::Sent => ReasonCode::Settle.with(markers::SETTLED_SENT),
+            Status::Failed => ReasonCode::Settle.with(markers::SETTLED_FAILED),
             _ => listed,
         };
         let change = Move {

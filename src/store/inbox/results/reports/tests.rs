@@ -3,7 +3,7 @@
 use super::*;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Finished, Message, MessageId, Outcome, Reply};
-use crate::model::reason::legacy::UNDELIVERED;
+use crate::model::reason::markers::UNDELIVERED;
 use crate::model::reports::Delivery;
 use crate::model::reports::Delivery::*;
 use crate::model::reports::{Progress, VendorReport};

@@ -1,0 +1,15 @@
+//! Whole reasons and notes that are recognised by their exact text, in stored data and by the other
+//! agents of a shared outbox. **Never reword them.**
+
+/// The outbox's reason for a SENT message that was not delivered.
+pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that it did not arrive";
+/// Holds a message that was fetched from a shared outbox, until the action that fetched it is
+/// applied.
+pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";
+/// The detail of HOLD and CANCEL when the operator wrote no note.
+pub(crate) const NO_NOTE: &str = "no reason given";
+/// The audit note of an outcome that was settled on the page.
+pub(crate) const ASKED: &str = "asked the vendor";
+pub(crate) const SETTLED_SENT: &str = "the vendor has sent it";
+pub(crate) const SETTLED_FAILED: &str = "it did not arrive";
+pub(crate) const SETTLED_NOT_SENT: &str = "the vendor never got it";
