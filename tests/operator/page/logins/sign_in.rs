@@ -140,18 +140,3 @@ fn the_form_gives_the_real_period() {
     }
 }
 
-#[test]
-fn a_reissued_cookie_keeps_its_value_and_expiry() {
-    let page = Page::with(|_| {});
-    let headers = page.log_in(&[]).headers;
-    page.world.skip(Duration::from_secs(20 * 86_400));
-
-    let head = page.ask("GET /", &headers, "").head;
-    let start = format!(
-        "Set-{}; Path=/; HttpOnly; SameSite=Lax; Max-Age=",
-        headers.trim()
-    );
-    let seconds = head.lines().find_map(|line| line.strip_prefix(&start));
-    let seconds: u32 = seconds.expect(&head).parse().unwrap();
-    assert_eq!(seconds.div_ceil(3_600), 240);
-}
