@@ -14,7 +14,7 @@ use crate::base::user;
 use crate::config::Settings;
 use crate::ingest::new_message::NewMessage;
 use crate::operations::maintenance::init::{Owner, init_for};
-use crate::operations::messages::enqueue::Put;
+use crate::operations::messages::intake::enqueue::Put;
 use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
 use crate::service::agent::Agent;
 use crate::service::last_crash::Run;

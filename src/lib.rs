@@ -158,4 +158,4 @@ pub use self::embedded::Embedded;
 #[doc(inline)]
 pub use self::ingest::new_message::NewMessage;
 #[doc(inline)]
-pub use self::operations::{Kind, Refusal, messages::enqueue::Put};
+pub use self::operations::{Kind, Refusal, messages::intake::enqueue::Put};

@@ -13,7 +13,7 @@ use crate::base::text::pattern::captures;
 use crate::lists::{BatchName, ShowBatch};
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
-use crate::operations::messages::summary::batch_of;
+use crate::operations::messages::queries::summary::batch_of;
 use crate::operations::text::days;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::queries::usage::{self, Used};

@@ -11,8 +11,8 @@ use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
 use super::{ids, names, way_back};
-use crate::operations::messages::batch::Changed;
-use crate::operations::messages::lift::OperatorHold;
+use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::{
     Action, Change, ChangeNewJob, ChangeOverLimit, Filter, Kind, Limit, Refusal, ReleaseRestored,
     Replace,

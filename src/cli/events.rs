@@ -8,7 +8,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::operations::messages::events::{EventPage, LIMIT_MAX};
+use crate::operations::messages::queries::events::{EventPage, LIMIT_MAX};
 use crate::operations::{Kind, ReadEvents, Refusal};
 use crate::store::inbox::events::{EventType, ResultEvent};
 

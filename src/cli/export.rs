@@ -2,7 +2,7 @@
 
 use super::print::{self, errln};
 use super::reach::Context;
-use crate::operations::messages::export::Exported;
+use crate::operations::messages::queries::export::Exported;
 use crate::operations::{ExportMessages, ExportNumbers, Filter, Refusal};
 use crate::web::{Language, ListResults, Spreadsheet};
 

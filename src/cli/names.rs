@@ -10,8 +10,8 @@ use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
 use crate::operations::Refusal;
-use crate::operations::messages::batch::Changed;
-use crate::operations::messages::look::{Look, LookAtNames};
+use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::queries::look::{Look, LookAtNames};
 
 /// How many arguments a question quotes, of those that name a message and of the others.
 const QUOTED_MAX: usize = 10;

@@ -4,7 +4,7 @@
 use super::input;
 use super::reach::Context;
 use crate::operations::Refusal;
-use crate::operations::messages::other_sources::FindInOtherSources;
+use crate::operations::messages::intake::other_sources::FindInOtherSources;
 use crate::operations::text::words;
 
 pub(super) fn confirm(context: &Context, key: &str, yes: bool) -> Result<(), Refusal> {

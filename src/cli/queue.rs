@@ -16,7 +16,7 @@ use crate::model::reason::{Holds, ReasonCode};
 use crate::model::unused::UnusedInput;
 use crate::model::wait::WaitReason;
 use crate::operations::health::status::Overview;
-use crate::operations::messages::queue::{Page, Summary};
+use crate::operations::messages::queries::queue::{Page, Summary};
 use crate::operations::text::words;
 use crate::operations::{GetStatus, Queue, Refusal};
 

@@ -7,7 +7,7 @@ use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
 use super::{ids, names};
-use crate::operations::messages::resend::Resent;
+use crate::operations::messages::actions::resend::Resent;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal, Resend};
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
 use super::{ids, names};
-use crate::operations::messages::look::LookAtNames;
+use crate::operations::messages::queries::look::LookAtNames;
 use crate::operations::{Fate, Refusal, Settle};
 
 #[derive(clap::Args)]

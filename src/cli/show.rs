@@ -5,8 +5,8 @@ use jiff::tz::TimeZone;
 use super::print::{self, outln, time};
 use super::reach::Context;
 use crate::model::lifecycle::Status;
-use crate::operations::messages::show::Story;
-use crate::operations::messages::successor::Successor;
+use crate::operations::messages::queries::show::Story;
+use crate::operations::messages::queries::successor::Successor;
 use crate::operations::{Refusal, Show};
 
 #[derive(clap::Args)]

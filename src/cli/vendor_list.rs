@@ -8,7 +8,7 @@ use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::base::text::limits::UPLOAD;
-use crate::operations::messages::vendor_list::{Finding, ListMatch, Settlements};
+use crate::operations::messages::actions::vendor_list::{Finding, ListMatch, Settlements};
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Refusal, SettleFromList};
 

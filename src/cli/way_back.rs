@@ -7,7 +7,7 @@ use crate::base::text::shell::quoted;
 use crate::config::Settings;
 use crate::model::reason::markers;
 use crate::operations::Filter;
-use crate::operations::messages::summary::batch_of;
+use crate::operations::messages::queries::summary::batch_of;
 
 const MINUTE_MS: i64 = 60_000;
 

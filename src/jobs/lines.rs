@@ -28,7 +28,7 @@ use crate::ingest::{render, route};
 use crate::model::job_warning;
 use crate::model::message::Message;
 use crate::model::unused::UnusedInput;
-use crate::operations::messages::enqueue::Preview;
+use crate::operations::messages::intake::enqueue::Preview;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;

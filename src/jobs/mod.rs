@@ -23,7 +23,7 @@ pub(crate) use self::large::{LargeRun, WAY_OUT, is_large};
 pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
 pub(crate) use self::list::{PreviewListJob, SendJob};
 use self::run::Run;
-use crate::operations::messages::held::unknown_job;
+use crate::operations::messages::actions::held::unknown_job;
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::{By, Did};

@@ -9,10 +9,10 @@ use crate::erase::Erase;
 use crate::jobs::{EnqueueJob, LargeRun, PreviewJob, PreviewListJob, RemoveJob, SendJob};
 use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
-use crate::operations::messages::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
-use crate::operations::messages::enqueue::PreviewEnqueue;
-use crate::operations::messages::look::LookAtNames;
-use crate::operations::messages::other_sources::FindInOtherSources;
+use crate::operations::messages::actions::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
+use crate::operations::messages::intake::enqueue::PreviewEnqueue;
+use crate::operations::messages::intake::other_sources::FindInOtherSources;
+use crate::operations::messages::queries::look::LookAtNames;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{

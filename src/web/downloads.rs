@@ -3,7 +3,7 @@
 use onceward_wire::Answer;
 
 use super::{Language, ListResults, Spreadsheet};
-use crate::operations::messages::export::{ExportRow, Exported};
+use crate::operations::messages::queries::export::{ExportRow, Exported};
 use crate::operations::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
 
 /// Maximum size of a file, which is built in memory. It holds about 150,000 messages.

@@ -20,7 +20,7 @@ use crate::adapters::token::{Issued, Tokens, can_refuse_login};
 use crate::adapters::{not_sent, refusal_code};
 use crate::base::clock;
 use crate::model::message::{MessageId, NotSentKind, Outcome, Reply};
-use crate::model::reason::{self, Reason, ReasonCode};
+use crate::model::reason::{Reason, ReasonCode};
 use crate::net::client::{Answer, Client, Exchange};
 use crate::net::pace;
 use crate::settings::secret::Secret;

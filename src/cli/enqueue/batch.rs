@@ -10,7 +10,7 @@ use crate::cli::unused::Unused;
 use crate::model::lifecycle::Status;
 use crate::model::unused::UnusedInput;
 use crate::model::{fingerprint, first};
-use crate::operations::messages::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
+use crate::operations::messages::intake::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
 use crate::operations::{Enqueue, Kind, Refusal};
 use crate::policy::route;
 

@@ -21,7 +21,7 @@ use super::unused::Unused;
 use crate::base::clock;
 use crate::model::message::Class;
 use crate::model::unused::UnusedInput;
-use crate::operations::messages::enqueue::NewMessage;
+use crate::operations::messages::intake::enqueue::NewMessage;
 use crate::operations::text::moment::{future, send_time};
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;

@@ -6,7 +6,7 @@
 //!
 //! | The duplicate | Is counted |
 //! |---|---|
-//! | is dropped by `enqueue` or the API | in `operations/messages/enqueue.rs` |
+//! | is dropped by `enqueue` or the API | in `operations/messages/intake/enqueue.rs` |
 //! | is dropped while a followed table is copied | in `relay/follow.rs` |
 //! | becomes an outbox row, which the inbox ignores | in `relay/exchange.rs`, once the row is marked |
 //!

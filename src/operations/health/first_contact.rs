@@ -25,7 +25,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Class;
 use crate::model::reason::{self, ReasonCode};
 use crate::model::transcript::Transcript;
-use crate::operations::messages::enqueue::{NewMessage, Put};
+use crate::operations::messages::intake::enqueue::{NewMessage, Put};
 use crate::operations::vendors::Probed;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Action, Change, Enqueue, Kind, Operator, Refusal, Request};

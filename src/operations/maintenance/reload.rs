@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::operations::messages::{parked, rerouted};
+use crate::operations::messages::queries::parked;
+use crate::operations::messages::queries::rerouted;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::agent::ReloadError;

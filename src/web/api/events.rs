@@ -6,7 +6,7 @@ use schemars::json_schema;
 use super::call::{bad_parameter, number, unknown_parameter};
 use super::{Call, Route};
 use crate::config::parse_duration;
-use crate::operations::messages::events::EventPage;
+use crate::operations::messages::queries::events::EventPage;
 use crate::operations::{Kind, ReadEvents, Refusal};
 use crate::web::ask::json;
 

@@ -7,7 +7,7 @@ use super::route::Handler;
 use super::{Call, Route};
 use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
-use crate::operations::messages::queue::Page;
+use crate::operations::messages::queries::queue::Page;
 use crate::operations::text::days;
 use crate::operations::text::moment::{Towards, moment};
 use crate::operations::{Filter, Queue, Refusal};

@@ -10,9 +10,9 @@ use crate::ingest;
 use crate::ingest::json::Invalid;
 use crate::ingest::new_message::NewMessage;
 use crate::model::unused::{EMPTY_BODY, UnusedInput};
-use crate::operations::messages::enqueue::Put;
-use crate::operations::messages::known::PutWithStatus;
-use crate::operations::messages::show::Story;
+use crate::operations::messages::intake::enqueue::Put;
+use crate::operations::messages::intake::known::PutWithStatus;
+use crate::operations::messages::queries::show::Story;
 use crate::operations::{Enqueue, Kind, Refusal, Show};
 use crate::web::ask::json;
 

@@ -5,7 +5,7 @@ use onceward_wire::Answer;
 use super::call::unknown_parameter;
 use super::{Call, Route};
 use crate::erase::{Erase, Erased};
-use crate::operations::messages::vendor_list::Settlements;
+use crate::operations::messages::actions::vendor_list::Settlements;
 use crate::operations::{Refusal, SettleFromList};
 use crate::usage::{MonthlyReport, Usage};
 use crate::web::Spreadsheet;

@@ -13,10 +13,10 @@ use crate::model::condition::Scope;
 use crate::model::lifecycle::Status;
 use crate::model::reason::markers;
 use crate::operations::destinations::obstacle::Obstacles;
-use crate::operations::messages::denial::Denial;
-use crate::operations::messages::named::Found;
-use crate::operations::messages::queue::Summary;
-use crate::operations::messages::show::Story;
+use crate::operations::messages::actions::denial::Denial;
+use crate::operations::messages::queries::named::Found;
+use crate::operations::messages::queries::queue::Summary;
+use crate::operations::messages::queries::show::Story;
 use crate::operations::{
     Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
     Show,

@@ -15,9 +15,9 @@ use crate::ingest::render;
 use crate::model::fingerprint::canonical;
 use crate::model::message::Class;
 use crate::operations::Refusal;
-use crate::operations::messages::correction::Part;
-use crate::operations::messages::named::Found;
-use crate::operations::messages::show::Story;
+use crate::operations::messages::actions::correction::Part;
+use crate::operations::messages::queries::named::Found;
+use crate::operations::messages::queries::show::Story;
 use crate::store::inbox::Record;
 
 /// After this time, a comparison marks more than it has to.

@@ -7,7 +7,7 @@ use onceward_wire::Answer;
 
 use super::resend::copy_id;
 use super::{Handler, Visit, redirect};
-use crate::operations::messages::named::Found;
+use crate::operations::messages::queries::named::Found;
 use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::seen::Seen;

@@ -6,7 +6,7 @@ use onceward_wire::Answer;
 use super::{Visit, redirect, url_encode};
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, ProblemKind};
-use crate::operations::messages::queue::Page;
+use crate::operations::messages::queries::queue::Page;
 use crate::operations::{Filter, MarkHandled, Refusal, Show};
 use crate::store::inbox;
 use crate::store::inbox::queries::attention;

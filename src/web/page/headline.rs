@@ -8,7 +8,7 @@ use super::words::say;
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::operations::Refusal;
-use crate::operations::messages::queue::{Page, Summary};
+use crate::operations::messages::queries::queue::{Page, Summary};
 use crate::policy::number;
 use crate::store::inbox::results::lost_fallback;
 

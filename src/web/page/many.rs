@@ -11,8 +11,8 @@ use super::conflict::is_conflict;
 use super::hidden::HIDDEN_NOTE;
 use super::words::full_stop;
 use crate::model::lifecycle::Status;
-use crate::operations::messages::batch::Changed;
-use crate::operations::messages::lift::Lift;
+use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::actions::lift::Lift;
 use crate::operations::{Action, Change, Filter, Queue, Refusal};
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.

@@ -2,10 +2,10 @@
 
 use super::Visit;
 use crate::model::lifecycle::Status;
-use crate::operations::messages::change::way_to_send;
-use crate::operations::messages::lift::OperatorHold;
-use crate::operations::messages::named::Found;
-use crate::operations::messages::resend::{is_possible, is_possible_in_bulk};
+use crate::operations::messages::actions::change::way_to_send;
+use crate::operations::messages::actions::lift::OperatorHold;
+use crate::operations::messages::actions::resend::{is_possible, is_possible_in_bulk};
+use crate::operations::messages::queries::named::Found;
 use crate::operations::{Action, Filter, Refusal};
 use crate::store::inbox::actions::resend::Proof;
 use crate::store::inbox::results::lost_fallback;

@@ -5,7 +5,7 @@ use super::words::{Words, say};
 use crate::base::text::pattern::captures;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode};
-use crate::operations::messages::queue::Summary;
+use crate::operations::messages::queries::queue::Summary;
 use crate::operations::text::words;
 use crate::store::inbox::actions::versions;
 use crate::wording::{reasons, rejections};

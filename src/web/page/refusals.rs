@@ -6,7 +6,7 @@ use onceward_wire::Answer;
 use super::hidden::conceal;
 use super::words::Words;
 use super::{Visit, came_from, notice, redirect};
-use crate::operations::messages::denial::Denial;
+use crate::operations::messages::actions::denial::Denial;
 use crate::operations::text::words::sentence;
 use crate::operations::{Kind, Refusal};
 

@@ -9,7 +9,7 @@ use crate::base::text::spreadsheet::{BYTE_ORDER_MARK, Cell, lines};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{self, Region};
-use crate::operations::messages::export::ExportRow;
+use crate::operations::messages::queries::export::ExportRow;
 use crate::operations::text::words::host;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::usage::{Usage, UsageRow};

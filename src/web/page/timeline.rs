@@ -9,7 +9,7 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, Reason, ReasonCode, markers};
 use crate::model::reports::Delivery;
-use crate::operations::messages::show::Story;
+use crate::operations::messages::queries::show::Story;
 use crate::store::inbox::actions::versions::{cancel_note, names_replacement};
 use crate::store::inbox::lists::update::OUTDATED;
 use crate::store::inbox::{Attempt, AuditEntry, Did};

@@ -14,7 +14,7 @@ use crate::engine::destination::NextTrial;
 use crate::model::message::DestinationName;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::Refusal;
-use crate::operations::messages::resend::Resent;
+use crate::operations::messages::actions::resend::Resent;
 use crate::store::inbox::destinations::trials::{Occasion, TrialRequest};
 use crate::wording::buttons::Button;
 

@@ -16,7 +16,7 @@ use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::status::Overview;
-use crate::operations::messages::queue::Summary;
+use crate::operations::messages::queries::queue::Summary;
 use crate::operations::text::words;
 use crate::store::inbox::Load;
 use crate::store::inbox::queries::later::Later;

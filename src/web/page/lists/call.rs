@@ -11,7 +11,7 @@ use minijinja::value::Value;
 use crate::lists::SingleMessage;
 use crate::model::message::Class;
 use crate::model::reason::Reason;
-use crate::operations::messages::queue::Summary;
+use crate::operations::messages::queries::queue::Summary;
 use crate::operations::{Refusal, Show};
 use crate::store::inbox::Fact;
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};

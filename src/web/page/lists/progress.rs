@@ -8,8 +8,8 @@ use onceward_wire::Answer;
 
 use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
-use crate::operations::messages::lift::OperatorHold;
-use crate::operations::messages::list_origin::is_kept_by_job;
+use crate::operations::messages::actions::lift::OperatorHold;
+use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::{Action, Change, Filter, Kind, Refusal};
 use crate::store::inbox::results::lost_fallback;
 use crate::web::page::{Visit, redirect, url_encode};

@@ -6,7 +6,7 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use crate::base::clock;
-use crate::operations::messages::show::Story;
+use crate::operations::messages::queries::show::Story;
 use crate::operations::{Refusal, Show};
 use crate::web::page::Visit;
 

@@ -5,7 +5,7 @@ use minijinja::value::Serde;
 use onceward_wire::Answer;
 
 use super::ROWS_SHOWN;
-use crate::operations::messages::vendor_list::Finding;
+use crate::operations::messages::actions::vendor_list::Finding;
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Refusal, SettleFromList};
 use crate::web::page::Visit;

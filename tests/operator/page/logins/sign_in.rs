@@ -139,4 +139,3 @@ fn the_form_gives_the_real_period() {
         assert!(html.contains(text), "{html}");
     }
 }
-

@@ -1,0 +1,368 @@
+//! `cancel`: finds the selected messages, and reports what [`Turn::cancel`] did to each.
+//!
+//! A cancellation applies to a message's *event*: the message, and the copies and conflicts that
+//! its name stands for. A held key conflict is left alone unless it is the target itself, because
+//! it may be a correction.
+
+use std::collections::{BTreeMap, HashSet};
+
+use rusqlite::Connection;
+
+use super::apply::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
+use super::change::Action;
+use super::denial::unfitting;
+use crate::model::lifecycle::Status;
+use crate::model::reason::{ReasonCode, markers};
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal};
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::requests::Cancellation;
+use crate::store::inbox::{self, By, Filter, Record, Turn};
+
+/// One `cancel` command, and the counts for its summary.
+pub(super) struct Canceller<'a> {
+    operator: &'a Operator,
+    by: By,
+    dry_run: bool,
+    /// The messages are selected without regard to whose they are.
+    pub(super) is_impersonal: bool,
+    /// A filter or a hold selects the messages, so one that is cancelled meanwhile is no failure.
+    pub(super) is_for_selection: bool,
+    /// A message that is reached twice counts once.
+    seen: HashSet<i64>,
+    /// Cancelled messages that may have been sent before.
+    in_doubt: u32,
+    /// Messages that were not named, and that are in flight or in ERROR.
+    started: u32,
+    /// The ids of the held key conflicts that were left alone, by row.
+    conflicts: BTreeMap<i64, String>,
+}
+
+/// A message that the command has selected.
+#[derive(Clone)]
+struct Target {
+    record: Record,
+    /// The id or key under which a refusal is reported.
+    name: String,
+    is_by_key: bool,
+    /// The command does not fail if this message cannot be cancelled.
+    is_optional: bool,
+}
+
+/// A message of a target's event, as it was before. Without an effect, it was left alone.
+type Outcome = (Record, Option<Cancellation>);
+
+impl<'a> Canceller<'a> {
+    pub(super) fn new(operator: &'a Operator, by: By, dry_run: bool) -> Self {
+        Self {
+            operator,
+            by,
+            dry_run,
+            is_impersonal: false,
+            is_for_selection: false,
+            seen: HashSet::new(),
+            in_doubt: 0,
+            started: 0,
+            conflicts: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn named(
+        &mut self,
+        names: &[String],
+        source: Option<&str>,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        for names in names.chunks(BATCH) {
+            let mut targets = Vec::new();
+            for name in names {
+                let reader = self.operator.read()?;
+                match self.operator.find_event(&reader, name, source) {
+                    Err(mut refusal) => {
+                        if refusal.kind == Kind::NotFound
+                            && let Some(text) = self.may_come_back("it")?
+                        {
+                            refusal.text += &format!(". {text}");
+                        }
+                        done.refuse_with(name, refusal);
+                    }
+                    Ok(record) => {
+                        let is_by_key = record.is_named_by_key(name);
+                        targets.push(Target {
+                            record,
+                            name: name.clone(),
+                            is_by_key,
+                            is_optional: false,
+                        });
+                    }
+                }
+            }
+            self.apply(targets, done)?;
+        }
+        Ok(())
+    }
+
+    /// A warning about the messages that a restore has lost, and that this command therefore cannot
+    /// find.
+    fn may_come_back(&self, messages: &str) -> Result<Option<String>, Refusal> {
+        let jobs = crate::operations::lost_period::yet_to_run(&*self.operator.read()?)?;
+        Ok(
+            jobs.map(|jobs| {
+                format!("{jobs} can bring {messages} back. Cancel again after it runs")
+            }),
+        )
+    }
+
+    /// Cancels all matches. Those in flight or in ERROR cannot be cancelled, but they are not
+    /// retried either.
+    pub(super) fn all(&mut self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
+        if let Some(warning) = self.may_come_back("further messages")? {
+            done.text += &format!(" {warning}.");
+        }
+
+        for_each_match(self.operator, filter, |records| self.matches(records, done))
+    }
+
+    /// Like [`Self::all`], for matches that the caller has found.
+    pub(super) fn matches(
+        &mut self,
+        records: Vec<Record>,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        let target = |record: Record| Target {
+            name: record.message.message_id.to_string(),
+            is_by_key: false,
+            is_optional: !record.status.is_waiting(),
+            record,
+        };
+        self.apply(records.into_iter().map(target).collect(), done)
+    }
+
+    /// Keeps the matching rows that an update has removed from their list from returning. They are
+    /// cancelled already, so none is counted.
+    pub(super) fn removed_rows(&self, filter: &Filter) -> Result<(), Refusal> {
+        if self.dry_run {
+            return Ok(());
+        }
+
+        let cancelled = Filter {
+            states: vec![Status::Cancelled],
+            ..filter.clone()
+        };
+        for_each_match(self.operator, &cancelled, |records| {
+            let ids: Vec<_> = records
+                .iter()
+                .filter(|record| record.may_return())
+                .map(|record| record.id)
+                .collect();
+            if ids.is_empty() {
+                return Ok(());
+            }
+
+            let by = self.by.clone();
+            let reason = self.reason();
+            let is_impersonal = self.is_impersonal;
+            self.operator.write(move |turn| {
+                for record in inbox::records(turn, &ids)? {
+                    if record.may_return() {
+                        cancel(turn, &record, &reason, &by, is_impersonal)?;
+                    }
+                }
+                Ok(())
+            })
+        })
+    }
+
+    /// Keeps `resend` from copying the matching messages that have failed, or that a report may
+    /// still show as undelivered.
+    pub(super) fn prevent_resends(
+        &mut self,
+        filter: &Filter,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        // Without `as_of`, which would omit the messages that were sent during the cancellation.
+        let states = vec![Status::Sent, Status::Failed];
+        let ended = Filter {
+            states,
+            as_of: None,
+            ..filter.clone()
+        };
+
+        let mut failed = 0;
+        for_each_match(self.operator, &ended, |mut records| {
+            records.retain(|record| !record.wiped && !record.is_delivered());
+            let has_failed =
+                |record: &&Record| record.status == Status::Failed || record.delivery.is_some();
+            failed += records.iter().filter(has_failed).count() as u32;
+            if self.dry_run || records.is_empty() {
+                return Ok(());
+            }
+
+            let ids = Vec::from_iter(records.iter().map(|record| record.id));
+            let by = self.by.clone();
+            self.operator.write(move |turn| {
+                for record in &inbox::records(turn, &ids)? {
+                    turn.cancel(record, None, &by)?;
+                }
+                Ok(())
+            })
+        })?;
+
+        if failed > 0 {
+            let failed = words::count(
+                failed,
+                "rejected or undelivered message",
+                "rejected or undelivered messages",
+            );
+            let verb = if self.dry_run { "could" } else { "can" };
+            done.text += &format!(" {failed} {verb} no longer be resent.");
+        }
+        Ok(())
+    }
+
+    fn reason(&self) -> String {
+        ReasonCode::Cancel.with(self.by.note.as_deref().unwrap_or(markers::NO_NOTE))
+    }
+
+    /// Cancels the targets in one turn, or predicts that in a dry run, and counts the outcomes.
+    fn apply(&mut self, targets: Vec<Target>, done: &mut Changed) -> Result<(), Refusal> {
+        let outcomes: Vec<Vec<Outcome>> = if self.dry_run || targets.is_empty() {
+            let reader = self.operator.read()?;
+            targets
+                .iter()
+                .map(|target| target.visit(&reader, |record| Ok(Cancellation::of(record))))
+                .collect::<Result<_, _>>()?
+        } else {
+            let targets = targets.clone();
+            let by = self.by.clone();
+            let reason = self.reason();
+            let is_impersonal = self.is_impersonal;
+            let rows = targets.iter().map(|target| target.record.id).collect();
+            self.operator.write_as_confirmed(rows, move |turn| {
+                let cancel_one =
+                    |record: &Record| cancel(turn, record, &reason, &by, is_impersonal);
+                targets
+                    .iter()
+                    .map(|target| target.visit(turn, cancel_one))
+                    .collect()
+            })?
+        };
+
+        for (target, outcomes) in targets.iter().zip(outcomes) {
+            self.count(target, &outcomes, done);
+        }
+        Ok(())
+    }
+
+    fn count(&mut self, target: &Target, outcomes: &[Outcome], done: &mut Changed) {
+        let stops = |(_, effect): &&Outcome| {
+            matches!(
+                effect,
+                Some(Cancellation::Stops | Cancellation::StopsInDoubt)
+            )
+        };
+        let stopped: Vec<&str> = outcomes
+            .iter()
+            .filter(stops)
+            .map(|(record, _)| record.message.message_id.as_str())
+            .collect();
+
+        for (record, effect) in outcomes {
+            let is_target = record.id == target.record.id;
+            let id = record.message.message_id.as_str();
+            match effect {
+                None => {
+                    self.conflicts.insert(record.id, id.to_owned());
+                }
+                Some(_) if !self.seen.insert(record.id) => {}
+                Some(Cancellation::Stops) => done.changed += 1,
+                Some(Cancellation::StopsInDoubt) => {
+                    done.changed += 1;
+                    self.in_doubt += 1;
+                }
+                Some(Cancellation::StopsRetries) => {
+                    done.retries_stopped += 1;
+                    done.refuse(id, RETRIES_STOPPED.into());
+                }
+                Some(_) if !is_target || target.is_optional => {
+                    self.started +=
+                        u32::from(matches!(record.status, Status::Sending | Status::Error));
+                }
+                Some(_) if self.is_for_selection && record.status == Status::Cancelled => {}
+                Some(_) if stopped.is_empty() => {
+                    done.refuse(&target.name, unfitting(Action::Cancel, record).text)
+                }
+                Some(_) => {
+                    let verb = if self.dry_run {
+                        "would stop"
+                    } else {
+                        "stopped"
+                    };
+                    let why = format!(
+                        "it is {}, so the command {verb} only {}",
+                        record.status,
+                        stopped.join(", ")
+                    );
+                    done.refuse(&target.name, why);
+                }
+            }
+        }
+    }
+
+    pub(super) fn finish(self, done: &mut Changed) {
+        if self.in_doubt > 0 {
+            done.text += &format!(" {} may have been sent before.", self.in_doubt);
+        }
+        if self.started > 0 {
+            let started = words::count(self.started, "more is", "more are");
+            done.text += &format!(
+                " {started} in flight or in ERROR: too late to cancel, but never retried afterwards."
+            );
+        }
+        for id in self.conflicts.into_values() {
+            done.text += &format!(
+                " {id} has the same key but different content, and stays on hold because it may be a correction: use `onceward release --replace` or `cancel` with that ID."
+            );
+        }
+    }
+}
+
+fn cancel(
+    turn: &Turn<'_>,
+    record: &Record,
+    reason: &str,
+    by: &By,
+    is_impersonal: bool,
+) -> rusqlite::Result<Cancellation> {
+    if is_impersonal && (record.status.is_waiting() || record.may_return()) {
+        turn.note_bulk_cancel(&record.message.dedup_key, &record.message.message_id)?;
+    }
+    turn.cancel(record, Some(reason), by)
+}
+
+impl Target {
+    /// Applies `cancel` to each message of the target's event, except other held conflicts.
+    fn visit(
+        &self,
+        inbox: &Connection,
+        cancel: impl Fn(&Record) -> rusqlite::Result<Cancellation>,
+    ) -> rusqlite::Result<Vec<Outcome>> {
+        let mut members = event_group::named_by(inbox, &self.record, self.is_by_key)?;
+        if members.is_empty() {
+            // A damaged key does not find its own message.
+            members = inbox::records(inbox, &[self.record.id])?;
+        }
+
+        let mut outcomes = Vec::new();
+        for record in members {
+            let is_left = record.id != self.record.id && record.is_held_conflict();
+            let effect = if is_left {
+                None
+            } else {
+                Some(cancel(&record)?)
+            };
+            outcomes.push((record, effect));
+        }
+        Ok(outcomes)
+    }
+}

@@ -1,0 +1,276 @@
+//! `hold`, `release` and `cancel`, for named messages or for all that match a filter.
+//!
+//! This file has the requests, and decides whether one message may be held or released. `run.rs`
+//! selects the messages, `apply.rs` writes holds and releases, and `cancel.rs` cancellations.
+
+use serde::{Deserialize, Serialize};
+
+use super::apply::Changed;
+use super::denial::{Denial, objected, unfitting};
+use super::earlier_holds;
+use super::edit_check::EditCheck;
+use super::lift::{Lift, OperatorHold};
+use super::run::Run;
+use super::sendable::{check_expiry, check_sendable};
+use super::vendor_check::VendorCheck;
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::lifecycle::Status;
+use crate::model::reason::{Holds, ReasonCode, markers};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
+use crate::policy::Policy;
+use crate::store::inbox::doubt::{Objection, awaits_its_outbox};
+use crate::store::inbox::{Did, Move, Record};
+
+/// Holds, releases or cancels messages.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Change {
+    /// The action to apply.
+    pub action: Action,
+    /// Ids or keys.
+    #[serde(default)]
+    pub messages: Vec<String>,
+    /// Instead of `messages`: all matching messages that the action applies to.
+    #[serde(default)]
+    pub all: Option<Filter>,
+    /// The source, if several outboxes have the key.
+    #[serde(default)]
+    pub source: Option<String>,
+    /// Only report what would change.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// The reason, recorded in the audit log.
+    #[serde(default)]
+    pub note: Option<String>,
+    /// For a release: lifts only this hold.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator_hold: Option<OperatorHold>,
+}
+
+/// An action on waiting messages.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Action {
+    /// Put a queued message on hold.
+    #[default]
+    Hold,
+    /// Queue a HELD or PARKED message for its scheduled time.
+    Release,
+    /// Release a message and ignore its scheduled time. Also applies to PENDING.
+    ReleaseNow,
+    /// Cancel an unsent message.
+    Cancel,
+}
+
+impl Request for Change {
+    const NAME: &'static str = "change";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        let lift = match &self.operator_hold {
+            Some(_) if self.stops() => {
+                let text = "only a release can lift an operator's hold";
+                return Err(Refusal::new(Kind::Usage, text));
+            }
+            Some(hold) => Lift::Operators(hold.clone()),
+            None if self.all.is_some() => Lift::InBulk,
+            None => Lift::All,
+        };
+        self.run(operator, who, lift)
+    }
+}
+
+impl Change {
+    pub(crate) fn run(
+        &self,
+        operator: &Operator,
+        who: &str,
+        lift: Lift,
+    ) -> Result<Changed, Refusal> {
+        self.apply(operator, who, lift).map(Run::finish)
+    }
+
+    /// Applies the action for the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+        self.apply(operator, who, Lift::All)?.explain()
+    }
+
+    fn apply<'a>(
+        &'a self,
+        operator: &'a Operator,
+        who: &str,
+        lift: Lift,
+    ) -> Result<Run<'a>, Refusal> {
+        let mut run = Run::new(self, operator, who, lift);
+        match (&self.all, self.messages.as_slice()) {
+            (Some(filter), []) => run.matching(filter)?,
+            (None, [_, ..]) => {
+                let mut names = self.messages.clone();
+                let source = self.source.as_deref();
+                let mut missing = Vec::new();
+                if self.stops() {
+                    operator.fetch_named(&mut names, source, self.dry_run, &mut run.changed)?;
+                    missing = operator.take_missing(&mut names, source)?;
+                }
+                run.named(&names, source)?;
+
+                // These come last, because the others could be sent during the wait.
+                let missing = operator
+                    .act_once_ingested(missing, source, |arrived| run.named(arrived, source))?;
+                run.named(&missing, source)?;
+            }
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "specify either message IDs or keys, or a filter, but not both",
+                ));
+            }
+        }
+        Ok(run)
+    }
+
+    /// Whether the action keeps messages from being sent.
+    pub(super) fn stops(&self) -> bool {
+        matches!(self.action, Action::Hold | Action::Cancel)
+    }
+
+    /// Plans a hold. A message that is HELD for another reason gets the operator's hold too.
+    pub(super) fn plan_hold(&self, record: &Record) -> Result<Move, Remark> {
+        let fits = match record.status {
+            Status::Pending => true,
+            Status::Held => {
+                !record.holds().has(ReasonCode::Hold)
+                    || record.reason.as_deref() == Some(markers::FETCHED)
+            }
+            _ => false,
+        };
+        if !fits && record.status == Status::Held {
+            return Err(earlier_holds::already_held(record, self.note.as_deref()));
+        }
+        if !fits {
+            return Err(unfitting(self.action, record));
+        }
+
+        let own = ReasonCode::Hold.with(self.note.as_deref().unwrap_or(markers::NO_NOTE));
+        let holds = record.holds().with(&Holds::parse(Some(&own)));
+        Ok(with_holds(record, &holds))
+    }
+
+    /// Plans a release. If it lifts the last hold, the message must be able to go: under the
+    /// current settings, before it expires, and without a vendor's sign that it was sent already.
+    pub(super) fn plan_release(
+        &self,
+        record: &Record,
+        lift: &Lift,
+        operator: &Operator,
+        policy: &Policy,
+        vendors: &VendorCheck<'_>,
+        edits: &EditCheck,
+    ) -> Result<Move, Remark> {
+        if !self.action.states().contains(&record.status) {
+            return Err(unfitting(self.action, record));
+        }
+
+        if let Lift::Operators(hold) = lift
+            && !lift.applies_to(record)
+        {
+            let hold = hold.describe();
+            return Err(remark!(
+                "OTHER_HOLD",
+                "it does not have {hold}. See `onceward show`",
+                "다른 사유로 기다리는 메시지입니다. 메시지를 열어 확인해 주세요"
+            ));
+        }
+
+        let is_late = || policy.is_late(&record.outgoing(), record.age_from_ms, clock::wall_ms());
+        if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
+            return Err(remark!(
+                "ALREADY_DUE",
+                "it is already due",
+                "이미 발송할 차례를 기다리고 있습니다"
+            ));
+        }
+
+        // Nothing of a source is released before `adopt` has read it.
+        let is_adopted = operator
+            .read()
+            .is_ok_and(|reader| matches!(awaits_its_outbox(&reader, record), Ok(false)));
+        if !is_adopted {
+            return Err(objected(Objection::Unadopted));
+        }
+
+        let change = with_holds(record, &lift.remaining(record.holds()));
+        if change.to != Status::Pending {
+            return Ok(change);
+        }
+
+        edits.allows(record, &operator.settings)?;
+        if record.has_incomplete_history() {
+            if self.dry_run {
+                vendors.sample(record);
+            } else {
+                vendors.allows_sending(record)?;
+            }
+        }
+
+        let at_once = self.action == Action::ReleaseNow;
+        let destination = check_sendable(record, operator)?;
+        check_expiry(record, at_once, policy)?;
+        Ok(Move {
+            at_once,
+            destination,
+            ..change
+        })
+    }
+}
+
+/// The release to offer for a waiting message, judging by what is stored. `None` if either would be
+/// refused.
+pub(crate) fn way_to_send(record: &Record, operator: &Operator) -> Option<Action> {
+    check_sendable(record, operator).ok()?;
+    let policy = Policy::new(&operator.settings);
+    [Action::Release, Action::ReleaseNow]
+        .into_iter()
+        .find(|action| {
+            action.states().contains(&record.status)
+                && check_expiry(record, *action == Action::ReleaseNow, &policy).is_ok()
+        })
+}
+
+/// The change that leaves a waiting message with exactly these holds.
+pub(super) fn with_holds(record: &Record, holds: &Holds<'_>) -> Move {
+    Move {
+        id: record.id,
+        message_id: record.message.message_id.clone(),
+        from: record.status,
+        to: holds.status(),
+        reason: (!holds.is_empty()).then(|| holds.to_string()),
+        at_once: false,
+        destination: None,
+    }
+}
+
+impl Action {
+    /// The action's name in the audit log.
+    pub(super) fn did(self) -> Did {
+        match self {
+            Self::Hold => Did::Hold,
+            Self::Release | Self::ReleaseNow => Did::Release,
+            Self::Cancel => Did::Cancel,
+        }
+    }
+
+    /// The states that this action applies to.
+    pub fn states(self) -> &'static [Status] {
+        match self {
+            Self::Hold => &[Status::Pending],
+            Self::Release => &[Status::Held, Status::Parked],
+            Self::ReleaseNow | Self::Cancel => &[Status::Pending, Status::Held, Status::Parked],
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,165 @@
+//! Which holds a release lifts, and how many of each cause it has lifted.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::apply::Changed;
+use crate::model::lifecycle::Status;
+use crate::model::reason::{Holds, Reason, ReasonCode, markers};
+use crate::store::inbox::Record;
+
+/// How many causes a response lists.
+const CAUSES_MAX: usize = 20;
+
+/// Which holds a release lifts.
+#[derive(Clone)]
+pub(crate) enum Lift {
+    All,
+    /// Only the hold of a restore or a failover, where a message has one, because that was put on
+    /// all messages without regard to why they waited. Otherwise all.
+    InBulk,
+    Only(ReasonCode),
+    Operators(OperatorHold),
+}
+
+impl Lift {
+    /// Whether the release is meant for this message. An operator's hold acts as a filter.
+    pub(super) fn applies_to(&self, record: &Record) -> bool {
+        match self {
+            Self::Operators(hold) => hold.is_among(&record.holds()),
+            Self::All | Self::InBulk | Self::Only(_) => true,
+        }
+    }
+
+    /// Whether the message is on hold, and this would return it to the queue.
+    pub(super) fn frees(&self, record: &Record) -> bool {
+        matches!(record.status, Status::Held | Status::Parked)
+            && self.remaining(record.holds()).is_empty()
+    }
+
+    /// The holds that are left after the release.
+    pub(super) fn remaining<'a>(&self, holds: Holds<'a>) -> Holds<'a> {
+        match self {
+            Self::Only(code) => holds.without(*code),
+            Self::Operators(hold) if hold.is_among(&holds) => holds.without(ReasonCode::Hold),
+            Self::Operators(_) => holds,
+            Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => holds
+                .without(ReasonCode::Adopted)
+                .without(ReasonCode::MayBeSent),
+            Self::InBulk | Self::All => Holds::default(),
+        }
+    }
+}
+
+/// Lifts only the holds that `hold` placed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct OperatorHold {
+    /// Only the holds with this note. An empty one selects the holds without a note.
+    pub(crate) note: Option<String>,
+}
+
+impl OperatorHold {
+    pub(crate) fn is_among(&self, holds: &Holds<'_>) -> bool {
+        let Some(stored) = holds.iter().find_map(Reason::operators_note) else {
+            return false;
+        };
+        self.note
+            .as_deref()
+            .is_none_or(|wanted| comparable(wanted) == comparable(stored))
+    }
+
+    /// The hold in a sentence.
+    pub(super) fn describe(&self) -> String {
+        match self.note.as_deref().map(comparable) {
+            None => "an operator's hold".into(),
+            Some(markers::NO_NOTE) => "an operator's hold without a note".into(),
+            Some(note) => format!("an operator's hold with the note {note:?}"),
+        }
+    }
+}
+
+/// A note without the spaces that a form drops.
+fn comparable(note: &str) -> &str {
+    match note.trim() {
+        "" => markers::NO_NOTE,
+        note => note,
+    }
+}
+
+/// The holds of one cause that a release has lifted.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct LiftedHold {
+    /// The hold's reason code.
+    pub code: ReasonCode,
+    /// For the code HOLD, whose notes count as different causes: the note.
+    pub note: Option<String>,
+    /// The number of messages.
+    pub count: u32,
+}
+
+impl LiftedHold {
+    pub(crate) fn reason(&self) -> Reason<'_> {
+        Reason {
+            code: self.code,
+            detail: self.note.as_deref().unwrap_or_default(),
+        }
+    }
+}
+
+/// Counts lifted holds by their code and note.
+#[derive(Default)]
+pub(super) struct Causes(BTreeMap<(&'static str, Option<String>), LiftedHold>);
+
+impl Causes {
+    /// Counts the holds that a message has lost.
+    pub(super) fn count(&mut self, before: &Holds<'_>, after: &Holds<'_>) {
+        for Reason { code, detail } in before.iter().filter(|hold| !after.has(hold.code)) {
+            let note = (code == ReasonCode::Hold).then(|| comparable(detail).to_owned());
+            let cause = self.0.entry((code.as_str(), note.clone()));
+            let none = LiftedHold {
+                code,
+                note,
+                count: 0,
+            };
+            cause.or_insert(none).count += 1;
+        }
+    }
+
+    /// Adds the most frequent causes to the response, and to its summary if there are several.
+    pub(super) fn summarize(self, changed: &mut Changed) {
+        let total = self.0.len();
+        changed.lifted = self.0.into_values().collect();
+        changed.lifted.sort_by_key(|cause| Reverse(cause.count));
+        changed.lifted.truncate(CAUSES_MAX);
+        if total < 2 {
+            return;
+        }
+
+        let mut counts = Vec::new();
+        for LiftedHold { code, note, count } in &changed.lifted {
+            let note = note.as_ref().map(|note| format!(" {note:?}"));
+            counts.push(format!(
+                "{count} {}{}",
+                code.as_str(),
+                note.unwrap_or_default()
+            ));
+        }
+        if total > CAUSES_MAX {
+            counts.push(format!("and {} more", total - CAUSES_MAX));
+        }
+        changed.text += &format!(" The holds have {total} causes: {}.", counts.join(", "));
+
+        if changed
+            .lifted
+            .iter()
+            .any(|cause| cause.code == ReasonCode::Hold)
+        {
+            changed.text +=
+                " `onceward release --operator-hold=NOTE` lifts only the holds with one note.";
+        }
+    }
+}

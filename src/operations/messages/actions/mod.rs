@@ -1,0 +1,31 @@
+//! What an operator can do to messages: hold, release, cancel, reschedule, settle and resend.
+
+pub(crate) mod apply;
+mod cancel;
+mod catch_up;
+pub(crate) mod change;
+pub(crate) mod confirmation;
+pub(crate) mod correction;
+pub(crate) mod denial;
+mod earlier_holds;
+mod early;
+mod edit_check;
+mod fetch;
+pub(crate) mod handled;
+pub(crate) mod held;
+pub(crate) mod lift;
+pub(crate) mod replace;
+pub(crate) mod reschedule;
+pub(crate) mod resend;
+mod run;
+pub(crate) mod sendable;
+pub(crate) mod settle;
+pub(crate) mod skips;
+mod stop_batch;
+mod too_late;
+pub(crate) mod vendor_check;
+pub(crate) mod vendor_list;
+pub(crate) mod versions;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,684 @@
+//! `resend`: queues one copy of each message that provably never reached the customer.
+//!
+//! Whether a message may be copied is decided by `src/store/inbox/actions/resend.rs`. It is asked
+//! before the vendor's waiting reports are fetched, and again in the turn that makes the copy.
+
+use std::collections::BTreeMap;
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use super::apply::{BATCH, Changed};
+use super::denial::{Denial, Reasons, objected, unverified};
+use super::edit_check::EditCheck;
+use super::sendable::check_sendable;
+use super::skips::{Bulk, Skip};
+use super::vendor_check::VendorCheck;
+use crate::base::clock;
+use crate::base::text::format;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::lifecycle::Status;
+use crate::operations::text::words;
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
+use crate::policy::{Policy, Verdict, lateness};
+use crate::store::inbox::actions::event_group::is_superseded;
+use crate::store::inbox::actions::handled::is_result_handled;
+use crate::store::inbox::actions::requests::was_cancelled;
+use crate::store::inbox::actions::resend::{
+    CopyTerms, Eligibility, Proof, eligibility, is_advisable,
+};
+use crate::store::inbox::actions::skips::{has_matched_cancellation, is_offered_in_bulk};
+use crate::store::inbox::actions::{age, overtaken};
+use crate::store::inbox::doubt::Objection;
+use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::{self, By, Did, Record};
+
+/// How many kinds, destinations or messages a summary names.
+const NAMED_MAX: usize = 20;
+/// A summary gives the age of the oldest message from this age on.
+const NOTABLE_AGE_MS: i64 = 60_000;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Resend {
+    pub(crate) messages: Vec<String>,
+    /// Instead of `messages`: the failed and undelivered messages that match, except those that
+    /// were handled, and those that `skips.rs` leaves to a person.
+    pub(crate) all: Option<Filter>,
+    pub(crate) source: Option<String>,
+    pub(crate) dry_run: bool,
+    pub(crate) note: Option<String>,
+    /// For how many messages a person has waived the report of a fallback: see [`lost_fallback`]. The
+    /// plan for that question has `u32::MAX`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) lost_fallbacks_max: Option<u32>,
+    /// See [`Bulk::ResendOnPage`].
+    #[serde(skip)]
+    pub(crate) is_on_page: bool,
+}
+
+/// The answer to [`Resend`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Resent {
+    #[serde(flatten)]
+    pub(crate) result: Changed,
+    /// The number of copies of each kind.
+    pub(crate) kinds: BTreeMap<String, u32>,
+    /// The number of copies for each destination.
+    pub(crate) destinations: BTreeMap<String, u32>,
+    /// How many of the copies need [`Resend::lost_fallbacks_max`].
+    pub(crate) lost_fallbacks: u32,
+    /// For the page: how long ago the oldest message that is copied was due.
+    #[serde(skip)]
+    pub(crate) oldest_ms: i64,
+    /// For the page: the ids of the skipped messages that would have expired by now.
+    #[serde(skip)]
+    pub(crate) out_of_date: Vec<String>,
+    /// For the page: the ids of the skipped messages that a bulk cancellation has matched.
+    #[serde(skip)]
+    pub(crate) unwanted: Vec<String>,
+    /// For the page.
+    #[serde(skip)]
+    pub(crate) overnight: Overnight,
+    /// For the page: how many messages were refused because the vendor could not be asked.
+    #[serde(skip)]
+    pub(crate) unasked: u32,
+    /// How many copies follow a later message with their ordering key.
+    pub(crate) overtaken: u32,
+}
+
+/// The copies that wait for the quiet hours to end.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Overnight {
+    pub(crate) count: u32,
+    pub(crate) until_ms: i64,
+}
+
+impl Request for Resend {
+    const NAME: &'static str = "resend";
+    const ACTS: bool = true;
+    type Answer = Resent;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Resent, Refusal> {
+        let run = self.run(operator, who)?;
+        let overtaken = overtaken::count(&*operator.read()?, &run.copied)?;
+        Ok(run.summary(overtaken))
+    }
+}
+
+impl Resend {
+    /// Runs the request for the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+        let run = self.run(operator, who)?;
+        run.reasons.explain(&run.changed, operator, |_| None)
+    }
+
+    fn run<'a>(&self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
+        let by = By::new(who, Did::Resend, self.note.clone());
+        let mut run = Run {
+            operator,
+            vendors: VendorCheck::of_action(operator, &by, self.dry_run),
+            edits: EditCheck::default(),
+            policy: Policy::new(&operator.settings),
+            by,
+            dry_run: self.dry_run,
+            is_bulk: self.all.is_some(),
+            rule: if self.is_on_page {
+                Bulk::ResendOnPage
+            } else {
+                Bulk::Resend
+            },
+            changed: Changed::default(),
+            kinds: BTreeMap::new(),
+            destinations: BTreeMap::new(),
+            oldest_ms: 0,
+            out_of_date: Vec::new(),
+            unwanted: Vec::new(),
+            overnight: Overnight::default(),
+            unasked: 0,
+            lost_fallbacks: 0,
+            lost_fallbacks_max: self.lost_fallbacks_max.unwrap_or(0),
+            copied: Vec::new(),
+            corrected: Vec::new(),
+            already_copied: 0,
+            failed_copies: 0,
+            cancelled: 0,
+            superseded: 0,
+            handled: 0,
+            inferred: Inferred::default(),
+            reasons: Reasons::default(),
+        };
+
+        match (&self.all, self.messages.as_slice()) {
+            (Some(filter), []) => {
+                run.changed.as_of = match filter.as_of {
+                    None => Some(inbox::last_change(&*operator.read()?)?),
+                    given => given,
+                };
+                run.matching(&filter.for_failures())?
+            }
+            (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "specify either message IDs or keys, or a filter, but not both",
+                ));
+            }
+        }
+        Ok(run)
+    }
+}
+
+/// Whether to offer `resend`, judging by what is stored. Asks no vendor.
+pub(crate) fn is_possible(
+    record: &Record,
+    proof: Proof,
+    operator: &Operator,
+    inbox: &Connection,
+) -> bool {
+    matches!(is_advisable(inbox, record, proof), Ok(true)) && copy_can_go(record, operator).is_ok()
+}
+
+/// Like [`is_possible`], for the page's "Send all again".
+pub(crate) fn is_possible_in_bulk(
+    record: &Record,
+    operator: &Operator,
+    inbox: &Connection,
+) -> bool {
+    matches!(
+        is_offered_in_bulk(inbox, record, &operator.settings),
+        Ok(true)
+    ) && copy_can_go(record, operator).is_ok()
+}
+
+/// Whether a later version of the message's key was released, or is waiting.
+pub(crate) fn has_correction(record: &Record, operator: &Operator) -> Result<bool, Refusal> {
+    let reader = operator.read()?;
+    let waiting = Bulk::Resend.newer_version(&reader, record, &operator.settings)?;
+    Ok(waiting.is_some() || is_superseded(&reader, record)?)
+}
+
+fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
+    is_result_handled(
+        inbox,
+        record.message.message_id.as_str(),
+        record.status,
+        record.delivery(),
+    )
+}
+
+/// Fails if a copy could not be sent, or might be a duplicate. Returns its new destination if it
+/// has to be rerouted.
+fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {
+    if record
+        .message
+        .expires_at_ms
+        .is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms())
+    {
+        return Err(remark!(
+            "PAST_DEADLINE",
+            "its deadline has passed",
+            "발송 기한이 지나 다시 보낼 수 없습니다. 필요하면 고객에게 따로 알려 주세요"
+        ));
+    }
+    if record.may_have_fallen_back() {
+        return Err(remark!(
+            "FAILURE_UNPROVEN",
+            "the customer may have it: after this refusal, the vendor can send the fallback text",
+            "업체가 대체 문자를 보냈을 수 있어 다시 보내지 않습니다"
+        ));
+    }
+    check_sendable(record, operator)
+}
+
+/// How many of the messages that a filter passes over have a loss that is only inferred. In a script,
+/// their ids are refused too.
+#[derive(Default)]
+struct Inferred {
+    skipped: u32,
+    handled: u32,
+    failed_copies: u32,
+}
+
+fn is_inferred(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
+    lost_fallback::applies_to(inbox, record.message.message_id.as_str())
+}
+
+/// The advice to name one of `count` messages, unless all of their losses are only inferred.
+fn advise_naming(count: u32, inferred: u32, advice: &str) -> &str {
+    if count > inferred { advice } else { "" }
+}
+
+/// One `resend` command, and the counts for its summary.
+struct Run<'a> {
+    operator: &'a Operator,
+    vendors: VendorCheck<'a>,
+    edits: EditCheck,
+    policy: Policy,
+    by: By,
+    dry_run: bool,
+    is_bulk: bool,
+    /// What a filter skips.
+    rule: Bulk,
+    changed: Changed,
+    kinds: BTreeMap<String, u32>,
+    destinations: BTreeMap<String, u32>,
+    oldest_ms: i64,
+    out_of_date: Vec<String>,
+    unwanted: Vec<String>,
+    overnight: Overnight,
+    unasked: u32,
+    lost_fallbacks: u32,
+    lost_fallbacks_max: u32,
+    /// The rows of the messages that are copied.
+    copied: Vec<i64>,
+    /// Named messages that are copied although they have a correction.
+    corrected: Vec<String>,
+    already_copied: u32,
+    /// Copies that have failed too, and that a filter passes over.
+    failed_copies: u32,
+    /// Matches of a filter that were cancelled.
+    cancelled: u32,
+    /// Matches of a filter with a released correction.
+    superseded: u32,
+    /// Matches of a filter that were marked as handled.
+    handled: u32,
+    inferred: Inferred,
+    reasons: Reasons,
+}
+
+impl Run<'_> {
+    fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
+        for names in names.chunks(BATCH) {
+            let mut records = Vec::new();
+            for name in names {
+                let reader = self.operator.read()?;
+                match self.operator.find_taken(&reader, name, source) {
+                    Ok(record) => records.push(record),
+                    Err(refusal) => self.changed.refuse_with(name, refusal),
+                }
+            }
+            self.copy(records)?;
+        }
+        Ok(())
+    }
+
+    /// Copies all matches, oldest first, so that those with the same `ordering_key` keep their
+    /// order.
+    fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+        let region = self.operator.settings.agent.region;
+        let mut ids = Vec::new();
+        for status in [Status::Failed, Status::Sent] {
+            if !filter.can_match(status) {
+                continue;
+            }
+
+            let narrower = Filter {
+                states: vec![status],
+                undelivered: filter.undelivered || status == Status::Sent,
+                ..filter.clone()
+            };
+            self.operator.check_confirmation_of_all(&narrower)?;
+
+            let mut before = Some(i64::MAX);
+            while let Some(last) = before {
+                let found = narrower.find_in(region, &*self.operator.read()?, last, u32::MAX)?;
+                ids.extend(found.ids);
+                before = found.next;
+            }
+        }
+        ids.sort_unstable();
+
+        for ids in ids.chunks(BATCH) {
+            let records = inbox::records(&*self.operator.read()?, ids)?;
+
+            let mut current = Vec::new();
+            for record in records {
+                let reader = self.operator.read()?;
+                // A skipped copy is named only if the same filter lists it as a problem.
+                if !filter.is_listing && self.rule.skips_as_copy(&reader, &record)? {
+                    let is_open = is_advisable(&reader, &record, Proof::WithoutFallback)?
+                        && !is_handled(&reader, &record)?;
+                    self.failed_copies += u32::from(is_open);
+                    self.inferred.failed_copies +=
+                        u32::from(is_open && is_inferred(&reader, &record)?);
+                    continue;
+                }
+
+                // A replacement also cancels, so the correction is the more exact cause.
+                if is_superseded(&reader, &record)? {
+                    self.superseded += 1;
+                } else if was_cancelled(&reader, record.id)? {
+                    self.cancelled += 1;
+                } else if is_handled(&reader, &record)? {
+                    self.handled += 1;
+                    self.inferred.handled += u32::from(is_inferred(&reader, &record)?);
+                } else {
+                    current.push(record);
+                }
+            }
+            self.copy(current)?;
+        }
+        Ok(())
+    }
+
+    /// Checks each message, and then makes the copies in one turn.
+    fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
+        let mut planned = Vec::new();
+        for record in records {
+            let Some(terms) = self.plan(&record)? else {
+                continue;
+            };
+
+            if self.dry_run {
+                let eligibility = eligibility(&*self.operator.read()?, &record, terms.proof)?;
+                self.count(&record, terms.destination, &eligibility)?;
+            } else {
+                planned.push((record, terms));
+            }
+        }
+        if planned.is_empty() {
+            return Ok(());
+        }
+
+        let by = self.by.clone();
+        let rows = planned.iter().map(|(record, _)| record.id).collect();
+        let results: Vec<_> = self.operator.write_as_confirmed(rows, move |turn| {
+            let mut results = Vec::new();
+            for (record, terms) in &planned {
+                let eligibility = turn.resend(record.id, terms, &by)?;
+                results.push((record.clone(), terms.destination.clone(), eligibility));
+            }
+            Ok(results)
+        })?;
+
+        for (record, destination, eligibility) in results {
+            self.count(&record, destination, &eligibility)?;
+        }
+        Ok(())
+    }
+
+    /// How to copy the message. `None` if it is refused or skipped, which is then counted.
+    fn plan(&mut self, record: &Record) -> Result<Option<CopyTerms>, Refusal> {
+        let operator = self.operator;
+        let id = record.message.message_id.as_str();
+
+        let may_waive = self.lost_fallbacks < self.lost_fallbacks_max;
+        let least_proof = if may_waive {
+            Proof::WithoutFallback
+        } else {
+            Proof::Complete
+        };
+        let before = eligibility(&*operator.read()?, record, least_proof)?;
+        if !before.allows_copy() {
+            // The advice to answer a question would lead nowhere, if the filter skips it anyway.
+            if matches!(before, Eligibility::Refused(Objection::FallbackUnreported))
+                && (record.delivery.is_none() || has_matched_cancellation(&*operator.read()?, id)?)
+                && self.skips(&*operator.read()?, record)?
+            {
+                return Ok(None);
+            }
+            self.count(record, None, &before)?;
+            return Ok(None);
+        }
+
+        let destination = match self.prepare(record) {
+            Ok(destination) => destination,
+            Err(why) => {
+                self.refuse(record, why);
+                return Ok(None);
+            }
+        };
+
+        // `prepare` may have stored reports, which can change these answers.
+        let reader = operator.read()?;
+        if self.skips(&reader, record)? {
+            return Ok(None);
+        }
+
+        let mut proof = Proof::Complete;
+        if may_waive && lost_fallback::applies_to(&reader, id)? {
+            proof = Proof::WithoutFallback;
+            self.lost_fallbacks += 1;
+        }
+        Ok(Some(CopyTerms {
+            destination,
+            inherits_age: self.is_bulk,
+            proof,
+        }))
+    }
+
+    /// Whether a filter leaves the message to a person, which is then counted.
+    fn skips(&mut self, reader: &Connection, record: &Record) -> Result<bool, Refusal> {
+        if !self.is_bulk {
+            return Ok(false);
+        }
+
+        let skip = self
+            .changed
+            .skips(self.rule, reader, record, &self.operator.settings)?;
+        let id = &record.message.message_id;
+        match skip {
+            None => return Ok(false),
+            Some(Skip::OutOfDate(_)) => self.out_of_date.push(id.to_string()),
+            Some(Skip::MatchedCancellation) => self.unwanted.push(id.to_string()),
+            Some(_) => {}
+        }
+
+        self.inferred.skipped += u32::from(is_inferred(reader, record)?);
+        Ok(true)
+    }
+
+    /// A filter also matches a message whose loss is only inferred. That must not fail a command, so it
+    /// counts as skipped.
+    fn refuse(&mut self, record: &Record, why: Remark) {
+        let is_inferred = record.status == Status::Sent && record.delivery.is_none();
+        if is_inferred && self.is_bulk && self.rule == Bulk::Resend {
+            self.changed.count_skip(record, &why.text);
+            self.inferred.skipped += 1;
+        } else {
+            let id = record.message.message_id.as_str();
+            self.changed.refuse(id, self.reasons.note(why));
+        }
+    }
+
+    /// Checks that a copy could be sent. Returns its destination if the original's is no longer in
+    /// the settings.
+    fn prepare(&mut self, record: &Record) -> Result<Option<String>, Remark> {
+        let destination = copy_can_go(record, self.operator)?;
+        self.edits.allows(record, &self.operator.settings)?;
+        if record.status == Status::Sent || record.delivery.is_some() {
+            // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real
+            // run.
+            let fetched = self
+                .vendors
+                .fetch_reports(record.message.destination.as_str(), record);
+            self.unasked += u32::from(fetched.is_err());
+            fetched.map_err(unverified)?;
+        }
+        Ok(destination)
+    }
+
+    fn count(
+        &mut self,
+        record: &Record,
+        rerouted_to: Option<String>,
+        eligibility: &Eligibility,
+    ) -> Result<(), Refusal> {
+        match eligibility {
+            Eligibility::Copy => self.count_copy(record, rerouted_to)?,
+            Eligibility::CopyOnHold => {
+                self.count_copy(record, rerouted_to)?;
+                self.changed.may_repeat += 1;
+            }
+            Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
+            Eligibility::Refused(objection) => self.refuse(record, objected(*objection)),
+        }
+        Ok(())
+    }
+
+    fn count_copy(&mut self, record: &Record, rerouted_to: Option<String>) -> Result<(), Refusal> {
+        let message = &record.message;
+        let destination = rerouted_to.unwrap_or_else(|| message.destination.to_string());
+        self.changed.changed += 1;
+        self.copied.push(record.id);
+        *self.kinds.entry(message.kind.clone()).or_default() += 1;
+        *self.destinations.entry(destination).or_default() += 1;
+
+        let now_ms = clock::wall_ms();
+        let age_from_ms = age::start_of_copy_ms(&*self.operator.read()?, record)?;
+        self.oldest_ms = self.oldest_ms.max(lateness::age_ms(age_from_ms, now_ms));
+
+        let verdict = self
+            .policy
+            .judge_lateness(&record.outgoing(), age_from_ms, now_ms);
+        if self.is_bulk
+            && let Some(Verdict::Wait { until_ms, .. }) = verdict
+        {
+            self.overnight.count += 1;
+            self.overnight.until_ms = until_ms;
+        }
+
+        // A filter has skipped these.
+        if !self.is_bulk && has_correction(record, self.operator)? {
+            self.corrected.push(message.message_id.to_string());
+        }
+        Ok(())
+    }
+
+    fn summary(self, overtaken: u32) -> Resent {
+        let Self {
+            operator,
+            mut changed,
+            kinds,
+            destinations,
+            oldest_ms,
+            out_of_date,
+            unwanted,
+            overnight,
+            unasked,
+            lost_fallbacks,
+            corrected,
+            is_bulk,
+            already_copied,
+            failed_copies,
+            cancelled,
+            superseded,
+            handled,
+            inferred,
+            dry_run,
+            ..
+        } = self;
+
+        if is_bulk && changed.changed > 0 {
+            changed.text += &format!(" Kinds: {}.", with_counts(&kinds));
+        }
+        if is_bulk && destinations.len() > 1 {
+            changed.text += &format!(" Destinations: {}.", with_counts(&destinations));
+        }
+        if is_bulk && oldest_ms >= NOTABLE_AGE_MS {
+            changed.text += &format!(" The oldest was due {} ago.", words::span(oldest_ms));
+        }
+        if overnight.count > 0 {
+            let copies = words::count(overnight.count, "resent copy", "resent copies");
+            let zone = &operator.settings.agent.timezone;
+            let end = format::time(overnight.until_ms, clock::wall_ms(), zone);
+            changed.text += &format!(
+                " {copies} will wait until the quiet hours end, {}.",
+                format::at(&end)
+            );
+        }
+        if !corrected.is_empty() {
+            changed.has_other_versions = true;
+            changed.text += &format!(
+                " Warning for {}: a correction was released or is waiting, and the resent copy has the old number and text. See `onceward show`.",
+                first_few(corrected)
+            );
+        }
+        changed.warn_of_overtaken(overtaken);
+        if handled > 0 {
+            let skipped = words::count(handled, "handled message was", "handled messages were");
+            let advice = advise_naming(handled, inferred.handled, " To resend one, name it.");
+            changed.text += &format!(" {skipped} skipped.{advice}");
+        }
+        if cancelled > 0 {
+            let skipped = words::count(cancelled, "message was", "messages were");
+            changed.text += &format!(" {skipped} skipped, because of a cancellation.");
+        }
+        if superseded > 0 {
+            let skipped = words::count(superseded, "message was", "messages were");
+            changed.text += &format!(" {skipped} skipped, because a correction was released.");
+        }
+        let advice = advise_naming(changed.skipped, inferred.skipped, Changed::NAME_ITS_ID);
+        changed.summarize_skips_with(dry_run, advice);
+
+        let skipped = changed.skipped + cancelled + superseded + handled;
+        if already_copied > 0 {
+            changed.text += &format!(
+                " {} already resent.",
+                words::count(already_copied, "message was", "messages were")
+            );
+        } else if changed.changed + changed.left + skipped == 0 {
+            changed.text += " No rejected or undelivered message matches.";
+        }
+        if failed_copies > 0 {
+            let copies = words::count(failed_copies, "copy has", "copies have");
+            let advice = advise_naming(
+                failed_copies,
+                inferred.failed_copies,
+                " To resend one, name its ID from `onceward queue --trouble`.",
+            );
+            changed.text += &format!(" {copies} failed too.{advice}");
+        }
+        let inferred = inferred.skipped + inferred.handled + inferred.failed_copies;
+        if inferred > 0 {
+            changed.text += &format!(
+                " The vendor has not confirmed the loss of {inferred} of those. A script cannot resend such a message: use the page, or a terminal without --yes."
+            );
+        }
+        if changed.may_repeat > 0 {
+            let held = words::count(changed.may_repeat, "copy starts", "copies start");
+            changed.text += &format!(
+                " {held} on hold, because a restore may have lost the record of an earlier resend: see `onceward release --restored`."
+            );
+        }
+
+        if dry_run {
+            changed.say("would be resent", "would be resent");
+        } else {
+            changed.say("is queued again as a copy", "are queued again as copies");
+        }
+        Resent {
+            result: changed,
+            kinds,
+            destinations,
+            oldest_ms,
+            out_of_date,
+            unwanted,
+            overnight,
+            unasked,
+            lost_fallbacks,
+            overtaken,
+        }
+    }
+}
+
+/// `ORDER_READY (2), PAYMENT (1)`
+fn with_counts(counts: &BTreeMap<String, u32>) -> String {
+    let all = counts
+        .iter()
+        .map(|(name, count)| format!("{name} ({count})"));
+    first_few(all.collect())
+}
+
+fn first_few(mut names: Vec<String>) -> String {
+    if names.len() > NAMED_MAX {
+        let more = format!("and {} more", names.len() - NAMED_MAX);
+        names.truncate(NAMED_MAX);
+        names.push(more);
+    }
+    names.join(", ")
+}
+
+#[cfg(test)]
+mod tests;

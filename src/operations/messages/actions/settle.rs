@@ -1,0 +1,201 @@
+//! `settle`: records the outcome of an ERROR message, after an operator has asked the vendor.
+
+use std::cell::{Cell, RefCell};
+
+use serde::{Deserialize, Serialize};
+
+use super::apply::{Changed, Changes};
+use super::denial::{Denial, Reasons};
+use super::edit_check::EditCheck;
+use super::sendable::{check_expiry, check_sendable};
+use super::vendor_check::VendorCheck;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::lifecycle::Status;
+use crate::model::reason::{ReasonCode, markers};
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::policy::Policy;
+use crate::store::inbox::actions::overtaken;
+use crate::store::inbox::{By, Did, Move, Record};
+
+/// Settles messages whose outcome is unknown.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Settle {
+    /// Ids or keys.
+    pub messages: Vec<String>,
+    /// The source, if several outboxes have the key.
+    #[serde(default)]
+    pub source: Option<String>,
+    /// The outcome according to the vendor.
+    pub fate: Fate,
+    /// The evidence. Required for `not_sent`, because the message is sent again.
+    #[serde(default)]
+    pub note: Option<String>,
+}
+
+/// The actual outcome of a message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Fate {
+    /// The vendor has sent it.
+    Sent,
+    /// It did not arrive and never will. It is not sent again.
+    Failed,
+    /// The vendor never got it. It is sent again.
+    NotSent,
+}
+
+impl Request for Settle {
+    const NAME: &'static str = "settle";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        self.run(operator, who, &Reasons::default())
+    }
+}
+
+/// Whether [`Fate::NotSent`] would send the message, judging by what is stored.
+pub(crate) fn may_go_again(record: &Record, policy: &Policy) -> bool {
+    let is_open = record.status == Status::Error
+        || record.status == Status::Cancelled && record.has_incomplete_history();
+    is_open && check_expiry(record, true, policy).is_ok()
+}
+
+impl Settle {
+    /// Runs the request for the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+        let reasons = Reasons::default();
+        let changed = self.run(operator, who, &reasons)?;
+        reasons.explain(&changed, operator, |_| None)
+    }
+
+    fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
+        if self.fate == Fate::NotSent
+            && self.note.as_ref().is_none_or(|note| note.trim().is_empty())
+        {
+            let text = "use --note TEXT to record how you know that the vendor never received the message. It will be sent again, so \
+             a mistake causes a duplicate";
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+
+        let vendors = VendorCheck::new(operator);
+        let edits = EditCheck::default();
+        let policy = Policy::new(&operator.settings);
+        let expiring = Cell::new(0);
+        let inconclusive = Cell::new(0_u32);
+        let requeued = RefCell::new(Vec::new());
+        let changes = Changes {
+            operator,
+            by: By::new(who, Did::Settle, self.note.clone()),
+            dry_run: false,
+            plan: &|record| {
+                let change = self
+                    .plan(record, operator, &vendors, &edits)
+                    .map_err(|remark| reasons.note(remark))?;
+                // Unlike `release`, this does not refuse a message that will expire, because the
+                // outcome is worth recording.
+                if change.to == Status::Pending
+                    && check_expiry(record, change.at_once, &policy).is_err()
+                {
+                    expiring.set(expiring.get() + 1);
+                } else if change.to == Status::Pending {
+                    requeued.borrow_mut().push(record.id);
+                    inconclusive
+                        .set(inconclusive.get() + u32::from(vendors.is_inconclusive(record)));
+                }
+                Ok(change)
+            },
+        };
+
+        let mut changed = Changed::default();
+        changes.named(&self.messages, self.source.as_deref(), &mut changed)?;
+
+        match self.fate {
+            Fate::Sent => changed.say("is SENT", "are SENT"),
+            Fate::Failed => changed.say("is FAILED", "are FAILED"),
+            Fate::NotSent => changed.say("will be sent again", "will be sent again"),
+        }
+        if self.fate == Fate::Failed && changed.changed > 0 {
+            changed.text += " Nothing will be sent again, so tell each customer another way.";
+        }
+        if changed.changed > 0 {
+            changed.warn_of_overtaken(overtaken::count(&*operator.read()?, &requeued.borrow())?);
+        }
+        if expiring.get() > 0 {
+            let expiring = words::count(expiring.get(), "message", "messages");
+            changed.text +=
+                &format!(" Warning: {expiring} will expire instead, because of the deadline.");
+        }
+        if inconclusive.get() > 0 {
+            changed.text += &format!(
+                " Warning: for {}, the lookup proved nothing, because a proxy may have answered it. If the vendor did receive a message, the customer may get it twice.",
+                words::count(inconclusive.get(), "message", "messages")
+            );
+        }
+        if changed.still_held > 0 {
+            changed.text += &format!(
+                " {} on hold again, as before the reassignment: see `onceward queue --state HELD`.",
+                words::count(changed.still_held, "message is", "messages are")
+            );
+        }
+        Ok(changed)
+    }
+
+    fn plan(
+        &self,
+        record: &Record,
+        operator: &Operator,
+        vendors: &VendorCheck<'_>,
+        edits: &EditCheck,
+    ) -> Result<Move, Remark> {
+        let status = record.status;
+        let can_get_result = record.has_incomplete_history()
+            && matches!(
+                record.status,
+                Status::Held | Status::Parked | Status::Cancelled
+            );
+        if can_get_result && record.status.is_waiting() && self.fate == Fate::NotSent {
+            return Err(remark!(
+                "UNDECIDED",
+                "it is {status}. To send it, use `onceward release`",
+                "결정을 기다리는 메시지입니다. 보내려면 메시지를 열어 할 수 있는 일을 확인해 주세요"
+            ));
+        }
+        if record.status != Status::Error && !can_get_result {
+            return Err(remark!(
+                "OUTCOME_KNOWN",
+                "only messages in ERROR or in doubt can be settled, and this one is {status}",
+                "결과 미확인 메시지가 아니어서 답변을 기록하지 않았습니다. 그사이 결과가 확인되었을 수 있습니다"
+            ));
+        }
+
+        let (to, fate) = match self.fate {
+            Fate::Sent => (Status::Sent, markers::SETTLED_SENT),
+            Fate::Failed => (Status::Failed, markers::SETTLED_FAILED),
+            Fate::NotSent => (Status::Pending, markers::SETTLED_NOT_SENT),
+        };
+        let mut destination = None;
+        if to == Status::Pending {
+            edits.allows(record, &operator.settings)?;
+            vendors.allows_sending(record)?;
+            destination = check_sendable(record, operator)?;
+        }
+
+        let how = self
+            .note
+            .as_ref()
+            .map(|note| format!(" ({note})"))
+            .unwrap_or_default();
+        Ok(Move {
+            id: record.id,
+            message_id: record.message.message_id.clone(),
+            from: record.status,
+            to,
+            reason: Some(ReasonCode::Settle.with(format_args!("{fate}{how}"))),
+            at_once: true,
+            destination,
+        })
+    }
+}

@@ -1,0 +1,289 @@
+//! What a release does about the other versions of a message's key.
+//!
+//! Under `keep_first`, a bulk release sends no version if another is queued or may have arrived, or
+//! if the original is not in this agent's inbox.
+
+use std::cell::RefCell;
+use std::collections::{HashMap, HashSet};
+
+use rusqlite::{Connection, Result};
+
+use super::apply::Changed;
+use super::correction::Caution;
+use super::lift::{Causes, Lift};
+use super::skips::Bulk;
+use crate::config::Settings;
+use crate::model::first;
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::operations::text::words;
+use crate::policy::route;
+use crate::store::inbox::Record;
+use crate::store::inbox::actions::event_group::{self, Lineage};
+use crate::store::inbox::actions::versions::{self, OtherVersions, Standing};
+
+/// How many messages get a warning, and how many versions each warning names.
+const NAMED_MAX: usize = 3;
+
+#[derive(Clone)]
+pub(crate) enum VersionRule {
+    /// Each message is released by itself.
+    Independent,
+    /// Under `keep_first`, at most one version goes for each recipient: the newest of those that
+    /// would have no hold left after this release.
+    Newest(Lift),
+    /// The other versions are cancelled.
+    Replace,
+}
+
+/// Applies a [`VersionRule`]. It reads each event only once, so that a release of many versions
+/// takes linear time.
+pub(crate) struct Versions {
+    pub(super) rule: VersionRule,
+    /// Set if the action skips messages by the rule in `skips.rs`.
+    pub(super) bulk: Option<Bulk>,
+    /// The holds that were lifted so far.
+    pub(super) causes: RefCell<Causes>,
+    /// The planned messages whose lookup was inconclusive.
+    pub(super) unverified: RefCell<HashSet<i64>>,
+    /// By source and key: the messages that may go.
+    chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
+    warnings: RefCell<Vec<String>>,
+    /// Each caution of the replacements, with the ids that it applies to.
+    cautions: RefCell<Vec<(Caution, Vec<MessageId>)>>,
+}
+
+impl Versions {
+    pub(crate) fn new(rule: VersionRule) -> Self {
+        Self {
+            rule,
+            bulk: None,
+            causes: RefCell::default(),
+            unverified: RefCell::default(),
+            chosen: RefCell::default(),
+            warnings: RefCell::default(),
+            cautions: RefCell::default(),
+        }
+    }
+
+    /// Whether a filter or a hold has selected the messages, instead of a person naming each.
+    pub(super) fn is_for_selection(&self) -> bool {
+        self.bulk.is_some() || matches!(self.rule, VersionRule::Newest(_))
+    }
+
+    /// Whether the rule lets this message go. False if a bulk release must leave it on hold, for
+    /// the sake of another version.
+    pub(super) fn allow(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+        settings: &Settings,
+    ) -> Result<bool> {
+        let VersionRule::Newest(lift) = &self.rule else {
+            return Ok(true);
+        };
+        let is_contested = record.status != Status::Pending
+            && route::keeps_first(settings, &record.message.kind)
+            && versions::may_have_others(inbox, record)?;
+        if !is_contested {
+            return Ok(true);
+        }
+
+        let event = (
+            record.source.clone(),
+            Lineage::of(inbox, record)?.event_key().to_owned(),
+        );
+        let mut chosen = self.chosen.borrow_mut();
+        if !chosen.contains_key(&event) {
+            let (source, key) = &event;
+            let members = event_group::members(inbox, source, key)?;
+            // An original that is unknown here may have been sent.
+            let is_known = versions::has_original(&members, key);
+            let allowed = if is_known {
+                choose(inbox, &members, lift)?
+            } else {
+                HashSet::new()
+            };
+            chosen.insert(event.clone(), allowed);
+        }
+        Ok(chosen[&event].contains(&record.id))
+    }
+
+    /// Notes a warning about the other versions. Call this for each message that is released beside
+    /// them.
+    pub(super) fn note_others(&self, inbox: &Connection, record: &Record) -> Result<()> {
+        let mut warnings = self.warnings.borrow_mut();
+        if warnings.len() <= NAMED_MAX {
+            warnings.extend(warning(inbox, record)?);
+        }
+        Ok(())
+    }
+
+    /// Notes the cautions of a replacement, and returns how many versions it cancels. Call this
+    /// for each replacement.
+    pub(super) fn note_replacement(&self, inbox: &Connection, record: &Record) -> Result<u32> {
+        let others = OtherVersions::of(inbox, record)?;
+
+        for caution in Caution::of(inbox, record, &others)? {
+            self.note_caution(caution, record);
+        }
+
+        // A filter passes over a newer version only if its job has withdrawn that.
+        if self.bulk.is_none() {
+            let later = event_group::later_versions(inbox, record)?;
+            let newer_keys: HashSet<&str> = later
+                .iter()
+                .map(|one| one.message.dedup_key.as_str())
+                .collect();
+            for other in others.waiting() {
+                if newer_keys.contains(Lineage::of(inbox, other)?.version_key()) {
+                    self.note_caution(Caution::CancelsNewer, other);
+                }
+            }
+        }
+        Ok(others.waiting().count() as u32)
+    }
+
+    fn note_caution(&self, caution: Caution, about: &Record) {
+        let id = about.message.message_id.clone();
+        let mut cautions = self.cautions.borrow_mut();
+        match cautions.iter_mut().find(|(known, _)| *known == caution) {
+            Some((_, ids)) => ids.push(id),
+            None => cautions.push((caution, vec![id])),
+        }
+    }
+
+    /// Appends what became of the other versions to the summary.
+    pub(super) fn summarize(self, changed: &mut Changed, dry_run: bool) {
+        if changed.replaced > 0 {
+            let versions = words::count(changed.replaced, "other version", "other versions");
+            let verb = if dry_run { "would cancel" } else { "cancelled" };
+            changed.text += &format!(" The replacement {verb} {versions}.");
+        }
+        for (caution, ids) in self.cautions.into_inner() {
+            let mut named = Vec::from_iter(ids.iter().take(NAMED_MAX).map(MessageId::to_string));
+            if ids.len() > NAMED_MAX {
+                named.push(format!("and {} more", ids.len() - NAMED_MAX));
+            }
+            changed.text += &format!(
+                " Warning for {}: {}.",
+                named.join(", "),
+                caution.remark().text
+            );
+            changed.cautions.push(caution);
+        }
+        if matches!(self.rule, VersionRule::Newest(_)) {
+            self.causes.into_inner().summarize(changed);
+        }
+        changed.summarize_skips(dry_run);
+        if changed.passed_over > 0 {
+            let versions = words::count(changed.passed_over, "version stays", "versions stay");
+            changed.text += &format!(
+                " {versions} on hold, because the route sends only one message per key and recipient, and another version takes precedence."
+            );
+        }
+
+        let mut warnings = self.warnings.into_inner();
+        changed.has_other_versions = !warnings.is_empty();
+        if warnings.len() > NAMED_MAX {
+            warnings[NAMED_MAX] = "More messages have other versions too.".into();
+        }
+        if changed.has_other_versions {
+            changed.text += &format!(" Warning: {}", warnings.join(" "));
+        }
+        if changed.has_other_versions && dry_run {
+            changed.text += " To send a correction instead of an unsent version, use `onceward release --replace`.";
+        }
+    }
+}
+
+/// Chooses one message for each recipient of an event, if no other waits or may have arrived.
+fn choose(inbox: &Connection, members: &[Record], lift: &Lift) -> Result<HashSet<i64>> {
+    let mut by_recipient = HashMap::<String, Vec<&Record>>::new();
+    for member in members {
+        if !member.wiped {
+            let recipient = first::identity("", &member.message.recipient, &member.message.payload);
+            by_recipient.entry(recipient).or_default().push(member);
+        } else if Standing::of(inbox, member)? != Standing::Failed && !member.status.is_waiting() {
+            return Ok(HashSet::new()); // it may have been for any of them
+        }
+    }
+
+    let mut chosen = HashSet::new();
+    for versions in by_recipient.values() {
+        let Some(newest) = versions
+            .iter()
+            .filter(|one| lift.frees(one))
+            .max_by_key(|one| one.id)
+        else {
+            continue;
+        };
+        if !has_rival(inbox, newest, versions)? {
+            chosen.insert(newest.id);
+        }
+    }
+    Ok(chosen)
+}
+
+/// Whether another version for the same recipient is queued, was sent or may have arrived.
+fn has_rival(inbox: &Connection, newest: &Record, versions: &[&Record]) -> Result<bool> {
+    let lineage = Lineage::of(inbox, newest)?;
+    for other in versions {
+        // After a restore, the release itself asks the vendor for a later version that stays on
+        // hold.
+        let is_checked =
+            other.id > newest.id && other.is_held_conflict() && newest.has_incomplete_history();
+        if is_checked || lineage.contains(other) {
+            continue;
+        }
+
+        let standing = Standing::of(inbox, other)?;
+        if !matches!(standing, Standing::OnHold | Standing::Failed) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// For a plain release: which other versions wait or were sent. `None` if none does.
+fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
+    if !versions::may_have_others(inbox, record)? {
+        return Ok(None);
+    }
+    let others = OtherVersions::of(inbox, record)?;
+
+    let mut clauses = Vec::new();
+    for (standing, words) in [
+        (Standing::Sent, "was sent"),
+        (Standing::MayHaveArrived, "may have been sent"),
+        (Standing::Queued, "is waiting to be sent"),
+        (Standing::OnHold, "is on hold"),
+    ] {
+        for (version, its_standing) in &others.all {
+            if *its_standing == standing {
+                clauses.push(format!("{} {words}", version.message.message_id));
+            }
+        }
+    }
+    if others.lacks_original {
+        let clause = "the original is not in this inbox, and may have been sent";
+        clauses.insert(0, clause.into());
+    }
+    if clauses.is_empty() {
+        return Ok(None);
+    }
+
+    if clauses.len() > NAMED_MAX {
+        let more = clauses.split_off(NAMED_MAX).len();
+        clauses.push(format!("{more} more"));
+    }
+
+    let id = &record.message.message_id;
+    Ok(Some(format!(
+        "{id} does not replace the other versions of its key: {}.",
+        clauses.join("; ")
+    )))
+}
+
+#[cfg(test)]
+mod tests;

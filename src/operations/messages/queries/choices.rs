@@ -1,0 +1,145 @@
+//! The actions that `show` offers for a message, each with its command.
+
+use serde::{Deserialize, Serialize};
+
+use super::story::Telling;
+use crate::base::clock;
+use crate::base::text::shell;
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::operations::messages::actions::change::{Action, way_to_send};
+use crate::operations::messages::actions::replace;
+use crate::operations::messages::actions::sendable::hours_begin_ms;
+use crate::policy::Policy;
+use crate::store::inbox::actions::resend::Proof;
+use crate::store::inbox::doubt::{Grounds, objection};
+
+/// An action that is available for a message.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "AvailableAction")]
+pub struct Choice {
+    /// A label, such as "To cancel it:".
+    pub text: String,
+    /// The command, like `onceward release ow-1`.
+    pub command: String,
+    /// The last part of the API's path, like `release`. The command's flags, such as `--replace`,
+    /// are fields of that request's body.
+    pub action: String,
+}
+
+/// The action of `release --replace`. It has a name of its own, because a client of release 0.5.0
+/// would post a plain `release`, and send both versions.
+const REPLACE: &str = "replace";
+
+impl Choice {
+    /// Builds the command `onceward ACTION ID FLAGS`.
+    pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
+        Self {
+            text: text.into(),
+            command: format!("onceward {action} {}{flags}", shell::quoted(id.as_str())),
+            action: action.into(),
+        }
+    }
+
+    pub(crate) fn replaces(&self) -> bool {
+        self.action == REPLACE
+    }
+
+    /// The actions that hold, cancel or reschedule a queued message.
+    pub fn to_stop(id: &MessageId) -> Vec<Self> {
+        vec![
+            Self::new(id, "To put it on hold:", "hold", ""),
+            Self::new(id, "To cancel it:", "cancel", ""),
+            Self::new(id, "To change its time:", "reschedule", " --at TIME"),
+        ]
+    }
+}
+
+impl Telling<'_> {
+    /// The actions that the message's state allows. A message with an unknown outcome is resent
+    /// only on explicit request.
+    pub(crate) fn choices(&self) -> Vec<Choice> {
+        let id = &self.record.message.message_id;
+        let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
+
+        match self.record.status {
+            Status::Pending => {
+                let mut all = Choice::to_stop(id);
+                if self.record.due_ms > clock::wall_ms()
+                    && way_to_send(self.record, self.operator).is_some()
+                {
+                    // No release gets round the advertising hours.
+                    let policy = Policy::new(&self.operator.settings);
+                    let text = match hours_begin_ms(self.record, &policy) {
+                        None => "To send it ahead of schedule:",
+                        Some(begin_ms) if begin_ms < self.record.due_ms => {
+                            "To send it when the advertising hours next begin:"
+                        }
+                        Some(_) => return all,
+                    };
+                    all.insert(0, choice(text, "release", " --now"));
+                }
+                all
+            }
+            Status::Held | Status::Parked => {
+                let mut all = vec![choice("To cancel it:", "cancel", "")];
+                if let Some(action) = way_to_send(self.record, self.operator) {
+                    let now = if action == Action::ReleaseNow {
+                        " --now"
+                    } else {
+                        ""
+                    };
+                    let send = if self.record.doubt.is_some() {
+                        "To send it (a duplicate, if it was already sent):"
+                    } else if self.record.is_held_conflict() {
+                        "To send it as a second message for the same key:"
+                    } else {
+                        "To send it:"
+                    };
+                    all.insert(0, choice(send, "release", now));
+
+                    if replace::is_possible(self.reader, self.record) {
+                        let instead = "To send it instead of the other versions:";
+                        let release = choice(instead, "release", &format!(" --replace{now}"));
+                        let replacement = Choice {
+                            action: REPLACE.into(),
+                            ..release
+                        };
+                        all.insert(0, replacement);
+                    }
+                }
+                all
+            }
+            Status::Error => {
+                let mut all = vec![
+                    choice("Ask the vendor. If it was sent:", "settle", " --sent"),
+                    choice(
+                        "If it did not arrive and should not be sent again:",
+                        "settle",
+                        " --failed",
+                    ),
+                ];
+                let objected = objection(self.reader, self.record.id, Grounds::Person);
+                if !matches!(objected, Ok(Some(_))) {
+                    all.push(choice(
+                        "If the vendor never received it and it should be sent again:",
+                        "settle",
+                        " --not-sent --note \"HOW YOU KNOW\"",
+                    ));
+                }
+                all
+            }
+            Status::Failed | Status::Sent
+                if crate::operations::messages::actions::resend::is_possible(
+                    self.record,
+                    Proof::Complete,
+                    self.operator,
+                    self.reader,
+                ) =>
+            {
+                vec![choice("To send a new copy:", "resend", "")]
+            }
+            _ => Vec::new(),
+        }
+    }
+}
