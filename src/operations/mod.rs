@@ -78,7 +78,7 @@ use crate::base::health::Health;
 use crate::config::Settings;
 use crate::engine::dispatcher::{NamesVersion, Suspension, ToDispatcher, WriteError};
 use crate::service::agent::{Agent, Reloader};
-use crate::service::last_start::Failure;
+use crate::service::loss::own_files;
 use crate::service::problems::Survey;
 use crate::store::db::DbError;
 use crate::store::db::migrate::INBOX;
@@ -329,7 +329,7 @@ fn not_migrated(state_dir: &Path, version: u32) -> Refusal {
         inbox::path(state_dir).display(),
         INBOX.migrations.latest()
     );
-    if let Some(failure) = Failure::current(state_dir) {
+    if let Some(failure) = own_files::last_failure(state_dir) {
         text += &format!(".\nThe agent's last start failed: {}", failure.why);
     }
     Refusal::new(Kind::Conflict, text)

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::file::{Draft, Mode};
 use crate::config::Settings;
-use crate::service::loss::own_files;
 
 /// A copy of the settings file, which has only references to secrets.
 const SETTINGS: &str = "last-settings.toml";
@@ -29,12 +28,6 @@ pub(crate) struct Failure {
 impl Failure {
     pub(crate) fn read(state_dir: &Path) -> Option<Self> {
         serde_json::from_slice(&fs::read(state_dir.join(FAILURE)).ok()?).ok()
-    }
-
-    /// The failure, unless it was about databases that have been replaced since.
-    pub(crate) fn current(state_dir: &Path) -> Option<Self> {
-        Self::read(state_dir)
-            .filter(|failure| !own_files::is_outdated(&failure.why, &failure.databases, state_dir))
     }
 
     pub(crate) fn write(&self, state_dir: &Path) -> io::Result<()> {

@@ -4,6 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
+use crate::service::last_start::Failure;
 use crate::store::db::damage;
 use crate::store::inbox;
 use crate::store::outbox::follow::files;
@@ -32,6 +33,12 @@ pub(crate) fn identity(state_dir: &Path) -> String {
 /// Whether a stored error is about a database that has been replaced since.
 pub(crate) fn is_outdated(error: &str, identity_then: &str, state_dir: &Path) -> bool {
     may_be_named_in(error) && identity_then != identity(state_dir)
+}
+
+/// Why the last start failed, unless it was about databases that have been replaced since.
+pub(crate) fn last_failure(state_dir: &Path) -> Option<Failure> {
+    Failure::read(state_dir)
+        .filter(|failure| !is_outdated(&failure.why, &failure.databases, state_dir))
 }
 
 /// Whether an error says that one of the databases is damaged.

@@ -14,8 +14,7 @@ use crate::model::problem::Problem;
 use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_crash::Crash;
-use crate::service::last_start::Failure;
-use crate::service::loss::revert;
+use crate::service::loss::{own_files, revert};
 use crate::service::offsite::other_server::{
     IF_ALONE, KOREAN_IF_ALONE, KOREAN_OLD_MACHINE, OLD_MACHINE,
 };
@@ -164,7 +163,7 @@ impl Survey<'_> {
                 format!("Start it with `{start}`"),
             )
         };
-        let why = match Failure::current(&self.settings.agent.state_dir) {
+        let why = match own_files::last_failure(&self.settings.agent.state_dir) {
             Some(failure) => format!("{why}. Its last start failed: {}", failure.why),
             None => why.to_owned(),
         };
