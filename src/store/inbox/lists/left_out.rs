@@ -11,7 +11,6 @@ use super::sheet_rows::{self, SheetRow};
 use crate::base::text::remark::Remark;
 use crate::model::mark::Digest;
 use crate::store::db::Lossy;
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::Turn;
 
 #[derive(Clone, Serialize, Deserialize, schemars::JsonSchema)]
@@ -29,10 +28,6 @@ pub(crate) struct LeftOutRow {
 
 /// The left-out rows whose keys begin with `prefix`, in the order of the sheet.
 pub(crate) fn with_prefix(inbox: &Connection, prefix: &str) -> Result<Vec<LeftOutRow>> {
-    if INBOX.version(inbox)? < 23 {
-        return Ok(Vec::new());
-    }
-
     let read = |row: &rusqlite::Row<'_>| {
         let (code, text, korean) =
             serde_json::from_str(&row.lossy::<String>("remark")?).unwrap_or_default();

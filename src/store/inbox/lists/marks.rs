@@ -26,12 +26,8 @@ use crate::store::inbox::{Fact, Record, Turn, records};
 /// nor a wrong clock ends it early.
 pub(in crate::store::inbox) const SPARE_DAYS: u32 = 3;
 
-/// A batch's marks with their keys. Empty in a format that has no such table.
+/// A batch's marks with their keys.
 pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<Vec<(String, Mark)>> {
-    if !inbox.table_exists(None, "mark")? {
-        return Ok(Vec::new());
-    }
-
     let read = |row: &rusqlite::Row<'_>| {
         let mark = Mark {
             kind: MarkKind::parse(&row.lossy::<String>("kind")?).unwrap_or(MarkKind::Reminded),

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::batches::PREFIX;
 use crate::model::mark::Identity;
 use crate::store::db::Lossy;
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::queries::filter::SOURCES;
 use crate::store::inbox::{OWN, Turn};
@@ -36,21 +35,15 @@ impl SheetRow {
 }
 
 pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
-    // Formats before 19 lack this column.
-    let appointment = match row.as_ref().column_index("appointment") {
-        Ok(column) => row.lossy(column)?,
-        Err(_) => None,
-    };
-
     Ok(SheetRow {
         number: row.lossy("number")?,
         key_cell: row.lossy("key_cell")?,
         name: row.lossy("name")?,
-        appointment,
+        appointment: row.lossy("appointment")?,
     })
 }
 
-/// The row's digests. `None` before format 23.
+/// The row's digests. `None` if they are unreadable.
 fn read_identity(row: &rusqlite::Row<'_>) -> Option<Identity> {
     Some(Identity {
         name: row.get("name_digest").ok()?,
@@ -77,16 +70,9 @@ pub(super) fn with_identity(
         .optional()
 }
 
-/// Whether the table exists. A command may read a file that has not been migrated.
-fn has_table(inbox: &Connection) -> rusqlite::Result<bool> {
-    inbox
-        .prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'sheet_row'")?
-        .exists([])
-}
-
 /// The row of the message with this key, which may be a copy's.
 pub(crate) fn of_key(inbox: &Connection, key: &str) -> rusqlite::Result<Option<SheetRow>> {
-    if !key.starts_with(PREFIX) || !has_table(inbox)? {
+    if !key.starts_with(PREFIX) {
         return Ok(None);
     }
 
@@ -119,10 +105,6 @@ pub(crate) fn visit(
     batch_key: &str,
     mut visit: impl FnMut(&str, &SheetRow, Option<Identity>),
 ) -> rusqlite::Result<()> {
-    if !has_table(inbox)? {
-        return Ok(());
-    }
-
     let mut select = inbox.prepare_cached(
         "SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'",
     )?;
@@ -140,10 +122,6 @@ pub(crate) fn visit_statuses(
     batch_key: &str,
     mut visit: impl FnMut(&str, &[u8]),
 ) -> rusqlite::Result<()> {
-    if INBOX.version(inbox)? < 23 {
-        return Ok(());
-    }
-
     let mut select = inbox.prepare_cached(
         "SELECT dedup_key, statuses FROM sheet_row
           WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND number IS NOT NULL AND statuses IS NOT NULL",
@@ -169,10 +147,6 @@ pub(crate) fn of_number(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<S
 }
 
 pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<bool> {
-    if !has_table(inbox)? {
-        return Ok(false);
-    }
-
     inbox
         .prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'")?
         .exists([prefix])
