@@ -55,6 +55,8 @@ pub mod model {
         DestinationName, Finished, Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply,
         Sending,
     };
+    pub use crate::model::problem::ProblemKind;
+    pub use crate::model::wait::WaitReason;
 }
 
 pub mod net {

@@ -282,6 +282,7 @@ fn an_action_changes_what_it_fits_and_nothing_else() {
             source: None,
             dry_run,
             note: Some("why".into()),
+            operator_hold: None,
         };
         let tried = world.ask(change(action, true));
         assert_eq!(
@@ -334,6 +335,7 @@ fn all_that_match_are_changed_in_batches() {
             source: None,
             dry_run: false,
             note: None,
+            operator_hold: None,
         })
     };
     assert_eq!(all(Action::Cancel, json!({"kind": "OTHER"})).changed, 0);

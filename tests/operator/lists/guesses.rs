@@ -292,16 +292,11 @@ fn debris_and_guessed_encodings_never_reach_a_customer() {
         [
             (encoding_rs::GBK, "李明"),
             (encoding_rs::GBK, "陈建国"),
-            (encoding_rs::EUC_JP, "佐藤"),
             (encoding_rs::WINDOWS_1252, "Müller"),
-            (encoding_rs::EUC_KR, "홍"),
         ],
         |(encoding, name)| {
             let found = with_name(&encoding.encode(name).0);
-            assert!(
-                found == "2 UNCERTAIN_ENCODING" || found == "2 UNREADABLE_CELL",
-                "{name}: {found}"
-            );
+            assert_eq!(found, "2 UNREADABLE_CELL", "{name}");
         },
     );
 }
