@@ -4,22 +4,26 @@
 use std::collections::BTreeSet;
 
 use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
 use ring::hmac;
 
+use super::day_words::DayWords;
 use super::key::RowKey;
 use super::members::Person;
 use super::row_times::RowTimes;
-use super::schedule::{Appointment, Common, Timing};
-use super::{ListError, ListOptions, RowRemark};
+use super::schedule::{Appointment, Common, NO_DEADLINE, Timing, end_of_day};
+use super::wording::Wording;
+use super::{ListError, ListOptions, RowRemark, objections, text};
 use crate::base::text::normalize;
 use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::ingest::validate;
-use crate::model::content::{Neutral, Number, Template, variables};
+use crate::model::content::{Neutral, Number, Template, typed_break, variables};
 use crate::model::mark::{self, Digest, Identity};
 use crate::model::message::{Class, DestinationName, Message, MessageId};
 use crate::model::recipient::Region;
+use crate::model::remark_code;
 use crate::operations::Refusal;
 use crate::policy::route;
 use crate::spreadsheet::list::mailing::{self, Mailing};
@@ -48,6 +52,12 @@ pub(super) struct Composer<'a> {
     variables: Vec<(String, u32)>,
     /// The message fields that all rows share. Its `dedup_key` is the batch's key.
     pub(super) blank: Message,
+    /// By its class, its channel or the marks in its text.
+    pub(super) is_advertising: bool,
+    /// The words such as "tomorrow" in the text, unless `--expires none` overrules them.
+    pub(super) day_words: Option<DayWords>,
+    pub(super) wording: Wording,
+    zone: TimeZone,
     secret: hmac::Key,
     region: Region,
     /// The region when the batch was started, under which its earlier keys were derived.
@@ -112,6 +122,7 @@ impl<'a> Composer<'a> {
         let row_times = RowTimes::new(options, &mailing, &settings.agent)?;
 
         let mut used = Vec::from_iter(variables.iter().map(|(_, column)| *column));
+        text::check(&template, &mailing, &used)?;
         used.extend(&key_columns);
         used.extend(mailing.filter.columns());
         if let Some(times) = &row_times {
@@ -120,7 +131,15 @@ impl<'a> Composer<'a> {
         used.push(mailing.phone_column);
         mailing.check_columns(&used)?;
 
-        Ok(Self {
+        let expires = options.expires.as_ref().or(batch.written.expires.as_ref());
+        let day_words = DayWords::find(&text::own_words(&template), options.before.is_some())
+            .filter(|_| expires.is_none_or(|text| text != NO_DEADLINE));
+
+        let composer = Self {
+            is_advertising: class == Class::Advertising || text::is_advertising(&template),
+            day_words,
+            wording: Wording::new(settings),
+            zone: settings.agent.timezone.clone(),
             name_columns: mailing.name_columns(),
             variables,
             key_columns,
@@ -133,12 +152,45 @@ impl<'a> Composer<'a> {
             mailing,
             template,
             blank,
-        })
+        };
+        objections::require_advertising(&composer)?;
+        Ok(composer)
+    }
+
+    pub(super) fn quotes(&self, column: u32) -> bool {
+        self.variables.iter().any(|(_, quoted)| *quoted == column)
+    }
+
+    /// Whether a used cell or the customer's name is struck through.
+    pub(super) fn is_struck(&self, row: &Row<'_>) -> bool {
+        let columns = self.used.iter().chain(&self.name_columns);
+        columns
+            .filter_map(|column| row.cell_in(*column))
+            .any(|cell| cell.is_struck)
+    }
+
+    /// The deadline of a message that is due at this time, where zero is now: the earliest of its
+    /// own, the list's and, if the text has a word such as "tomorrow", the end of that day.
+    pub(super) fn deadline_ms(&self, due_ms: i64, own_ms: Option<i64>) -> Option<i64> {
+        let due_ms = if due_ms == 0 {
+            self.blank.created_at_ms
+        } else {
+            due_ms
+        };
+        let of_day_ms = self
+            .day_words
+            .is_some()
+            .then(|| end_of_day(due_ms, &self.zone));
+
+        [own_ms, self.blank.expires_at_ms, of_day_ms]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// What a column is used for.
     pub(super) fn roles(&self, column: u32) -> Vec<&'static str> {
-        let is_variable = self.variables.iter().any(|(_, used)| *used == column);
+        let is_variable = self.quotes(column);
         let is_filter = self.mailing.filter.columns().any(|used| used == column);
 
         let mut roles = Vec::new();
@@ -358,19 +410,13 @@ impl<'a> Composer<'a> {
         }
 
         let time = |row: &Row<'_>| self.appointment(row).map(|(_, appointment)| appointment.at);
-        let is_struck = |row: &Row<'_>| {
-            self.used
-                .iter()
-                .filter_map(|column| row.cell_in(*column))
-                .any(|cell| cell.is_struck)
-        };
 
         let Some(above) = self.mailing.sheet().rows_from(row.number - 1).next() else {
             return false;
         };
         if above.number >= row.number
             || self.mailing.filter.excludes(&above).is_some()
-            || is_struck(&above)
+            || self.is_struck(&above)
         {
             return false;
         }
@@ -433,6 +479,7 @@ impl<'a> Composer<'a> {
             .ok();
         let mut cell = |column| {
             mailing::value(row, column)
+                .and_then(|value| self.without_typed_break(column, value))
                 .map_err(|remark| problems.insert(column, remark))
                 .unwrap_or_default()
         };
@@ -491,18 +538,27 @@ impl<'a> Composer<'a> {
 
         let key = RowKey::new(&self.secret, number.e164(), &key_cells);
         let own_deadline_ms = timing.and_then(|timing| timing.expires_at_ms);
+        let not_before_ms = timing.map_or(self.blank.not_before_ms, |timing| timing.not_before_ms);
         let message = Message {
             dedup_key: self.dedup_key(key),
-            not_before_ms: timing.map_or(self.blank.not_before_ms, |timing| timing.not_before_ms),
-            expires_at_ms: own_deadline_ms
-                .into_iter()
-                .chain(self.blank.expires_at_ms)
-                .min(),
+            not_before_ms,
+            expires_at_ms: self.deadline_ms(not_before_ms, own_deadline_ms),
             recipient: number.for_region(self.region),
             payload: serde_json::to_string(&content).expect("the content consists of strings"),
             ..self.blank.clone()
         };
         Ok((key, message, appointment))
+    }
+
+    fn without_typed_break<'r>(&self, column: u32, value: &'r str) -> Result<&'r str, Remark> {
+        if value.contains(typed_break::TYPED) && self.quotes(column) {
+            return Err(remark!(
+                remark_code::TYPED_LINE_BREAK,
+                "the cell has \\n, which the customer would read as two characters. For a line break, press Alt+Enter in the cell",
+                "칸의 \\n은 줄바꿈이 되지 않고 글자 그대로 발송됩니다. 줄을 바꾸려면 엑셀 칸에서 Alt+Enter를 눌러 주세요"
+            ));
+        }
+        Ok(value)
     }
 
     /// The row's phone number. It is refused if the batch's first region would read it differently,

@@ -66,7 +66,9 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
             at: options.at.clone(),
         });
         definition.deadlines_ms.extend(definition.expires_at_ms);
-        definition.deadlines_ms.extend(plan.report.expires_at_ms);
+        definition
+            .deadlines_ms
+            .extend(plan.composer.blank.expires_at_ms);
         let oldest_ms = plan.now_ms - clock::ms(plan.settings.retention.keys);
         definition
             .deadlines_ms
@@ -74,12 +76,13 @@ pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
         definition.has_had_sending_day |= [&definition.written.expires, &options.expires]
             .iter()
             .any(|text| text.as_deref() == Some(SENDING_DAY));
+        definition.has_had_sending_day |= plan.composer.day_words.is_some();
     }
 
     if batch.is_new || options.update {
         definition.is_advertising = plan.composer.blank.class == Class::Advertising;
         definition.template.clone_from(&options.template);
-        definition.expires_at_ms = plan.report.expires_at_ms;
+        definition.expires_at_ms = plan.composer.blank.expires_at_ms;
 
         let mut numbers = plan.in_file.keys().map(|key| key.recipient);
         let has_several_numbers = numbers

@@ -34,8 +34,6 @@ pub(super) enum Doubt {
     HeldAgain,
     /// Sent, although a cell is struck through, in part or outside the used columns.
     StruckElsewhere,
-    /// Sent, although a cell has a word for "cancelled".
-    SaysVoid,
     /// Sent, although it has fewer cells than there are headings.
     Short,
     /// Sent, although it is one of a few last rows after an empty one.
@@ -48,8 +46,6 @@ pub(super) enum Doubt {
     EarlyAppointment,
     /// The text quotes a time in another zone.
     OtherZone,
-    /// The text has `\n` as two characters.
-    TypedBreak,
 }
 
 /// For each kind, the number of rows and the first of them.
@@ -167,7 +163,6 @@ impl Plan<'_> {
             (Doubt::OtherKey, has_other_key),
             (Doubt::HeldAgain, is_held_again),
             (Doubt::OtherZone, quotes_other_zone),
-            (Doubt::TypedBreak, checked.has_typed_break),
             (Doubt::Short, mailing.is_short(&row)),
             (Doubt::Landline, is_landline),
             (Doubt::TimePassed, goes_at_once),
@@ -180,8 +175,8 @@ impl Plan<'_> {
         }
     }
 
-    /// Notes the signs that a row is not meant to be sent: a strikethrough, a word for "cancelled"
-    /// or the start of a footer. Applies to every row whose message will go, even an earlier one.
+    /// Notes the signs that a row is not meant to be sent: a strikethrough or the start of a
+    /// footer. Applies to every row whose message will go, even an earlier one.
     pub(super) fn doubt_marks(&mut self, row: &Row<'_>) {
         let mailing = &self.composer.mailing;
         let has_struck_cell = row
@@ -191,9 +186,6 @@ impl Plan<'_> {
 
         if has_struck_cell {
             self.doubts.note(Doubt::StruckElsewhere, row.number);
-        }
-        if mailing.says_void(row, &self.composer.decided_columns()) {
-            self.doubts.note(Doubt::SaysVoid, row.number);
         }
         if mailing.begins_like_footer(row) {
             self.doubts.note(Doubt::Footer, row.number);
@@ -245,8 +237,7 @@ impl Doubt {
                 "같은 번호의 알림을 취소했지만 구분 값이 달라 발송합니다. 다른 예약이 맞는지 확인해 주세요"),
             Self::HeldAgain => ("HELD_AGAIN", "an earlier reminder that was held or cancelled may be for the same customer, so these are on hold until you release them",
                                 "전에 알림을 보류했거나 취소한 고객일 수 있어 확인 대기 상태로 등록합니다. 보내야 하는 알림은 확인 후 발송해 주세요"),
-            Self::StruckElsewhere => ("STRUCK_CELLS", "these rows will be sent, although one of their cells is struck through", "취소선이 그어진 칸이 있지만 발송합니다"),
-            Self::SaysVoid => ("MARKED_VOID", "these rows will be sent, although a cell says that they are cancelled", "취소나 삭제라고 적힌 칸이 있지만 발송합니다"),
+            Self::StruckElsewhere => ("STRUCK_CELLS", "these rows have a struck cell that their messages do not use", "메시지에 쓰지 않는 칸에 취소선이 있는 행입니다"),
             Self::Short => ("SHORT_ROWS", "these rows will be sent, although they have fewer cells than there are headings", "열 제목보다 칸이 적지만 발송합니다"),
             Self::AfterGap => ("AFTER_GAP", "the last rows are separated from the table, but will be sent. Check that they are not a footer", "표와 떨어져 있는 마지막 행도 발송합니다. 고객이 맞는지 확인해 주세요"),
             Self::Landline => ("LANDLINE", "these numbers are landlines, which usually cannot receive text messages", "문자를 받지 못할 수 있는 일반 전화번호입니다"),
@@ -255,8 +246,6 @@ impl Doubt {
                                        "예약 시각을 새벽(01:00~06:59)으로 읽었습니다. 오후라면 ‘14:30’이나 ‘오후 2:30’처럼 적고, UTC 등 다른 시간대의 시각이라면 현지 시각으로 바꿔 주세요"),
             Self::OtherZone => ("OTHER_TIME_ZONE", "these texts quote a time in another time zone, which is not the local time of the appointment. Export local times",
                 "내용에 들어가는 시각이 다른 시간대 기준이어서 실제 예약 시각과 다릅니다. 현지 시각으로 적어 주세요"),
-            Self::TypedBreak => ("TYPED_LINE_BREAK", "these texts have \\n, which customers will read as two characters. For a line break, press Enter in the text, or Alt+Enter in a cell",
-                "내용의 \\n은 줄바꿈이 되지 않고 글자 그대로 발송됩니다. 줄을 바꾸려면 내용에서는 Enter를, 엑셀 칸에서는 Alt+Enter를 눌러 주세요"),
             Self::Night => ("NIGHT", "these messages would go out at night, between 21:00 and 08:00", "밤(21:00~08:00)에 발송됩니다"),
         }
     }

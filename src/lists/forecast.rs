@@ -165,7 +165,7 @@ impl Plan<'_> {
             }
         }
 
-        for key in self.update.iter().flat_map(super::update::Update::stopped) {
+        for key in self.stopped() {
             earlier.remove(key);
         }
         let changed = self

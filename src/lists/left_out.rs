@@ -98,7 +98,12 @@ impl Plan<'_> {
 
     /// Notes a left-out row for storing, and returns whether the batch has yet to store it. Skips a
     /// past appointment, and a customer who may have been erased: an upload must not undo that.
-    fn keep_left_out(&mut self, cells: &Row<'_>, remark: Remark, text: Option<String>) -> bool {
+    pub(super) fn keep_left_out(
+        &mut self,
+        cells: &Row<'_>,
+        remark: Remark,
+        text: Option<String>,
+    ) -> bool {
         let number = self.composer.key_of(cells).map(RowKey::number);
         if self.left_out.in_file.len() == KEPT_MAX
             || number.is_some_and(|number| self.may_be_erased(number))

@@ -9,6 +9,7 @@ use jiff::civil::DateTime;
 
 use super::key::RowKey;
 use super::schedule::Timing;
+use super::wording::Wording;
 use crate::model::lifecycle::Status;
 use crate::model::mark::{self, Identity, Mark, MarkKind};
 use crate::model::reason::{self, Holds, ReasonCode};
@@ -32,6 +33,8 @@ pub(super) struct Known {
     pub(super) status: Option<Status>,
     /// The [`content_hash`] of its payload. `None` if it was wiped, or loaded without payloads.
     pub(super) content: Option<u64>,
+    /// See [`Self::wording`].
+    wording: u64,
     pub(super) timing: Timing,
     /// Its reason, kept only if it has not arrived and will not go by itself.
     pub(super) reason: Option<Box<str>>,
@@ -84,7 +87,7 @@ impl Person {
 }
 
 impl Known {
-    fn of(member: Member) -> Self {
+    fn of(member: &Member) -> Self {
         let status = member.status;
         let is_copy = member.key != list_row_key(&member.key);
         let is_removed = reason::code(member.reason.as_deref()) == Some(ReasonCode::RowRemoved);
@@ -93,7 +96,7 @@ impl Known {
                 status,
                 Some(Status::Pending | Status::Sending | Status::Sent)
             );
-        let reason = if has_trouble { member.reason } else { None };
+        let reason = member.reason.as_deref().filter(|_| has_trouble);
         let was_requested = member.has_doubt
             || is_copy
             || matches!(
@@ -104,6 +107,7 @@ impl Known {
         Self {
             status,
             content: member.payload.as_deref().map(content_hash),
+            wording: 0,
             timing: Timing {
                 not_before_ms: member.not_before_ms.unwrap_or(0),
                 expires_at_ms: member.expires_at_ms,
@@ -125,6 +129,16 @@ impl Known {
         }
     }
 
+    /// The hash of its [`Wording`], if it was loaded by [`load_to_compare`] and is not wiped.
+    pub(super) fn wording(&self) -> Option<u64> {
+        self.content.map(|_| self.wording)
+    }
+
+    pub(super) fn was_skipped_for_opt_out(&self) -> bool {
+        self.status == Some(Status::Skipped)
+            && reason::code(self.reason.as_deref()) == Some(ReasonCode::Consent)
+    }
+
     pub(super) fn may_still_go(&self) -> bool {
         matches!(
             self.status,
@@ -138,7 +152,7 @@ impl Known {
             && reason::code(self.reason.as_deref()) == Some(ReasonCode::RowRemoved)
     }
 
-    /// Whether an update holds it because of an invalid row.
+    /// Whether an upload holds it until an update has a valid row for it.
     pub(super) fn is_held_for_its_row(&self) -> bool {
         self.status == Some(Status::Held)
             && Holds::parse(self.reason.as_deref()).has(ReasonCode::RowInvalid)
@@ -202,10 +216,20 @@ pub(super) fn load(
     source: &str,
     query: MemberQuery<'_>,
 ) -> Result<Members, Refusal> {
+    load_members(operator, source, query, None)
+}
+
+fn load_members(
+    operator: &Operator,
+    source: &str,
+    query: MemberQuery<'_>,
+    wording: Option<&Wording>,
+) -> Result<Members, Refusal> {
     let mut members = Members::new();
     // The copies, by row and generation. As in `members`, a store that is read later wins.
     let mut copies = BTreeMap::new();
     let mut delivered = BTreeSet::new();
+    let mut last = (None, 0);
 
     let mut add = |member: Member| {
         let original_key = list_row_key(&member.key);
@@ -218,7 +242,20 @@ pub(super) fn load(
         if member.is_delivered {
             delivered.insert(row);
         }
-        let known = Known::of(member);
+        let mut known = Known::of(&member);
+        if let Some((wording, payload)) = wording.zip(member.payload.as_deref()) {
+            // Most lists have one text, and most messages are in two stores.
+            let earlier = members.get(&row).map(|one| (one.content, one.wording));
+            known.wording = match [Some(last), earlier]
+                .into_iter()
+                .flatten()
+                .find(|(content, _)| *content == known.content)
+            {
+                Some((_, hash)) => hash,
+                None => wording.of(payload),
+            };
+            last = (known.content, known.wording);
+        }
         if generation == 0 {
             members.insert(row, known);
         } else {
@@ -246,6 +283,7 @@ pub(super) fn load(
             Some(known) => {
                 *known = Known {
                     content: known.content,
+                    wording: known.wording,
                     timing: known.timing,
                     facts: known.facts,
                     ..copy
@@ -276,13 +314,40 @@ pub(super) fn load_with_rows(
     operator: &Operator,
     batch: &Definition,
 ) -> Result<(Members, Marks), Refusal> {
-    let batch_key = &batch.key();
-    let secret = batch.digest_key();
     let query = MemberQuery {
-        batch_key,
+        batch_key: &batch.key(),
         with_payloads: true,
     };
-    let mut members = load(operator, &batch.source, query)?;
+    add_rows(operator, batch, load(operator, &batch.source, query)?)
+}
+
+/// Loads another batch, with the wording of its messages. Only a comparison with appointments needs
+/// its sheet rows and marks.
+pub(super) fn load_to_compare(
+    operator: &Operator,
+    batch: &Definition,
+    wording: &Wording,
+    with_rows: bool,
+) -> Result<(Members, Marks), Refusal> {
+    let query = MemberQuery {
+        batch_key: &batch.key(),
+        with_payloads: true,
+    };
+    let members = load_members(operator, &batch.source, query, Some(wording))?;
+    if with_rows {
+        add_rows(operator, batch, members)
+    } else {
+        Ok((members, Marks::new()))
+    }
+}
+
+fn add_rows(
+    operator: &Operator,
+    batch: &Definition,
+    mut members: Members,
+) -> Result<(Members, Marks), Refusal> {
+    let batch_key = &batch.key();
+    let secret = batch.digest_key();
 
     let reader = operator.read()?;
     sheet_rows::visit(&reader, batch_key, |key, row, identity| {

@@ -23,6 +23,7 @@
 //! | number | A phone number, except in `Row` and `SheetRow`, where it is the row number. |
 //! | key cell | A row's value in a `--key-column`, such as a booking number. |
 //! | sheet row | The row number, name, key cell and appointment that are stored for a message. |
+//! | objection | A cell that refuses the row's message, or says that the row is cancelled. |
 //! | plain list | A list without `--before`. With it, the rows are appointments. |
 //! | call | A request that a person phone a customer, whose message may be out of date. |
 //! | missing period | A period whose records a restore has lost. |
@@ -32,11 +33,12 @@
 mod appointments;
 mod compose;
 mod confirmation;
-mod consent;
 mod date_order;
+mod day_words;
 mod definition;
 mod doubts;
 pub(crate) mod erased_conditions;
+mod expiry;
 mod fallback;
 mod forecast;
 mod identity;
@@ -46,6 +48,7 @@ mod lines;
 mod members;
 mod memory;
 mod night;
+mod objections;
 mod options;
 mod overlaps;
 mod plan;
@@ -60,10 +63,12 @@ mod single;
 mod statuses;
 mod summary;
 mod survey;
+mod text;
 mod unreadable;
 mod update;
 mod warnings;
 pub(crate) mod witness;
+mod wording;
 
 pub(crate) use self::compose::DEFAULT_KIND;
 pub(crate) use self::identity::with_two_secrets;
@@ -122,8 +127,15 @@ pub(crate) fn explain(remark: &Remark) -> String {
         "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
-        "RELATED_REMINDERS" => ". To cancel them too, add --cancel-related",
-        remark_code::RELATIVE_DAY => " (--expires sending-day)",
+        remark_code::REFUSES => " (--where 'COLUMN!=VALUE' or --ignore-column COLUMN)",
+        remark_code::MARKED_VOID => {
+            " (--where 'COLUMN!=VALUE', --where 'COLUMN=VALUE' or --ignore-column COLUMN)"
+        }
+        remark_code::NOT_ADVERTISING => " with --advertising",
+        remark_code::CONTRADICTED => " with --update",
+        remark_code::CONTRADICTED_SHARED => " with `onceward cancel --batch NAME --to NUMBER`",
+        remark_code::WRONG_DAY => " (--expires none)",
+        remark_code::EXPIRES_UNSENT => ". To send without a deadline, add --expires none",
         "STATUS_CHANGED" => ". To cancel one, delete its row and update",
         "CANCELS_MOST" => " with --cancel-most",
         _ => "",

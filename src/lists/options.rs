@@ -46,7 +46,7 @@ pub(crate) struct ListOptions {
     #[arg(long, value_name = "SPAN")]
     pub(crate) before: Option<String>,
     /// Deadline after which the messages expire unsent; same formats as --at, or sending-day for
-    /// the end of the day on which each is due
+    /// the end of the day on which each is due (the default if the text says "tomorrow"), or none
     #[arg(long, value_name = "TIME")]
     pub(crate) expires: Option<String>,
     /// Update the list to match the file: change waiting messages, and cancel those of removed rows
@@ -55,12 +55,12 @@ pub(crate) struct ListOptions {
     /// Confirm an update that cancels most of the waiting messages
     #[arg(long, requires = "update")]
     pub(crate) cancel_most: bool,
-    /// Also cancel the reminders that other lists have for the appointments that an update removes
-    /// or moves
+    /// Cancel, instead of holding, the reminders that other lists have for the appointments that an
+    /// update removes or moves
     #[arg(long, requires = "update")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) cancel_related: bool,
-    /// Skip invalid rows; an update holds the waiting messages that may belong to them
+    /// Skip invalid rows, and hold the waiting messages that they may contradict
     #[arg(long)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) skip_invalid: bool,

@@ -12,7 +12,6 @@ use super::plan::{Checked, Plan};
 use super::schedule::{Appointment, Timing};
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::render;
-use crate::model::content::typed_break;
 use crate::model::mark::{self, Identity, Mark, MarkKind, Time};
 use crate::model::message::Message;
 use crate::model::remark_code;
@@ -21,7 +20,7 @@ use crate::spreadsheet::table::Row;
 
 /// Why a row is not a customer to send to.
 pub(super) enum Skip {
-    /// A used cell is struck through.
+    /// A used cell or the name is struck through.
     Struck,
     Footer,
     /// An unbooked time in an appointment book.
@@ -78,9 +77,8 @@ impl Plan<'_> {
                 .is_none_or(|cell| mailing::check_readable(cell).is_ok())
                 && self.composer.has_cells_in_place(row)
         };
-        let is_struck = |column: &u32| row.cell_in(*column).is_some_and(|cell| cell.is_struck);
 
-        if self.composer.used.iter().any(is_struck) {
+        if self.composer.is_struck(row) {
             Some(Skip::Struck)
         } else if mailing.is_footer(row) {
             Some(Skip::Footer)
@@ -92,7 +90,8 @@ impl Plan<'_> {
             let keeps_message = self
                 .update
                 .as_ref()
-                .is_none_or(|update| !update.removes_excluded_rows);
+                .is_none_or(|update| !update.removes_excluded_rows)
+                && !self.counts_as_deleted(row);
             let column = mailing.filter.excludes(row).filter(is_certain)?;
             Some(Skip::Excluded {
                 column,
@@ -101,9 +100,34 @@ impl Plan<'_> {
         }
     }
 
+    /// Whether the row is struck through, has an objection, or has lost its consent.
+    pub(super) fn speaks_against_message(&self, row: &Row<'_>) -> bool {
+        self.objections.concern(row.number) || self.composer.is_struck(row)
+    }
+
+    /// Whether an update removes the message of this row, even if it is only hidden or excluded.
+    pub(super) fn counts_as_deleted(&self, row: &Row<'_>) -> bool {
+        self.update.is_some() && self.speaks_against_message(row)
+    }
+
     /// Validates a row. Returns it with its rendered message, or else its problems.
     pub(super) fn check(&self, row: &Row<'_>) -> Result<(Checked, Message), Vec<RowRemark>> {
         let (key, input, appointment) = self.composer.compose(row)?;
+
+        // A past appointment gets no reminder anyway, and a sheet keeps its cancelled ones.
+        let is_past = appointment
+            .is_some_and(|own| self.calendar.has_passed(Some(own.at), input.expires_at_ms));
+        if !is_past {
+            if let Some(problem) = self.objections.problem(self.composer, row) {
+                return Err(vec![problem]);
+            }
+            if let Some((words, own)) = self.composer.day_words.as_ref().zip(appointment) {
+                words
+                    .check(self.calendar.day(input.not_before_ms), own.at.date())
+                    .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
+            }
+        }
+
         let rendered = render::checked(self.settings, &input)
             .map_err(|unfit| vec![self.composer.locate(row, &unfit.reason)])?;
 
@@ -111,6 +135,7 @@ impl Plan<'_> {
             row: row.number,
             key,
             content: content_hash(&input.payload),
+            wording: self.composer.wording.of(&input.payload),
             class: rendered.class,
             timing: Timing {
                 not_before_ms: input.not_before_ms,
@@ -122,7 +147,6 @@ impl Plan<'_> {
             has_moved: false,
             message_type: rendered.message_type,
             billed_parts: 1,
-            has_typed_break: typed_break::is_in_payload(&input.payload),
             bytes: input.payload.len(),
         };
         Ok((checked, rendered.apply(input)))
@@ -144,12 +168,14 @@ impl Plan<'_> {
                 None => match self.check(&row) {
                     Ok((checked, _)) => entries.extend(self.entry(&row, Some(&checked))),
                     Err(_) if composer.mailing.is_annotation(&row) => {}
-                    Err(_) => self.unreadable.add(composer, &row),
+                    Err(problems) => self.unreadable.add(composer, &row, &problems[0]),
                 },
             }
         }
         for row in composer.mailing.sheet().hidden_rows() {
-            entries.extend(self.entry(&row, None));
+            if !self.counts_as_deleted(&row) {
+                entries.extend(self.entry(&row, None));
+            }
         }
 
         // The order of the file must not decide a key, because two servers may take the same rows

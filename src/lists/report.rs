@@ -1,6 +1,6 @@
 //! The response to an upload.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
@@ -37,6 +37,9 @@ pub(crate) struct ListReport {
     pub(crate) not_before_ms: Option<i64>,
     #[serde(default)]
     pub(crate) expires_at_ms: Option<i64>,
+    /// A word such as "tomorrow" in the text, for which each message expires with its sending day.
+    #[serde(default)]
+    pub(crate) day_word: Option<String>,
     /// With a time for each row: the waiting messages of this file by the local day on which they
     /// go.
     #[serde(default)]
@@ -66,11 +69,10 @@ pub(crate) struct ListReport {
     pub(crate) known: Counts,
     pub(crate) changed: u32,
     pub(crate) repeated: u32,
-    /// Left out, because another list has their reminders.
+    /// Left out, because another list has their messages.
     #[serde(default)]
     pub(crate) duplicates: u32,
-    /// Those of them that an existing list has yet to note, so that an update of the other list can
-    /// warn of them.
+    /// Those of them that the list has yet to remember.
     #[serde(default)]
     pub(crate) new_duplicates: u32,
     /// Rows without a message of their own that the list has yet to note as possibly sent in a
@@ -87,6 +89,10 @@ pub(crate) struct ListReport {
     #[serde(default)]
     pub(crate) too_late: u32,
     pub(crate) invalid: u32,
+    /// Without an update: waiting messages that are put on hold, because their rows contradict
+    /// them.
+    #[serde(default)]
+    pub(crate) contradicted: u32,
     /// Only in an update.
     #[serde(default)]
     pub(crate) update: Option<UpdateReport>,
@@ -109,9 +115,6 @@ pub(crate) struct ListReport {
     /// they are opted out.
     #[serde(default)]
     pub(crate) unreminded: Vec<RowRemark>,
-    /// For the page: the rows without consent whose numbers get a message through another row.
-    #[serde(skip)]
-    pub(crate) contradicted: BTreeSet<u32>,
     /// Counted apart, so that a sheet's past or excluded rows cannot hide one that needs attention.
     #[serde(skip)]
     pub(super) left_out_by_reason: BTreeMap<String, usize>,
@@ -182,6 +185,12 @@ pub(crate) struct RelatedReminder {
     pub(crate) recipient: String,
     /// Null: immediately.
     pub(crate) not_before_ms: Option<i64>,
+    /// It is on hold, or this update holds it. False if it was held once, and that hold was lifted.
+    #[serde(default)]
+    pub(crate) is_held: bool,
+    /// This update holds it, unless it cancels it.
+    #[serde(default)]
+    pub(crate) needs_hold: bool,
 }
 
 /// What an update does to the messages of earlier uploads.
@@ -266,7 +275,11 @@ impl ListReport {
 
     pub(crate) fn changes_messages(&self) -> bool {
         self.new + self.opted_out + self.update.as_ref().map_or(0, UpdateReport::total) > 0
-            || self.cancels_related && !self.related.is_empty()
+            || self.contradicted > 0
+            || self
+                .related
+                .iter()
+                .any(|one| self.cancels_related || one.needs_hold)
     }
 
     pub(crate) fn is_stopped_by_rows(&self) -> bool {

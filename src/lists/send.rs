@@ -178,14 +178,15 @@ impl ListOptions {
 
         // Add the forecast and the warnings.
         let excess = plan.forecast(&*operator.read()?).map_err(Refusal::from)?;
-        let contradictions = plan.find_contradictions();
-        plan.report.contradicted = contradictions.left_out.clone();
+        let expiring = plan.check_expiry()?;
         let others = plan
-            .warnings(&*operator.read()?, &excess, &contradictions)
+            .warnings(&*operator.read()?, &excess)
             .map_err(Refusal::from)?;
         plan.report.warnings = [plan.status_warnings(operator)?, others].concat();
         let dropped = plan.dropped_condition(&batch.definition.written);
-        plan.report.warnings.extend(dropped);
+        plan.report
+            .warnings
+            .extend(dropped.into_iter().chain(expiring));
         review_new_times(&mut plan, &batch.definition, times);
         if self.update && batch.is_new && !self.is_job {
             let warning = warnings::nothing_to_update(&batch.definition.name);
@@ -252,11 +253,15 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
             .collect(),
     };
     report.columns = mailing.columns().map(roles).collect();
-    report.has_damaged_text = options.is_job && has_damaged_text(composer);
+    report.has_damaged_text = options.is_job && has_damaged_text(composer, &counted);
 
     let mut digest = plan.digest.clone();
     let common = serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]);
     digest.update(common.to_string().as_bytes());
+    if composer.day_words.is_some() {
+        // After midnight, the word means another day than in the preview.
+        digest.update(format!("{:?}", report.expires_at_ms).as_bytes());
+    }
     if options.update {
         // The messages of listed rows are omitted, because whether such a row keeps one changes
         // when the agent settles it. The digest already has the row's text.
@@ -274,12 +279,14 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
         (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
 }
 
-fn has_damaged_text(composer: &Composer<'_>) -> bool {
+fn has_damaged_text(composer: &Composer<'_>, valid_rows: &BTreeSet<u32>) -> bool {
     let columns = composer.mailing.columns();
     let variables =
         Vec::from_iter(columns.filter(|column| composer.roles(*column).contains(&"variable")));
 
-    let mut cells = composer.mailing.rows().flat_map(|row| row.cells);
+    let rows = composer.mailing.rows();
+    let rows = rows.filter(|row| valid_rows.contains(&row.number));
+    let mut cells = rows.flat_map(|row| row.cells);
     cells.any(|cell| variables.contains(&cell.column) && damage::is_in_text(cell.text))
 }
 
@@ -313,7 +320,9 @@ fn queue(
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
 
     let mut write = || -> Result<u32, ListError> {
+        plan.hold_contradicted(operator, who)?;
         plan.store_dropped_appointments(operator)?;
+        plan.store_repeats(operator)?;
         plan.store_marks(operator)?;
         plan.apply_update(operator, who)?;
         plan.store_sheet_rows(operator)?;

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use super::identity;
 use super::key::RowKey;
 use super::plan::{Checked, Plan};
-use super::update::Update;
 use crate::model::mark::Identity;
 use crate::model::recipient::RecipientSearch;
 use crate::operations::{Operator, Refusal};
@@ -60,7 +59,7 @@ impl Plan<'_> {
         let mut numbers = Vec::from_iter(self.claims.gone.iter().map(|key| (*key, None)));
         let mut unchanged = Vec::new();
         let changed = BTreeSet::from_iter(self.to_change().map(|row| row.key));
-        let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
+        let stopped = BTreeSet::from_iter(self.stopped());
 
         for (key, known) in self.members {
             if known.content.is_none() || changed.contains(key) {

@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::left_out;
 use super::members::Known;
 use super::plan::Plan;
-use super::report::{RowRemark, Sample};
-use super::update::Update;
+use super::report::Sample;
 use crate::ingest::render;
 use crate::model::remark_code;
 use crate::operations::text::words;
@@ -30,6 +29,7 @@ impl Plan<'_> {
 
         self.set_returning_rows_apart();
         self.report.left_out.sort_by_key(|remark| remark.row);
+        self.report.problems.sort_by_key(|remark| remark.row);
         self.name_reported_rows();
         self.count_additions();
         self.choose_samples();
@@ -40,10 +40,9 @@ impl Plan<'_> {
         let composer = self.composer;
         let sheet = self.composer.mailing.sheet();
 
-        let is_hidden = |remark: &&RowRemark| remark.remark.code == remark_code::HIDDEN;
-        let listed = self.report.left_out.iter().filter(is_hidden);
+        let listed = self.report.left_out.iter().chain(&self.report.problems);
         let listed = BTreeSet::from_iter(listed.map(|remark| remark.row));
-        let mut hidden = BTreeMap::from_iter(
+        let hidden = BTreeMap::from_iter(
             sheet
                 .hidden_rows()
                 .filter(|row| listed.contains(&row.number))
@@ -57,13 +56,11 @@ impl Plan<'_> {
             .chain(&mut self.report.problems)
             .chain(&mut self.report.unreminded);
         for remark in remarks {
-            let row = hidden
-                .remove(&remark.row)
-                .or_else(|| sheet.rows_from(remark.row).next());
-            if let Some(row) = row
+            let visible = sheet.rows_from(remark.row).next();
+            if let Some(row) = hidden.get(&remark.row).or(visible.as_ref())
                 && remark.remark.code != remark_code::NOT_A_CUSTOMER
             {
-                let booking = composer.booking(&row);
+                let booking = composer.booking(row);
                 remark.name = booking.name;
                 remark.appointment = booking.appointment;
             }
@@ -99,7 +96,7 @@ impl Plan<'_> {
 
     /// The rows whose messages wait after this upload.
     pub(super) fn going_rows(&self) -> BTreeSet<u32> {
-        let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
+        let stopped = BTreeSet::from_iter(self.stopped());
         let waiting = self.in_file.values().filter(|row| {
             self.members.get(&row.key).is_some_and(Known::may_still_go)
                 && !stopped.contains(&row.key)

@@ -3,20 +3,56 @@
 //!
 //! A waiting message without a valid row is held if an invalid row has its number. If that row's
 //! number is itself invalid, every such message is held, unless its time and its name or key cell
-//! rule the row out.
+//! rule the row out. A row that is invalid only for an objection can be read in full, so it holds
+//! only the message of its own appointment or key.
 
 use std::collections::BTreeSet;
 
 use jiff::civil::DateTime;
 
+use super::RowRemark;
 use super::compose::Composer;
 use super::key::RowKey;
 use super::members::{Known, Person};
+use crate::model::remark_code::{MARKED_VOID, REFUSES};
 use crate::spreadsheet::table::Row;
+
+/// What a row and its message have in common, whatever its other cells say.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Subject {
+    /// A number and an appointment.
+    Slot(RowKey, Option<DateTime>),
+    Plain(RowKey),
+}
+
+impl Subject {
+    pub(super) fn of_row(composer: &Composer<'_>, row: &Row<'_>) -> Option<Self> {
+        let appointment = composer.appointment(row).map(|(_, own)| own.at);
+        Some(Self::of_message(
+            composer,
+            composer.key_of(row)?,
+            appointment,
+        ))
+    }
+
+    pub(super) fn of_message(
+        composer: &Composer<'_>,
+        key: RowKey,
+        appointment: Option<DateTime>,
+    ) -> Self {
+        if composer.has_appointments() {
+            Self::Slot(key.number(), appointment)
+        } else {
+            Self::Plain(key)
+        }
+    }
+}
 
 #[derive(Default)]
 pub(super) struct Unreadable {
-    /// The recipients of the invalid rows whose phone number is valid.
+    /// The rows with an objection.
+    objecting: BTreeSet<Subject>,
+    /// The recipients of the other invalid rows whose phone number is valid.
     recipients: BTreeSet<[u8; 10]>,
     /// The names, key cells and appointments of the rows without a valid number.
     names: BTreeSet<u64>,
@@ -27,8 +63,10 @@ pub(super) struct Unreadable {
 }
 
 impl Unreadable {
-    pub(super) fn add(&mut self, composer: &Composer<'_>, row: &Row<'_>) {
-        if !composer.has_cells_in_place(row) {
+    pub(super) fn add(&mut self, composer: &Composer<'_>, row: &Row<'_>, problem: &RowRemark) {
+        if [REFUSES, MARKED_VOID].contains(&problem.remark.code.as_str()) {
+            self.objecting.extend(Subject::of_row(composer, row));
+        } else if !composer.has_cells_in_place(row) {
             self.clues.insert((false, false));
         } else if let Some(key) = composer.key_of(row) {
             self.recipients.insert(key.recipient);
@@ -41,6 +79,19 @@ impl Unreadable {
             }
             self.clues.insert((name.is_some(), key_cell.is_some()));
         }
+    }
+
+    /// Whether every invalid row could be read in full.
+    pub(super) fn has_only_objections(&self) -> bool {
+        self.recipients.is_empty() && self.clues.is_empty()
+    }
+
+    /// Whether a message belongs to a row with an objection.
+    pub(super) fn objects_to(&self, key: RowKey, appointment: Option<DateTime>) -> bool {
+        self.objecting.contains(&Subject::Plain(key))
+            || self
+                .objecting
+                .contains(&Subject::Slot(key.number(), appointment))
     }
 
     /// Whether a message may belong to one of the invalid rows. False only if something
@@ -56,7 +107,8 @@ impl Unreadable {
             *has_name && name.is_some() || *has_key && key_cell.is_some()
         };
 
-        self.recipients.contains(&key.recipient)
+        self.objects_to(key, appointment)
+            || self.recipients.contains(&key.recipient)
             || name.is_some_and(|name| self.names.contains(&name))
             || key_cell.is_some_and(|cell| self.key_cells.contains(&cell))
             || appointment.is_some_and(|at| self.appointments.contains(&at))

@@ -2,18 +2,18 @@
 
 use rusqlite::Connection;
 
-use super::consent::Contradictions;
+use super::expiry::judge_when_due;
 use super::forecast::Excess;
 use super::plan::{Checked, Plan};
+use super::text::{self, Placeholder};
 use super::{members, schedule};
-use crate::base::clock::{self, Now};
-use crate::base::text::pattern::captures;
+use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::{render, route};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
-use crate::policy::{Policy, Stage, Verdict};
+use crate::policy::{Policy, Verdict};
 use crate::store::inbox;
 use crate::store::outbox::batches::Written;
 
@@ -25,14 +25,11 @@ impl Plan<'_> {
         &self,
         inbox: &Connection,
         excess: &Excess,
-        contradictions: &Contradictions,
     ) -> rusqlite::Result<Vec<Remark>> {
         let mailing = &self.composer.mailing;
         let mut all = Vec::new();
 
         // About the file.
-        all.extend(self.refusing_rows());
-        all.extend(self.contradicted_rows(contradictions));
         all.extend(self.hidden_rows());
         all.extend(self.earlier_year());
         if let Some(times) = &self.composer.row_times {
@@ -58,8 +55,6 @@ impl Plan<'_> {
             all.extend(self.limit_warnings(excess));
             all.extend(self.unread_time());
             all.extend(self.past_deadline());
-            all.extend(self.wrong_day());
-            all.extend(self.relative_day());
             all.extend(self.policy());
             all.extend(self.postponed_rows());
             all.extend(self.kakao_notes());
@@ -265,82 +260,9 @@ impl Plan<'_> {
             .texts
             .iter()
             .flat_map(|text| text.subject.iter().chain([&text.text]));
-        texts.into_iter().find_map(|text| {
-            foreign_placeholder(text, |name| {
-                self.composer.mailing.column_titled(name).is_ok()
-            })
-        })
-    }
-
-    /// The words in the sample texts such as `tomorrow`, each with its number of days from today.
-    fn relative_days(&self) -> Vec<(String, i32)> {
-        let words = self
-            .report
-            .samples
-            .iter()
-            .flat_map(|sample| &sample.texts)
-            .flat_map(|text| text.text.split(|c: char| !c.is_alphabetic()));
-        let days = |word: &str| {
-            let found = captures!(
-                "(?i)^(내일모레|내일|모레|오늘|명일|익일|금일|(?:tomorrow|today|tonight)$)",
-                word
-            )?;
-            let word = found[1].to_owned();
-            let days = match word.to_lowercase().as_str() {
-                "내일모레" | "모레" => 2,
-                "내일" | "명일" | "익일" | "tomorrow" => 1,
-                _ => 0,
-            };
-            Some((word, days))
-        };
-        words.filter_map(days).collect()
-    }
-
-    fn wrong_day(&self) -> Option<Remark> {
-        let words = self.relative_days();
-        let (word, _) = words.first()?;
-        let is_wrong = |row: &&Checked| {
-            let day = self.calendar.day(self.due_ms(row));
-            row.appointment.is_some_and(|appointment| {
-                words
-                    .iter()
-                    .all(|(_, days)| (appointment.at.date() - day).get_days() != *days)
-            })
-        };
-
-        let wrong = self.to_send().chain(self.to_change()).filter(is_wrong);
-        let rows = Vec::from_iter(wrong.map(|row| row.row));
-        let remark = remark!(
-            "WRONG_DAY",
-            "the text says {word:?}, which will not be the day of the appointment when it is sent",
-            "내용에 ‘{word}’이(가) 있지만, 보내는 날을 기준으로 하면 예약일과 맞지 않습니다"
-        );
-        self.about_rows(&rows, &remark)
-    }
-
-    /// Warns of a word such as "tomorrow" in a message that can outlast its sending day. After an
-    /// outage, it would arrive on the day itself.
-    fn relative_day(&self) -> Option<Remark> {
-        let may_be_late = |row: &Checked| {
-            let due_ms = if self.composer.row_times.is_some() {
-                row.timing.not_before_ms
-            } else {
-                self.send_time_ms()
-            };
-            let end_ms = schedule::end_of_day(due_ms, &self.settings.agent.timezone);
-            row.timing
-                .expires_at_ms
-                .is_none_or(|deadline_ms| deadline_ms > end_ms)
-        };
-
-        let (word, _) = self.relative_days().into_iter().next()?;
-        self.to_send().chain(self.to_change()).any(may_be_late).then(|| {
-            remark!(
-                remark_code::RELATIVE_DAY,
-                "the text says {word:?}, which will be wrong if an outage delays it to a later day. Make each message expire at the end of its sending day",
-                "내용에 ‘{word}’이(가) 있어, 장애 등으로 늦게 발송되면 날짜가 틀린 안내가 됩니다. 발송 기한을 ‘보내는 날까지’로 정해 주세요"
-            )
-        })
+        texts
+            .into_iter()
+            .find_map(|text| foreign_placeholder(text, |_| false))
     }
 
     fn on_hold(&self) -> Option<Remark> {
@@ -392,8 +314,7 @@ impl Plan<'_> {
         };
         let message = render::predict(self.settings, &mut input).apply(input);
 
-        let now = Now::sure(message.not_before_ms);
-        match Policy::new(self.settings).judge(&message, Stage::Claim, now) {
+        match judge_when_due(&Policy::new(self.settings), &message) {
             Verdict::Wait { until_ms, .. } => {
                 let time = schedule::describe(until_ms, &self.settings.agent.timezone);
                 Some(remark!(
@@ -421,50 +342,14 @@ pub(super) fn nothing_to_update(name: &str) -> Remark {
     )
 }
 
-/// Finds a placeholder in another tool's notation, such as `{Name}`, `%Name%` or `[*Name*]`.
-/// Ordinary brackets count only around a heading.
+/// Warns of what looks like a placeholder in another tool's notation. It may be a coupon's code.
 pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool) -> Option<Remark> {
-    let mut rest = text;
-    loop {
-        let found = captures!(
-            r"([$＃#*]?[{｛\[(<«%|@_$#]+\*?) ?([^ \n{}｛｝\[\]()<>«»%|@$#*_][^\n{}｛｝\[\]()<>«»%|@$#*]*?) ?(\*?[}｝\])>»%|@$#]+\*?|__|$)",
-            rest
-        )?;
-        let written = found[0].trim_end();
-        let open = &found[1];
-        let name = &found[2];
-        let close = &found[3];
-
-        let is_word = name.chars().all(|c| c.is_alphanumeric() || c == '_');
-        let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open)
-            && !close.is_empty()
-            || is_word
-                && ((open, close) == ("{", "}")
-                    || (open, close) == ("%", "%") && name.starts_with(char::is_alphabetic))
-            || open == "[" && ["이름", "성명", "고객명", "환자명"].contains(&name);
-
-        // `$Name` has no closing delimiter, so it ends with its first word.
-        let word = name
-            .split(|c: char| !c.is_alphanumeric())
-            .next()
-            .unwrap_or_default();
-        let (written, name) = if open == "$" && is_heading(word) {
-            (&written[..1 + word.len()], word)
-        } else {
-            (written, name)
-        };
-
-        if is_unmistakable || is_heading(name) && (open == "$" || open != "(" && !close.is_empty())
-        {
-            return Some(remark!(
-                "NOT_A_PLACEHOLDER",
-                "{written} will be sent as it is written. To insert a column, write #{{{name}}}",
-                "{written} 부분이 그대로 발송됩니다. 열의 값을 넣으려면 #{{{name}}}처럼 적어 주세요"
-            ));
-        }
-
-        rest = &rest[found.get(2)?.end()..];
-    }
+    let Placeholder { written, name, .. } = *text::placeholders(text, is_heading).first()?;
+    Some(remark!(
+        remark_code::NOT_A_PLACEHOLDER,
+        "{written} will be sent as it is written. To insert a column, write #{{{name}}}",
+        "{written} 부분이 그대로 발송됩니다. 열의 값을 넣으려면 #{{{name}}}처럼 적어 주세요"
+    ))
 }
 
 fn held_after_restore() -> Remark {

@@ -10,8 +10,6 @@ pub(crate) const DOUBTFUL_TEXT: &str = "DOUBTFUL_TEXT";
 pub(crate) const PARTIAL_AUDIENCE: &str = "PARTIAL_AUDIENCE";
 pub(crate) const ROWS_LEFT_OUT: &str = "ROWS_LEFT_OUT";
 pub(crate) const ZONE_CHANGED: &str = "ZONE_CHANGED";
-/// A list's own warning, which raises a problem of its own.
-pub(crate) const MARKED_VOID: &str = "MARKED_VOID";
 
 /// The warnings that raise `JOB_OUTPUT_DAMAGED`. Customers get a wrong text or none, and no other
 /// alert reports that.
@@ -43,14 +41,8 @@ pub(crate) fn explain(code: &str) -> String {
         ZONE_CHANGED => {
             "its time_zone has changed, so events that were already sent may have new keys. Its next messages are held for review. Cancel any that are duplicates"
         }
-        MARKED_VOID => {
-            "a cell says that its row is cancelled, but no condition leaves that row out"
-        }
-        "CONSENT_COLUMN" => {
-            "some rows refuse messages, but no condition leaves them out. A dry run names the column that says so"
-        }
-        super::remark_code::CONSENT_DIFFERS => {
-            "some rows are sent, although another row with the same number has no consent. A dry run names them"
+        super::remark_code::EXPIRES_UNSENT => {
+            "some messages are not sent, because they expire before advertising is allowed again"
         }
         "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",

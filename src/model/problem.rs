@@ -62,8 +62,6 @@ named_enum! {
         JobCancelledMost = "JOB_CANCELLED_MOST",
         /// The last run of a job has succeeded, but its output seems damaged.
         JobOutputDamaged = "JOB_OUTPUT_DAMAGED",
-        /// The last run of a job sends to rows in which a cell says that they are cancelled.
-        JobMarkedVoid = "JOB_MARKED_VOID",
         /// Input was refused or partly ignored, within the last seven days.
         InputUnused = "INPUT_UNUSED",
         /// Some opt-outs cannot match any message.

@@ -23,11 +23,29 @@ pub(crate) const HIDDEN_ROWS: &str = "HIDDEN_ROWS";
 pub(crate) const STRUCK_ROWS: &str = "STRUCK_ROWS";
 /// Another list has some of the rows.
 pub(crate) const IN_OTHER_BATCH: &str = "IN_OTHER_BATCH";
-/// The text names a day relative to today, such as "tomorrow".
-pub(crate) const RELATIVE_DAY: &str = "RELATIVE_DAY";
+/// Another list is still waiting to send the same text to the same number.
+pub(crate) const WAITS_IN_OTHER_BATCH: &str = "WAITS_IN_OTHER_BATCH";
+/// A word such as "tomorrow" is wrong for the reminder's planned time.
+pub(crate) const WRONG_DAY: &str = "WRONG_DAY";
+/// Messages would expire before they may go.
+pub(crate) const EXPIRES_UNSENT: &str = "EXPIRES_UNSENT";
+/// The text has a variable in another tool's notation.
+pub(crate) const NOT_A_PLACEHOLDER: &str = "NOT_A_PLACEHOLDER";
+/// The text or a cell has `\n` as two characters.
+pub(crate) const TYPED_LINE_BREAK: &str = "TYPED_LINE_BREAK";
+/// A cell says that its customer wants no messages, or no advertising.
+pub(crate) const REFUSES: &str = "REFUSES";
+/// A cell says that its row is cancelled.
+pub(crate) const MARKED_VOID: &str = "MARKED_VOID";
+/// A condition selects by consent to advertising, but the list is not advertising.
+pub(crate) const NOT_ADVERTISING: &str = "NOT_ADVERTISING";
+/// Without an update, a row speaks against its waiting message.
+pub(crate) const CONTRADICTED: &str = "CONTRADICTED";
+/// The same in a shared outbox, where a list cannot be updated.
+pub(crate) const CONTRADICTED_SHARED: &str = "CONTRADICTED_SHARED";
 /// Dates are read month first, only because the region is US, or although it writes the day first.
 pub(crate) const MONTH_FIRST: &str = "MONTH_FIRST";
 /// Dates are read day first, although the region is US.
 pub(crate) const DAY_FIRST: &str = "DAY_FIRST";
-/// A row is sent, although a consent column leaves out another row with its number.
+/// A row is left out, because another row with its number refuses messages.
 pub(crate) const CONSENT_DIFFERS: &str = "CONSENT_DIFFERS";

@@ -105,8 +105,9 @@ impl Verdicts {
             UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => {
                 (Grade::Warning, "messages".into(), whole)
             }
-            JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged
-            | JobMarkedVoid => (Grade::Warning, format!("job {subject}"), whole),
+            JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged => {
+                (Grade::Warning, format!("job {subject}"), whole)
+            }
             InputUnused => (Grade::Warning, "input".into(), whole),
             AlertHookFailing => (Grade::Warning, format!("alert {subject}"), explanation),
             EventWebhookFailing => (Grade::Warning, "event webhook".into(), explanation),

@@ -220,11 +220,6 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Job “{name}” may be sending garbled text",
             "‘{name}’ 자동 작업의 메시지 내용이 깨져 있을 수 있습니다"
         )),
-        JobMarkedVoid => ask_admin(say!(
-            language,
-            "Job “{name}” sends messages about bookings or orders that seem cancelled",
-            "‘{name}’ 자동 작업이 취소된 것으로 보이는 예약이나 주문에도 메시지를 보냅니다"
-        )),
         InputUnused => (
             say!(
                 language,

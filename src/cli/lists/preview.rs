@@ -73,10 +73,7 @@ fn print_facts(report: &ListReport, zone: &TimeZone) {
             "Send time",
             has_one_time.then(|| when(report.not_before_ms, zone)),
         ),
-        (
-            "Deadline",
-            report.expires_at_ms.map(|ms| print::time(ms, zone)),
-        ),
+        ("Deadline", deadline(report, zone)),
         ("To send", (report.new > 0).then(|| types.join(", "))),
         (
             "Billed as",
@@ -87,6 +84,18 @@ fn print_facts(report: &ListReport, zone: &TimeZone) {
             (report.held > 0).then(|| report.held.to_string()),
         ),
     ]);
+}
+
+fn deadline(report: &ListReport, zone: &TimeZone) -> Option<String> {
+    let time = report.expires_at_ms.map(|ms| print::time(ms, zone));
+    let Some(word) = &report.day_word else {
+        return time;
+    };
+
+    let time = time.map(|time| format!("{time}; ")).unwrap_or_default();
+    Some(format!(
+        "{time}no later than its sending day, because the text says {word:?}"
+    ))
 }
 
 fn print_columns(report: &ListReport) {
@@ -292,8 +301,13 @@ fn print_related(report: &ListReport, zone: &TimeZone) {
         let who = Vec::from_iter(names.map(String::as_str)).join(", ");
         let what = if report.cancels_related {
             "cancelled".to_owned()
+        } else if reminder.is_held {
+            "on hold until its own list is updated. To cancel it, add --cancel-related".to_owned()
         } else {
-            format!("will still be sent {}", when(reminder.not_before_ms, zone))
+            format!(
+                "its hold was lifted, so it is sent {}",
+                when(reminder.not_before_ms, zone)
+            )
         };
         outln!("  {who}: {what}");
     }
@@ -320,7 +334,7 @@ pub(super) fn print_rows(title: &str, rows: &[RowRemark]) {
             .as_ref()
             .map(|name| format!(" ({name})"))
             .unwrap_or_default();
-        outln!("  row {row}{column}: {}{name}", remark.text);
+        outln!("  row {row}{column}: {}{name}", explain(remark));
     }
 }
 

@@ -26,7 +26,7 @@ const ORIGIN: &str = "send";
 Examples:
   onceward send patients.xlsx --batch flu-2027 --template reminder --at 'tomorrow 09:00'
   onceward send next-week.xlsx --batch week-2 --template reminder \\
-      --at-column Visit --before 1d --at 10:00 --expires sending-day
+      --at-column Visit --before 1d --at 10:00
   onceward send members.csv --batch closed-may-5 --text '#{name}, we are closed on 5 May.' --yes
 
 To queue a single message, use `onceward enqueue`.")]
@@ -152,6 +152,15 @@ fn upload(
     }
     if report.cancels_related {
         outln!("Cancelled in other lists: {}.", report.related.len());
+    } else if report.related.iter().any(|one| one.needs_hold) {
+        let held = report.related.iter().filter(|one| one.needs_hold);
+        outln!("Put on hold in other lists: {}.", held.count());
+    }
+    if report.contradicted > 0 {
+        outln!(
+            "Put on hold, because their rows contradict them: {}.",
+            report.contradicted
+        );
     }
 
     if report.invalid > 0 {

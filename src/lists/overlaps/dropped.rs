@@ -1,10 +1,12 @@
 //! Finds what other batches have for the appointments that an update *drops*, that is, removes or
 //! moves:
 //!
-//! - A *related* reminder still waits in the other batch. `--cancel-related` cancels it too.
+//! - A *related* reminder still waits in the other batch. It is held once, until an update of its
+//!   own batch has its row. `--cancel-related` cancels it instead.
 //! - An *uncovered* appointment was left out by the other batch because this one had its reminder.
 //!   After the update, neither has one.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
@@ -15,6 +17,7 @@ use crate::lists::members::{Known, Person};
 use crate::lists::plan::Plan;
 use crate::lists::report::RelatedReminder;
 use crate::model::content::Number;
+use crate::model::lifecycle::Status;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
@@ -25,7 +28,16 @@ use crate::store::outbox::sqlite::batches;
 const QUOTED_ROWS_MAX: usize = 20;
 
 /// The appointments that an update no longer has, by their time.
-type Dropped = BTreeMap<DateTime, Vec<(RowKey, Person)>>;
+type Dropped = BTreeMap<DateTime, Vec<Booking>>;
+
+pub(super) struct Booking {
+    key: RowKey,
+    person: Person,
+    /// The batch had it until this update.
+    is_fresh: bool,
+    /// It is before the file's first day, of which an export of the coming days says nothing.
+    is_before_file: bool,
+}
 
 impl Plan<'_> {
     /// The appointments from today on that this update drops, including those of its claims.
@@ -42,25 +54,41 @@ impl Plan<'_> {
             return dropped;
         }
 
-        let moved = self
-            .in_file
-            .values()
-            .filter(|row| row.has_moved)
-            .filter_map(|row| self.members.get_key_value(&row.key));
-        let own = self.deleted().chain(moved).filter_map(|(key, known)| {
-            Some((*key, self.calendar.appointment_of(known)?, known.person))
-        });
-        // An invalid row may be that of a claim.
-        let claimed = claims
-            .iter()
-            .filter(|(key, claim)| {
-                self.report.invalid == 0 && !bookings.have(**key, claim.at, claim.person.name)
-            })
-            .map(|(key, claim)| (*key, claim.at, claim.person));
-
-        for (key, at, person) in own.chain(claimed) {
+        let first_day = LazyCell::new(|| self.first_day());
+        let mut add = |key, at: DateTime, person, is_fresh, has_moved: bool| {
             if at.date() >= self.calendar.day(self.now_ms) {
-                dropped.entry(at).or_default().push((key, person));
+                dropped.entry(at).or_default().push(Booking {
+                    key,
+                    person,
+                    is_fresh,
+                    is_before_file: !has_moved && Some(at.date()) < *first_day,
+                });
+            }
+        };
+
+        let origins = BTreeSet::from_iter(self.pairing.moved_from.values());
+        for (key, known) in self.missing() {
+            let at = self.calendar.appointment_of(known);
+            if let Some(time) = at
+                && (!self.may_be_invalid(*key, known) || self.unreadable.objects_to(*key, at))
+            {
+                let is_fresh = known.has_row && known.content.is_some();
+                add(*key, time, known.person, is_fresh, origins.contains(key));
+            }
+        }
+        for row in self.in_file.values().filter(|row| row.has_moved) {
+            if let Some(known) = self.members.get(&row.key)
+                && let Some(at) = self.calendar.appointment_of(known)
+            {
+                add(row.key, at, known.person, known.is_changeable(), true);
+            }
+        }
+        // A row that cannot be read may be that of a claim.
+        if self.unreadable.has_only_objections() {
+            for (key, claim) in claims {
+                if !bookings.have(*key, claim.at, claim.person.name) {
+                    add(*key, claim.at, claim.person, claim.is_current, false);
+                }
             }
         }
         dropped
@@ -73,14 +101,20 @@ impl Plan<'_> {
         other: &Other<'_>,
         dropped: &Dropped,
         bookings: &Bookings,
+        claims: &BTreeMap<RowKey, Claim>,
     ) -> Result<(), Refusal> {
         let batch = other.calendar.batch;
         let mut outbox = OwnOutbox::open(operator)?;
 
         let mut gone = Bookings::default();
-        for (at, people) in dropped {
-            for (key, person) in people {
-                gone.0.insert((key.number(), *at, person.name, 0));
+        let mut fresh = Bookings::default();
+        for (at, all) in dropped {
+            for one in all.iter().filter(|one| !one.is_before_file) {
+                let booking = (one.key.number(), *at, one.person.name, 0);
+                gone.0.insert(booking);
+                if one.is_fresh {
+                    fresh.0.insert(booking);
+                }
             }
         }
 
@@ -120,7 +154,10 @@ impl Plan<'_> {
             self.claims
                 .dropped
                 .push((spare_key, note, known.timing.not_before_ms));
+            let was_held_once = claims.contains_key(&spare_key) && !fresh.have(own, at, name);
             self.report.related.push(RelatedReminder {
+                is_held: !was_held_once || known.status == Some(Status::Held),
+                needs_hold: !was_held_once && !known.is_held_for_its_row(),
                 batch: batch.name.clone(),
                 row,
                 not_before_ms: Some(known.timing.not_before_ms).filter(|ms| *ms > self.now_ms),
@@ -159,10 +196,11 @@ impl Plan<'_> {
         let mut outbox = OwnOutbox::open(operator)?;
         let mut count = 0;
         for at in BTreeSet::from_iter(claims.values().map(|claim| claim.at)) {
-            let is_waiting = |(key, _): &&(RowKey, Person)| {
-                self.members.get(key).is_some_and(Known::is_changeable)
-            };
-            for (key, person) in dropped.get(&at).into_iter().flatten().filter(is_waiting) {
+            let is_waiting =
+                |one: &&Booking| self.members.get(&one.key).is_some_and(Known::is_changeable);
+            for Booking { key, person, .. } in
+                dropped.get(&at).into_iter().flatten().filter(is_waiting)
+            {
                 let dedup_key = self.composer.dedup_key(*key);
                 if let Some((number, _)) = self.read_message(&mut outbox, &dedup_key)?
                     && current.have(other.key_of(&number), at, person.name)

@@ -1,26 +1,27 @@
 //! Prevents a second reminder of one appointment from another batch.
 //!
-//! Each row that would be queued or changed is compared with what the other batch has for its phone
-//! number and its *subject*: the appointment if both batches have appointments, or else the text.
-//! The row is a duplicate, and is left out, in two cases:
+//! Both batches have appointments. Each row that would be queued or changed is compared with what
+//! the other batch has for its phone number and appointment. The row is a duplicate, and is left
+//! out, in two cases:
 //!
 //! 1. The other batch has a reminder of the appointment, with the same sending day and the same or
-//!    a wiped text, which waits, may have gone, or was cancelled for this customer.
+//!    a wiped wording, which waits, may have gone, was cancelled for this customer, or was skipped
+//!    for an opt-out. Once the row was left out, its wording no longer matters.
 //! 2. The row is due by today, and the other batch had a reminder in doubt at its slot, which it
 //!    has changed or removed since.
 //!
-//! Both need appointments, so a row of a plain list is never left out. Any lesser match is only
-//! recorded in the `Overlap`, for `warnings.rs`.
+//! Any lesser match is only recorded in the `Overlap`, for `warnings.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::warnings::{Visits, has_visit_elsewhere};
-use super::{Bookings, Other};
+use super::{Bookings, Claim, Other, is_claimed};
 use crate::base::text::remark::remark;
+use crate::lists::key::RowKey;
 use crate::lists::members::Known;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
-use crate::lists::schedule::Timing;
+use crate::lists::schedule::{Appointment, Timing};
 use crate::model::content::Number;
 use crate::model::lifecycle::Status;
 use crate::model::mark::{self, MarkKind};
@@ -33,8 +34,6 @@ enum Subject {
     Appointment(mark::Time),
     /// The deadline of a reminder without a stored appointment.
     Deadline(Option<i64>),
-    /// The text, which is compared unless both batches have appointments.
-    Text(Option<u64>),
 }
 
 /// What another batch has for one number.
@@ -56,23 +55,22 @@ struct Alike {
     has_same_day: bool,
     /// A reminder was in doubt, and has been changed or removed since.
     may_have_gone: bool,
-    /// The texts that make an equal reminder needless. `None` is a wiped one.
+    /// The wordings that make an equal reminder needless. `None` is a wiped one.
     texts: BTreeSet<Option<u64>>,
 }
 
 impl Other<'_> {
-    fn household(&self, number: &Number, has_appointments: bool) -> Household<'_> {
+    fn household(&self, number: &Number) -> Household<'_> {
         let keys = self.key_of(number).siblings();
         let mut household = Household::default();
 
         for (_, known) in self.members.range(keys.clone()) {
             let subject = match known.appointment {
-                _ if !has_appointments => Subject::Text(known.content),
                 Some(at) => Subject::Appointment(mark::time(at)),
                 None => Subject::Deadline(known.timing.expires_at_ms),
             };
             household.messages.entry(subject).or_default().push(known);
-            if has_appointments && is_live(known) && !self.calendar.is_over(known) {
+            if is_live(known) && !self.calendar.is_over(known) {
                 household
                     .visits
                     .entry(known.person.name)
@@ -94,8 +92,20 @@ impl Other<'_> {
     }
 }
 
-fn is_live(known: &Known) -> bool {
+pub(super) fn is_live(known: &Known) -> bool {
     known.was_requested || known.may_still_go()
+}
+
+/// Whether a message waits or may have gone, or shows that a copy is unwanted too: it was cancelled
+/// for this customer, or skipped for an opt-out.
+pub(super) fn makes_a_copy_needless(known: &Known) -> bool {
+    let is_unwanted = known.status == Some(Status::Cancelled)
+        && (reason::code(known.reason.as_deref()) == Some(ReasonCode::Cancel)
+            || known.content.is_none())
+        && !known.facts.is_cancelled_in_bulk;
+    let may_have_gone = known.was_requested && known.status != Some(Status::Failed);
+
+    known.may_still_go() || may_have_gone || is_unwanted || known.was_skipped_for_opt_out()
 }
 
 impl Plan<'_> {
@@ -105,14 +115,11 @@ impl Plan<'_> {
         &self,
         other: &Other<'_>,
         bookings: &Bookings,
+        claims: &BTreeMap<RowKey, Claim>,
         duplicates: &mut BTreeMap<u32, String>,
     ) -> Overlap {
         let batch = other.calendar.batch;
-        let has_appointments = batch.written.before.is_some() && self.composer.has_appointments();
-
-        let texts = BTreeSet::from_iter(other.members.values().filter_map(|known| known.content));
         let mut rows = Vec::from_iter(self.to_send().chain(self.to_change()));
-        rows.retain(|row| has_appointments || texts.contains(&row.content));
         rows.sort_by_key(|row| row.key);
 
         let mut overlap = Overlap {
@@ -123,30 +130,28 @@ impl Plan<'_> {
             let Ok(number) = self.composer.number(&self.row(rows[0].row)) else {
                 continue;
             };
-            let household = other.household(&number, has_appointments);
+            let household = other.household(&number);
             if household.messages.is_empty() {
                 continue;
             }
 
             // One number can have a whole list, so each slot and each name is compared once.
-            let mut by_subject = BTreeMap::new();
+            let mut by_slot = BTreeMap::new();
             let mut by_name = BTreeMap::new();
             for row in rows {
-                let subject = match row.appointment {
-                    Some(own) if has_appointments => Subject::Appointment(mark::time(own.at)),
-                    _ => Subject::Text(Some(row.content)),
-                };
-                let alike = by_subject
-                    .entry(subject)
-                    .or_insert_with(|| self.alike(other, &household, subject, row));
+                let own = row.appointment.expect("the batch has appointments");
+                let alike = by_slot
+                    .entry(own.at)
+                    .or_insert_with(|| self.alike(other, &household, own, row));
                 overlap.is_twin |= alike.has_same_day;
 
                 // The text of a reminder in doubt is lost, so only a later sending day can tell a
                 // second reminder from a copy.
                 let is_due_by_today =
                     self.calendar.day(row.timing.not_before_ms) <= self.calendar.day(self.now_ms);
-                let has_its_text =
-                    alike.texts.contains(&Some(row.content)) || alike.texts.contains(&None);
+                let has_its_text = alike.texts.contains(&Some(row.wording))
+                    || alike.texts.contains(&None)
+                    || !alike.texts.is_empty() && is_claimed(claims, row);
                 if has_its_text || alike.may_have_gone && is_due_by_today {
                     duplicates
                         .entry(row.row)
@@ -178,24 +183,14 @@ impl Plan<'_> {
         &self,
         other: &Other<'_>,
         household: &Household<'_>,
-        subject: Subject,
+        appointment: Appointment,
         row: &Checked,
     ) -> Alike {
-        let appointment = match subject {
-            Subject::Appointment(_) => row.appointment,
-            Subject::Deadline(_) | Subject::Text(_) => None,
-        };
-
         // A reminder without a stored appointment counts if its deadline fits the row's slot.
-        let mut subjects = vec![subject];
-        if let Some(appointment) = appointment {
-            let deadlines = other
-                .calendar
-                .deadlines_ms(appointment, row.timing)
-                .into_iter()
-                .map(Some);
-            subjects.extend(deadlines.chain([None]).map(Subject::Deadline));
-        }
+        let deadlines = other.calendar.deadlines_ms(appointment, row.timing);
+        let deadlines = deadlines.into_iter().map(Some).chain([None]);
+        let mut subjects = vec![Subject::Appointment(mark::time(appointment.at))];
+        subjects.extend(deadlines.map(Subject::Deadline));
 
         let has_mark = |kind| {
             subjects
@@ -215,30 +210,17 @@ impl Plan<'_> {
             alike.exists = true;
             alike.is_live |= is_live(known);
             // Release 0.4.0 removed a reminder in doubt without a mark.
-            alike.may_have_gone |= appointment.is_some()
-                && known.was_removed()
+            alike.may_have_gone |= known.was_removed()
                 && known.was_requested
                 && known.timing.not_before_ms <= self.now_ms;
-            if appointment.is_some() && self.has_same_day(row, known) {
+            if self.has_same_day(row, known) {
                 alike.has_same_day = true;
-                if Self::makes_a_copy_needless(known) {
-                    alike.texts.insert(known.content);
+                if makes_a_copy_needless(known) {
+                    alike.texts.insert(known.wording());
                 }
             }
         }
         alike
-    }
-
-    /// Whether a reminder waits, may have gone, or was cancelled for this customer, which shows
-    /// that a copy is unwanted too.
-    fn makes_a_copy_needless(known: &Known) -> bool {
-        let is_unwanted = known.status == Some(Status::Cancelled)
-            && (reason::code(known.reason.as_deref()) == Some(ReasonCode::Cancel)
-                || known.content.is_none())
-            && !known.facts.is_cancelled_in_bulk;
-        let may_have_gone = known.was_requested && known.status != Some(Status::Failed);
-
-        known.may_still_go() || may_have_gone || is_unwanted
     }
 
     /// Whether a row and a reminder have a sending day in common. An overdue reminder has every day
@@ -261,16 +243,14 @@ impl Plan<'_> {
         ours.0 <= theirs.1 && theirs.0 <= ours.1
     }
 
-    /// Takes the duplicates out of the plan. A new row becomes a claim, and the waiting message of
-    /// a changed row is removed.
+    /// Takes the duplicates out of the plan. A new appointment becomes a claim, and the waiting
+    /// message of a changed row is removed.
     pub(super) fn leave_out_duplicates(&mut self, duplicates: &BTreeMap<u32, String>) {
         self.claims.in_file = self
             .additions
             .extract_if(.., |row| duplicates.contains_key(&row.row))
+            .filter(|row| row.appointment.is_some() && !self.members.contains_key(&row.key))
             .collect();
-        self.claims
-            .in_file
-            .retain(|row| !self.members.contains_key(&row.key));
         if let Some(update) = &mut self.update {
             let needless = update
                 .changed
@@ -281,11 +261,21 @@ impl Plan<'_> {
         for (row, batch) in duplicates {
             self.digest.update(format!("without {row}").as_bytes());
             self.report.duplicates += 1;
-            let remark = remark!(
-                remark_code::IN_OTHER_BATCH,
-                "the list {batch} already has this reminder",
-                "‘{batch}’ 명단에 같은 알림이 이미 있습니다"
-            );
+            let remark = if self.composer.has_appointments() {
+                remark!(
+                    remark_code::IN_OTHER_BATCH,
+                    "the list {batch} already has this reminder",
+                    "‘{batch}’ 명단에 같은 알림이 이미 있습니다"
+                )
+            } else {
+                let remark = remark!(
+                    remark_code::IN_OTHER_BATCH,
+                    "the list {batch} already had this message for this number",
+                    "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다"
+                );
+                self.keep_left_out(&self.row(*row), remark.clone(), None);
+                remark
+            };
             self.report.leave_out(*row, remark);
         }
 

@@ -5,11 +5,13 @@
 //! batches are loaded one at a time, and each phone number is looked up under their secrets.
 //!
 //! - `duplicates.rs` leaves out the rows whose reminder another batch has.
+//! - `repeats.rs` does the same by text and day, unless both batches have appointments.
 //! - `dropped.rs` finds what other batches have for the appointments that an update drops.
 //! - `warnings.rs` reports the overlaps, and changes nothing.
 
 mod dropped;
 mod duplicates;
+mod repeats;
 mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,12 +20,13 @@ use std::ops::RangeInclusive;
 use jiff::civil::DateTime;
 use ring::hmac;
 
+use self::repeats::Repeats;
 use super::appointments::Place;
-use super::identity;
 use super::key::RowKey;
 use super::members::{self, Marks, Members, Person};
 use super::plan::{Checked, Plan};
 use super::schedule::Calendar;
+use super::{ListError, identity};
 use crate::model::content::Number;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
@@ -46,13 +49,15 @@ struct Claim {
 /// The changes that an upload makes to its batch's claims.
 #[derive(Default)]
 pub(super) struct Claims {
-    /// The rows of this file that are left to another batch.
+    /// The appointments of this file that are left to another batch.
     pub(super) in_file: Vec<Checked>,
     /// The stored claims whose rows the file no longer has.
     pub(super) gone: Vec<RowKey>,
     /// Dropped appointments of which another batch still reminds, with that reminder's send time.
-    /// They are stored so that a later update can still cancel it.
+    /// They are stored so that a later update can still cancel it, and does not hold it again.
     pub(super) dropped: Vec<(RowKey, SheetRow, i64)>,
+    /// The rows without appointments that are left to another batch.
+    repeats: Repeats,
 }
 
 fn load_claims(
@@ -75,6 +80,13 @@ fn load_claims(
         }
     })?;
     Ok(claims)
+}
+
+/// Whether the batch's latest upload has left this row's appointment to another batch.
+fn is_claimed(claims: &BTreeMap<RowKey, Claim>, row: &Checked) -> bool {
+    claims.get(&row.key).is_some_and(|claim| {
+        claim.is_current && row.appointment.is_some_and(|own| own.at == claim.at)
+    })
 }
 
 /// The batch with which the file is being compared.
@@ -130,7 +142,7 @@ impl Plan<'_> {
     pub(super) fn compare_with_other_batches(
         &mut self,
         operator: &Operator,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ListError> {
         let claims = load_claims(operator, &self.composer.blank.dedup_key, self.members)?;
         let bookings = self.bookings();
         let dropped = self.dropped_appointments(&claims, &bookings);
@@ -138,14 +150,19 @@ impl Plan<'_> {
             return Ok(());
         }
 
+        let has_appointments = self.composer.has_appointments();
         let mut duplicates = BTreeMap::new();
+        let mut repeats = Repeats::read(operator, &self.composer.blank.dedup_key)?;
+        let mut names = BTreeMap::new();
         for batch in identity::latest_definitions(operator)? {
-            let batch_key = &batch.key();
-            if !self.is_recent(operator, &batch) || *batch_key == self.composer.blank.dedup_key {
+            names.insert(self.composer.digest(&batch.name), batch.name.clone());
+            if !self.is_recent(operator, &batch) || batch.key() == self.composer.blank.dedup_key {
                 continue;
             }
 
-            let (members, marks) = members::load_with_rows(operator, &batch)?;
+            let wording = &self.composer.wording;
+            let (members, marks) =
+                members::load_to_compare(operator, &batch, wording, has_appointments)?;
             let other = Other {
                 members,
                 marks,
@@ -156,9 +173,14 @@ impl Plan<'_> {
                 },
             };
 
-            let mut overlap = self.find_overlap(&other, &bookings, &mut duplicates);
+            let mut overlap = if has_appointments && batch.written.before.is_some() {
+                self.find_overlap(&other, &bookings, &claims, &mut duplicates)
+            } else {
+                self.find_repeats(&other, &mut repeats, &mut duplicates)
+                    .map_err(ListError::Conflict)?
+            };
             if !dropped.is_empty() && batch.source == OWN {
-                self.find_related(operator, &other, &dropped, &bookings)?;
+                self.find_related(operator, &other, &dropped, &bookings, &claims)?;
                 overlap.uncovered = self.count_uncovered(operator, &other, &dropped)?;
             }
             if self.is_worth_a_warning(&other, &overlap) {
@@ -166,6 +188,14 @@ impl Plan<'_> {
             }
         }
 
+        for row in self.to_send() {
+            if let Some(list) = repeats.list_of(row.key) {
+                let name = || names.get(&list).cloned().unwrap_or("(removed)".to_owned());
+                duplicates.entry(row.row).or_insert_with(name);
+            }
+        }
+
+        self.claims.repeats = repeats;
         self.leave_out_duplicates(&duplicates);
         self.compare_claims(claims);
         Ok(())
@@ -173,17 +203,13 @@ impl Plan<'_> {
 
     /// Counts the file's claims that are not stored yet, and finds the stored ones that are gone.
     fn compare_claims(&mut self, claims: BTreeMap<RowKey, Claim>) {
-        let is_noted = |row: &&Checked| {
-            claims.get(&row.key).is_some_and(|claim| {
-                claim.is_current && row.appointment.is_some_and(|own| own.at == claim.at)
-            })
-        };
         let unnoted = self
             .claims
             .in_file
             .iter()
-            .filter(|row| !is_noted(row) && self.calendar.batch.revision > 0);
-        self.report.new_duplicates = unnoted.count() as u32;
+            .filter(|row| !is_claimed(&claims, row) && self.calendar.batch.revision > 0);
+        let repeats = BTreeSet::from_iter(self.claims.repeats.new.iter().map(|(key, ..)| key));
+        self.report.new_duplicates = (unnoted.count() + repeats.len()) as u32;
 
         self.claims.gone = claims
             .into_keys()

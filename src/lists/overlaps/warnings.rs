@@ -71,8 +71,8 @@ impl Plan<'_> {
             if *left_out > 0 {
                 all.push(remark!(
                     remark_code::IN_OTHER_BATCH,
-                    "rows are left out because the list {batch} has their reminders: {left_out}. If this is the same sheet, update that list instead",
-                    "{left_out}개 행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
+                    "rows are left out because the list {batch} has their messages: {left_out}. If this is the same sheet, update that list instead",
+                    "{left_out}개 행은 ‘{batch}’ 명단에 같은 메시지가 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
                 ));
             }
 
@@ -105,25 +105,6 @@ impl Plan<'_> {
                 ));
             }
         }
-
-        all.extend(self.related_warning());
         all
-    }
-
-    /// Warns of the related reminders that will still be sent.
-    fn related_warning(&self) -> Option<Remark> {
-        let related = &self.report.related;
-        if related.is_empty() || self.options.cancel_related {
-            return None;
-        }
-
-        let batches = BTreeSet::from_iter(related.iter().map(|one| one.batch.as_str()));
-        let batches = Vec::from_iter(batches).join(", ");
-        let count = related.len();
-        Some(remark!(
-            "RELATED_REMINDERS",
-            "reminders in {batches} are about appointments that this file no longer has, and will still be sent: {count}",
-            "이 파일에서 빠지거나 바뀐 예약의 알림 {count}건이 ‘{batches}’ 명단에 남아 있습니다. 함께 취소하지 않으면 그대로 발송됩니다"
-        ))
     }
 }

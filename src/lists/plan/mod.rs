@@ -7,32 +7,35 @@
 //!
 //! | Step | Code in `src/lists/` | Fills in |
 //! |---|---|---|
-//! | 1. Pair appointments with reminders | `reading.rs`, `appointments/` | `pairing` |
-//! | 2. Decide about each row | `plan/rows.rs`, `update/` | `in_file`, `additions`, `update` |
+//! | 1. Find objections, and pair appointments with reminders | `objections.rs`, `reading.rs`, `appointments/` | `objections`, `pairing` |
+//! | 2. Decide about each row | `plan/rows.rs`, `plan/contradictions.rs`, `update/` | `in_file`, `additions`, `contradictions`, `update` |
 //! | 3. Keep the messages of hidden rows | `plan/rows.rs` | `kept` |
 //! | 4. Decide about messages without a row | `update/` | `update` |
 //! | 5. Leave out rows whose key cell was edited | `plan/mod.rs` | `additions` |
 //! | 6. Leave out duplicates of other batches | `overlaps/` | `additions`, `update`, `claims` |
 //! | 7. Count, and note what needs a warning | `summary.rs`, `doubts.rs` | `report`, `doubts` |
 //!
-//! `send.rs` then adds the warnings (`forecast.rs`, `statuses.rs`, `consent.rs`, `warnings.rs`), and
+//! `send.rs` then adds the warnings (`forecast.rs`, `statuses.rs`, `expiry.rs`, `warnings.rs`), and
 //! applies a confirmed plan (`update/apply.rs`, `sheet_rows.rs`, `left_out.rs`). Each of these files
 //! has its own `impl Plan`.
 //!
 //! # Invariants
 //!
-//! - **Only `additions` are inserted, and only `update` changes a member.**
+//! - **Only `additions` are inserted, and only `update` changes a member.** Without it, a member can
+//!   only be held.
 //! - **A returning row passes the checks of a new one.** It is in `additions` until step 7 moves it
 //!   to `Update::returning`. After that, no addition has the key of a member.
 //! - **An invalid, hidden or kept row is not a deleted row.** `missing` excludes the messages in
-//!   `kept`, and `deleted` also those that may belong to an invalid row.
+//!   `kept`, and `may_be_invalid` finds those that may belong to an invalid row.
 
+mod contradictions;
 mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ring::digest::{Context, SHA256};
 
+use self::contradictions::Contradictions;
 use super::appointments::Pairing;
 use super::compose::Composer;
 use super::doubts::Doubts;
@@ -40,6 +43,7 @@ use super::identity::Batch;
 use super::key::RowKey;
 use super::left_out::{self, LeftOut};
 use super::members::{Known, Marks, Members};
+use super::objections::Objections;
 use super::overlaps::Claims;
 use super::schedule::{self, Appointment, Calendar, Timing};
 use super::unreadable::Unreadable;
@@ -71,6 +75,8 @@ pub(super) struct Checked {
     pub(super) key: RowKey,
     /// A hash of its payload.
     pub(super) content: u64,
+    /// A hash of its text as a customer reads it.
+    pub(super) wording: u64,
     pub(super) class: Class,
     pub(super) timing: Timing,
     pub(super) is_opted_out: bool,
@@ -81,8 +87,6 @@ pub(super) struct Checked {
     pub(super) has_moved: bool,
     pub(super) message_type: MessageType,
     pub(super) billed_parts: u32,
-    /// Its text has `\n` as two characters.
-    pub(super) has_typed_break: bool,
     /// The length of its payload.
     pub(super) bytes: usize,
 }
@@ -113,6 +117,10 @@ pub(super) struct Plan<'a> {
     pub(super) left_out: LeftOut,
     /// The changes to earlier messages. `None` without `--update`.
     pub(super) update: Option<Update>,
+    /// The rows that refuse their message, or say that they are cancelled.
+    pub(super) objections: Objections,
+    /// The rows that speak against a waiting message. Empty in an update.
+    pub(super) contradictions: Contradictions,
     /// The rows that get a warning.
     pub(super) doubts: Doubts,
     /// The reminder of each row. Empty unless the rows are appointments.
@@ -141,14 +149,16 @@ impl<'a> Plan<'a> {
     ) -> Result<Self, ListError> {
         check_size(composer, options)?;
 
-        let Message {
-            not_before_ms,
-            expires_at_ms,
-            ..
-        } = composer.blank;
+        let not_before_ms = composer.blank.not_before_ms;
+        let expires_at_ms = match composer.row_times {
+            Some(_) => composer.blank.expires_at_ms,
+            None => composer.deadline_ms(not_before_ms, None),
+        };
+        let day_words = composer.day_words.as_ref();
         let report = ListReport {
             not_before_ms: Some(not_before_ms).filter(|ms| *ms != 0),
             expires_at_ms,
+            day_word: day_words.map(|words| words.first().to_owned()),
             skips_invalid: options.skip_invalid,
             cancels_related: options.cancel_related,
             ..ListReport::default()
@@ -181,6 +191,8 @@ impl<'a> Plan<'a> {
             kept: BTreeMap::new(),
             left_out: LeftOut::read(operator, &batch.definition)?,
             update,
+            objections: Objections::find(composer),
+            contradictions: Contradictions::default(),
             doubts: Doubts::default(),
             options,
             now_ms,
@@ -203,7 +215,13 @@ impl<'a> Plan<'a> {
             plan.report.titles += 1;
         }
 
-        let mut rows = composer.mailing.rows().peekable();
+        plan.prepare_contradictions();
+        let last = plan.contradictions.rows.clone();
+        let first_rows = composer.mailing.rows();
+        let first_rows = first_rows.filter(|row| !last.contains(&row.number));
+        let last_rows = composer.mailing.rows().take_while(|_| !last.is_empty());
+        let last_rows = last_rows.filter(|row| last.contains(&row.number));
+        let mut rows = first_rows.chain(last_rows).peekable();
         while rows.peek().is_some() {
             let to_queue = rows
                 .by_ref()
@@ -214,8 +232,7 @@ impl<'a> Plan<'a> {
         }
 
         for row in composer.mailing.sheet().hidden_rows() {
-            let remark = remark!(remark_code::HIDDEN, "the row is hidden", "숨겨진 행입니다");
-            plan.keep(&row, remark);
+            plan.read_hidden(&row);
         }
 
         plan.find_removed_rows();
@@ -333,12 +350,6 @@ impl<'a> Plan<'a> {
             .filter(|(key, _)| !self.in_file.contains_key(key) && !self.kept.contains_key(key))
     }
 
-    /// The [`Self::missing`] messages whose rows are not among the invalid ones either.
-    pub(super) fn deleted(&self) -> impl Iterator<Item = (&'a RowKey, &'a Known)> {
-        self.missing()
-            .filter(|(key, known)| !self.may_be_invalid(**key, known))
-    }
-
     pub(super) fn may_be_invalid(&self, key: RowKey, known: &Known) -> bool {
         self.unreadable
             .may_own(key, known, self.calendar.appointment_of(known))
@@ -375,6 +386,18 @@ impl<'a> Plan<'a> {
             );
             self.report.leave_out_changed(rekeyed.row, remark);
         }
+    }
+
+    /// The earlier messages that this upload puts on hold because of an invalid row.
+    pub(super) fn held_keys(&self) -> impl Iterator<Item = &RowKey> {
+        let by_update = self.update.iter().flat_map(|update| &update.held);
+        by_update.chain(&self.contradictions.to_hold)
+    }
+
+    /// The earlier messages that no longer go after this upload, if they were waiting.
+    pub(super) fn stopped(&self) -> impl Iterator<Item = &RowKey> {
+        let by_update = self.update.iter().flat_map(Update::stopped);
+        by_update.chain(self.held_keys())
     }
 
     /// The additions that are not opted out.

@@ -5,6 +5,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::lists::RowRemark;
 use crate::lists::appointments::Place;
 use crate::lists::doubts::Doubt;
+use crate::lists::members::Known;
 use crate::lists::reading::{Skip, not_a_customer};
 use crate::lists::schedule::Timing;
 use crate::model::mark;
@@ -77,8 +78,17 @@ impl Plan<'_> {
         }
     }
 
+    pub(super) fn read_hidden(&mut self, row: &Row<'_>) {
+        let remark = remark!(remark_code::HIDDEN, "the row is hidden", "숨겨진 행입니다");
+        if self.counts_as_deleted(row) {
+            self.skip(row, remark);
+        } else if !self.rejects_for_its_message(row) {
+            self.keep(row, remark);
+        }
+    }
+
     /// Skips a hidden or excluded row, and leaves its earlier message as it is.
-    pub(super) fn keep(&mut self, row: &Row<'_>, remark: Remark) {
+    fn keep(&mut self, row: &Row<'_>, remark: Remark) {
         self.skip(row, remark);
 
         let key = if self.composer.has_appointments() {
@@ -90,6 +100,10 @@ impl Plan<'_> {
             return;
         };
 
+        if self.update.is_some() && self.objections.of_number(key).is_some() {
+            return;
+        }
+
         self.kept.insert(key, row.number);
         if known.may_still_go() && !self.in_file.contains_key(&key) {
             self.doubts.note(Doubt::StaysQueued, row.number);
@@ -98,7 +112,7 @@ impl Plan<'_> {
 
     /// Counts a row, or returns it with its rendered message if it is to be queued.
     pub(super) fn read(&mut self, row: &Row<'_>) -> Option<(Checked, Message)> {
-        if self.skips(row) {
+        if self.rejects_for_its_message(row) || self.skips(row) {
             return None;
         }
 
@@ -111,6 +125,10 @@ impl Plan<'_> {
         self.report.rows += 1;
         let (mut checked, outgoing) = result.map_err(|problems| self.reject(row, problems)).ok()?;
         self.add_to_digest(row, &checked, &outgoing);
+
+        if self.is_refused_in_another_row(row, &checked) {
+            return None;
+        }
 
         // An appointment gets its key from the pairing.
         match self.pairing.places.get(&row.number).copied() {
@@ -176,17 +194,53 @@ impl Plan<'_> {
                 );
                 self.count_changed(row.number, remark);
             }
+            Some(known) if self.contradicts(&checked, known) => {
+                self.reject_contradiction(row, &[checked.key])
+            }
             Some(known) if !self.is_outdated(&checked, known) => self.count_known(&checked, known),
             Some(_) => {
+                // Otherwise a preview with another text, made before that message, would confirm.
+                self.digest
+                    .update(format!("changed {}", row.number).as_bytes());
                 let remark = remark!(
                     "CHANGED",
-                    "the row differs from the earlier upload. Without an update, the earlier message stays as it is",
-                    "전에 올린 내용과 다릅니다. ‘바뀐 내용 반영’을 선택하지 않으면 먼저 등록한 메시지가 그대로 유지됩니다"
+                    "the row differs from the earlier upload, whose message no longer waits. Nothing is sent again",
+                    "전에 올린 내용과 다르지만, 먼저 등록한 메시지가 이미 발송되었거나 끝나 다시 보내지 않습니다"
                 );
                 self.count_changed(row.number, remark);
             }
         }
         None
+    }
+
+    /// Whether the row's message waits with another text or time, or without the marks of
+    /// advertising that this upload asks for.
+    fn contradicts(&self, row: &Checked, known: &Known) -> bool {
+        let lacks_marks = self.options.advertising && !self.calendar.batch.is_advertising;
+        known.may_still_go() && (lacks_marks || self.is_outdated(row, known))
+    }
+
+    /// Leaves out a row whose number refuses in another row. Returns whether it did. An update
+    /// then removes its message, as for a deleted row.
+    fn is_refused_in_another_row(&mut self, row: &Row<'_>, checked: &Checked) -> bool {
+        let Some(remark) = self.objections.of_number(checked.key) else {
+            return false;
+        };
+
+        match self.members.get(&checked.key) {
+            Some(known) if !known.may_still_go() && !known.may_return => return false,
+            Some(known) if known.may_still_go() && self.update.is_none() => {
+                self.reject_contradiction(row, &[checked.key]);
+            }
+            _ => {
+                self.report.rows -= 1;
+                self.digest
+                    .update(format!("without {}", row.number).as_bytes());
+                self.keep_left_out(row, remark.clone(), None);
+                self.report.skip(row.number, remark);
+            }
+        }
+        true
     }
 
     /// Makes the confirmation code depend on a valid row.
@@ -216,10 +270,10 @@ impl Plan<'_> {
         }
     }
 
-    fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
+    pub(super) fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
         self.digest
             .update(format!("invalid {}", row.number).as_bytes());
-        self.unreadable.add(self.composer, row);
+        self.unreadable.add(self.composer, row, &problems[0]);
         self.note_invalid(row, &problems[0]);
         self.report.reject(problems);
     }

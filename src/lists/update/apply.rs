@@ -24,18 +24,20 @@ use crate::model::content::Rendered;
 use crate::model::mark::Identity;
 use crate::model::message::Message;
 use crate::operations::sources::store::OwnOutbox;
-use crate::operations::{Operator, Refusal};
+use crate::operations::{self, Action, Operator, Refusal, Request};
 use crate::store::inbox::lists::removal::Removal;
 use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
+use crate::store::inbox::lists::update::RowHold;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{By, Did, Turn};
+use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::batches;
 
 const ROWS_PER_TURN: usize = 100;
 
 enum Step {
     Remove(Removal),
-    Hold,
+    Hold(RowHold),
     Call,
     /// Like `Call`, but without stopping the message, which another step may change or remove.
     AlsoCall,
@@ -80,7 +82,7 @@ impl Step {
                 return Ok(false);
             }
             Self::Change(change) => return change.apply(turn, key, by),
-            Self::Hold => turn.hold_row(key, by)?,
+            Self::Hold(why) => turn.hold_row(key, *why, by)?,
             Self::Call => {
                 turn.stop_row(key, by)?;
                 turn.set_to_call(key, true)?;
@@ -126,6 +128,48 @@ impl Change {
 }
 
 impl Plan<'_> {
+    /// Holds the messages that the file contradicts and that no update changes: those of an upload
+    /// without `--update`, and the related reminders of other batches. Call this before the dropped
+    /// appointments are stored, which record that their reminders were held.
+    pub(in crate::lists) fn hold_contradicted(
+        &self,
+        operator: &Operator,
+        who: &str,
+    ) -> Result<(), Refusal> {
+        let own = self.contradictions.to_hold.iter();
+        let own = Vec::from_iter(own.map(|key| self.composer.dedup_key(*key)));
+        let related = self.report.related.iter();
+        let related = related.filter(|one| one.needs_hold && !self.options.cancel_related);
+        let related = Vec::from_iter(related);
+        if own.is_empty() && related.is_empty() {
+            return Ok(());
+        }
+
+        // No update can lift a hold in a shared outbox, so it is an operator's.
+        let source = &self.calendar.batch.source;
+        if source != OWN {
+            let hold = operations::Change {
+                action: Action::Hold,
+                messages: own,
+                source: Some(source.clone()),
+                note: Some(RowHold::Contradicted.detail().to_owned()),
+                ..operations::Change::default()
+            };
+            return hold.answer(operator, who).map(drop);
+        }
+
+        let mut writer = Writer {
+            operator,
+            by: By::new(who, Did::SendList, None),
+            reached: BTreeSet::new(),
+        };
+        writer.write(&own, |key| (key.clone(), Step::Hold(RowHold::Contradicted)))?;
+        writer.write(&related, |one| {
+            (one.dedup_key.clone(), Step::Hold(RowHold::OtherList))
+        })?;
+        Ok(())
+    }
+
     /// Changes the earlier messages. Those that were claimed since the plan was made join the
     /// customers to call.
     pub(in crate::lists) fn apply_update(
@@ -163,7 +207,7 @@ impl Plan<'_> {
         writer.write(&update.reworded, |key| own(key, Step::Stop))?;
         writer.write(&update.superseded, |key| own(key, Step::Supersede))?;
         writer.write(&update.restored, |key| own(key, Step::Restore))?;
-        writer.write(&update.held, |key| own(key, Step::Hold))?;
+        writer.write(&update.held, |key| own(key, Step::Hold(RowHold::Invalid)))?;
 
         let not_removed =
             writer.write(&update.removed, |key| own(key, Step::Remove(causes[key])))?;

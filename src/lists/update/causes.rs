@@ -11,7 +11,7 @@ use crate::lists::plan::Plan;
 use crate::lists::reading::Skip;
 use crate::lists::sheet_rows::write_each;
 use crate::operations::{Operator, Refusal};
-use crate::spreadsheet::list::mailing::Topic;
+use crate::spreadsheet::list::mailing::{Objection, Topic};
 use crate::store::inbox::Fact;
 use crate::store::inbox::lists::removal::Removal;
 
@@ -116,12 +116,17 @@ impl Plan<'_> {
         }
     }
 
-    /// Finds the missing rows that are still in the file, but struck through or excluded.
+    /// Finds the missing rows that are still in the file, but struck through, hidden or excluded.
     fn find_skipped_rows(&self, missing: &BTreeMap<Booking, RowKey>, causes: &mut Causes) {
         let composer = self.composer;
-        for row in composer.mailing.rows() {
+        let hidden = composer.mailing.sheet().hidden_rows();
+        let hidden = hidden.filter(|row| self.counts_as_deleted(row));
+        for row in composer.mailing.rows().chain(hidden) {
+            let objection = self.objections.of(row.number);
             let cause = match self.skip_of(&row) {
                 Some(Skip::Struck) => Removal::Struck,
+                _ if objection == Some(Objection::Void) => Removal::Status,
+                _ if objection.is_some() => Removal::Condition,
                 Some(Skip::Excluded { column, .. }) => match composer.mailing.topic(column) {
                     Topic::Status => Removal::Status,
                     _ => Removal::Condition,

@@ -19,10 +19,13 @@ mod changes;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::civil::Date;
+
 use super::key::RowKey;
 use super::members::Known;
 use super::plan::{Checked, Plan};
 use super::report::RowRemark;
+use super::schedule::Timing;
 use crate::base::text::remark::remark;
 use crate::model::lifecycle::Status;
 
@@ -47,7 +50,7 @@ pub(super) struct Update {
     /// Waiting messages that are cancelled.
     pub(super) removed: Vec<RowKey>,
     /// Waiting messages that are held, because their rows may be among the invalid ones.
-    held: Vec<RowKey>,
+    pub(super) held: Vec<RowKey>,
     /// Messages that can no longer change, and that a reminder of the new time corrects.
     superseded: Vec<RowKey>,
     /// Messages that can no longer change and need no call, but whose old text must not be resent.
@@ -74,9 +77,9 @@ impl Update {
         }
     }
 
-    /// The messages that no longer go, if they were waiting.
+    /// The messages that no longer go, if they were waiting, apart from those that are held.
     pub(super) fn stopped(&self) -> impl Iterator<Item = &RowKey> {
-        [&self.removed, &self.held, &self.superseded, &self.to_call]
+        [&self.removed, &self.superseded, &self.to_call]
             .into_iter()
             .flatten()
     }
@@ -94,7 +97,12 @@ impl Plan<'_> {
     pub(super) fn follow(&mut self, mut row: Checked, known: &Known) -> bool {
         // Without a time of its own or a given one, a message keeps the time that it has.
         if self.composer.row_times.is_none() && self.options.at.is_none() {
-            row.timing.not_before_ms = known.timing.not_before_ms;
+            row.timing = Timing {
+                not_before_ms: known.timing.not_before_ms,
+                expires_at_ms: self
+                    .composer
+                    .deadline_ms(self.written_for_ms(&row, known), None),
+            };
         }
 
         let is_outdated = self.is_outdated(&row, known);
@@ -206,6 +214,23 @@ impl Plan<'_> {
             self.count_known(&row, known);
         }
         false
+    }
+
+    /// A time on the day for which a message's text is meant. An unchanged "tomorrow" must not get
+    /// another day because a job repeats its update.
+    fn written_for_ms(&self, row: &Checked, known: &Known) -> i64 {
+        let Timing {
+            not_before_ms,
+            expires_at_ms,
+        } = known.timing;
+
+        if known.content != Some(row.content) {
+            not_before_ms.max(self.now_ms)
+        } else if not_before_ms > 0 {
+            not_before_ms
+        } else {
+            expires_at_ms.map_or(self.now_ms, |deadline_ms| self.now_ms.min(deadline_ms - 1))
+        }
     }
 
     /// Plans to stop an outdated message that nothing else stops. A job repeats its update, so this
@@ -333,12 +358,15 @@ impl Plan<'_> {
     /// Whether the file's first appointment is after today, counting the rows that are left out.
     /// Such an export of the coming days says nothing about today's appointments.
     fn begins_after_today(&self) -> bool {
+        self.first_day() > Some(self.calendar.day(self.now_ms))
+    }
+
+    /// The day of the file's first appointment, counting the rows that are left out.
+    pub(super) fn first_day(&self) -> Option<Date> {
         let mailing = &self.composer.mailing;
         let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
-        let first = rows
-            .filter_map(|row| Some(self.composer.appointment(&row)?.1.at.date()))
-            .min();
-        first > Some(self.calendar.day(self.now_ms))
+        rows.filter_map(|row| Some(self.composer.appointment(&row)?.1.at.date()))
+            .min()
     }
 
     fn first_reminders(&self) -> FirstReminders {

@@ -27,7 +27,7 @@ pub(super) fn may_be_marked(text: &str) -> bool {
 
 /// Whether a text declares itself as advertising. A mark in mid-text may be a quotation, so it
 /// counts only with an opt-out notice.
-pub(super) fn is_marked(text: &str) -> bool {
+pub(crate) fn is_marked(text: &str) -> bool {
     if !may_be_marked(text) {
         return false;
     }

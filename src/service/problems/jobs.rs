@@ -5,7 +5,7 @@ use crate::base::clock::{self, DAY_MS};
 use crate::base::text::format;
 use crate::model::job_warning;
 use crate::model::problem::ProblemKind::{
-    self, JobCancelledMost, JobFailed, JobGap, JobMarkedVoid, JobOutputDamaged, JobOverdue,
+    self, JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue,
 };
 use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
@@ -46,7 +46,6 @@ impl Survey<'_> {
             let first = self.found.len();
             self.last_run(&job)?;
             self.damaged_output(&job);
-            self.void_rows(&job);
             self.recent_events(&job);
 
             if self.found.len() > first && self.has_file(&job) {
@@ -100,18 +99,6 @@ impl Survey<'_> {
         self.add(JobOutputDamaged, Warning, name, headline)
             .because(job_warning::explain(code))
             .advise("Look at it with --dry-run, and correct the data, the query or the client's options");
-    }
-
-    fn void_rows(&mut self, job: &Job) {
-        if !warned_in_last_success(job, job_warning::MARKED_VOID) {
-            return;
-        }
-
-        let name = &job.name;
-        let headline = format!("Job {name:?} sends to rows that seem cancelled");
-        self.add(JobMarkedVoid, Warning, name, headline)
-            .because(job_warning::explain(job_warning::MARKED_VOID))
-            .advise("Find the rows with --dry-run, and leave them out of the query. If that column means something else, do not select it");
     }
 
     fn is_overdue(&self, job: &Job) -> rusqlite::Result<bool> {

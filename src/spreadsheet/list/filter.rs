@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::heading::{Heading, is_about_contact, is_consent};
 use super::layout::Layout;
+use super::objection::Meaning;
 use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
@@ -63,11 +64,28 @@ impl RowFilter {
         self.0.keys().copied()
     }
 
-    /// Whether the column has a condition with `=`.
-    pub(crate) fn names_wanted_values(&self, column: u32) -> bool {
+    /// Whether a condition with `=` names this value.
+    pub(crate) fn asks_for(&self, column: u32, text: &str) -> bool {
         self.0
             .get(&column)
-            .is_some_and(|values| !values.wanted.is_empty())
+            .is_some_and(|values| values.wanted.contains(&fold(text)))
+    }
+
+    /// Whether the conditions on a column take the rows with consent, and leave out the others.
+    pub(crate) fn selects_consent(&self, column: u32, meaning: &Meaning<'_>) -> bool {
+        let Some(Values { wanted, unwanted }) = self.0.get(&column) else {
+            return false;
+        };
+        let refuses = |value: &String| meaning.objection(value).is_some();
+
+        if wanted.is_empty() {
+            let is_lacking = |value: &String| value.is_empty() && meaning.withholds(value);
+            unwanted
+                .iter()
+                .any(|value| refuses(value) || is_lacking(value))
+        } else {
+            wanted.iter().any(|value| meaning.grants(value)) && !wanted.iter().any(refuses)
+        }
     }
 
     /// Whether the column has only conditions with `!=`.
@@ -83,7 +101,7 @@ impl RowFilter {
     }
 
     /// All columns whose cells do not match.
-    pub(super) fn failing(&self, row: &Row<'_>) -> impl Iterator<Item = u32> {
+    pub(crate) fn failing(&self, row: &Row<'_>) -> impl Iterator<Item = u32> {
         let fails = |(column, values): &(&u32, &Values)| {
             let value = fold(row.text_in(**column).unwrap_or_default());
             values.unwanted.contains(&value)
@@ -191,7 +209,7 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
 }
 
 /// Whether a folded value is a word or a sign for yes or no.
-pub(super) fn is_flag(value: &str) -> bool {
+fn is_flag(value: &str) -> bool {
     is_match!(
         "^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$",
         value

@@ -92,8 +92,8 @@ pub(super) fn is_about_contact(title: &str) -> bool {
     )
 }
 
-/// Whether a no under this heading could refuse messages. It only causes a warning, so it takes
-/// headings that are too vague for [`is_consent`].
+/// Whether a no under this heading could refuse messages. It stops only the rows that have a no,
+/// so it takes headings that are too vague for [`is_consent`].
 pub(super) fn is_about_texts(title: &str) -> bool {
     // A shop's "delivery message" is the buyer's note to the courier.
     let mut text = comparable(title);
@@ -110,9 +110,49 @@ pub(super) fn is_about_texts(title: &str) -> bool {
 
     !is_record
         && !may_mean_the_opposite
-        && is_match!(
-            "수신|발송|전송|연락|문자|알림|광고|마케팅|메[시세]지|카톡|친구톡|카카오|kakao|[slm]ms|te?xt|msg|messag|contact|marketing|promo|notif|remind|send",
-            &text
+        && (is_about_advertising(title)
+            || is_match!(
+                "수신|발송|전송|연락|문자|알림|메[시세]지|카톡|친구톡|카카오|kakao|[slm]ms|te?xt|msg|messag|contact|notif|remind|send",
+                &text
+            ))
+}
+
+pub(super) fn is_about_advertising(title: &str) -> bool {
+    let text = comparable(title);
+    is_match!(
+        "광고|마케팅|홍보|프로모션|marketing|promo|advert|newsletter|offers|^(sms|text|no)?ads?($|consent|opt|ok|yn|allowed)",
+        &text
+    ) && !is_match!("promot(ed|er)|code$|코드$", &text)
+}
+
+/// Whether a yes under this heading means no messages. A heading that names both answers, such as
+/// `동의/거부`, asks for the first.
+pub(super) fn is_opposite(title: &str) -> bool {
+    let is_negative = |part: &str| {
+        is_match!(
+            concat!(
+                "거부|거절|차단|철회|금지|불가|제외|[미비부]동의|[미비]수신|opt(ed)?out|unsub|donot|dont|dnc|dnd|stop|block|blacklist",
+                "|suppress|exclude|disagree|disabled|withdraw|revoke|no(te?xt|sms|contact|marketing|promo|ads)"
+            ),
+            &comparable(part)
+        )
+    };
+    let is_positive = |part: &str| !is_negative(part) && is_match!("동의|optin", &comparable(part));
+
+    is_negative(title) && !title.split(['(', '[', '/']).any(is_positive)
+}
+
+/// Whether a cell is a word or a sign that answers any question with yes.
+pub(super) fn is_plain_yes(text: &str) -> bool {
+    is_match!(r"(?i)^([yto1○✓✔☑예네유]|yes|true|1\.0+)$", text)
+}
+
+/// Like [`is_plain_yes`], and also for a word that gives consent.
+pub(super) fn says_yes(text: &str) -> bool {
+    is_plain_yes(text)
+        || is_match!(
+            "^(ok|on|agreed?|accepted|allowed|granted|consented|subscribed|opt(ed)?in|(수신)?(동의|허용)(함|완료)?|수신함?|가능|받음)$",
+            &comparable(text)
         )
 }
 
@@ -163,14 +203,13 @@ pub(crate) fn is_void(text: &str) -> bool {
 
 /// Like [`is_void`], and also for a yes under a heading such as `Canceled` or `취소여부`.
 pub(crate) fn is_void_under(title: &str, text: &str) -> bool {
-    let says_yes = is_match!("(?i)^([yto1○✓✔☑예네유]|yes|true)$", text);
     let is_negated = || {
         is_match!(
             r"(?i)\b(not|non|un|never|free)[ _-]*cancel|(미|비|무료) ?취소",
             title
         )
     };
-    is_void(text) || says_yes && is_void(&without_whether(title)) && !is_negated()
+    is_void(text) || is_plain_yes(text) && is_void(&without_whether(title)) && !is_negated()
 }
 
 /// A heading without a final `여부`, `유무` or `(Y/N)`, which only say that its column has a yes or

@@ -10,10 +10,11 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::cell::Content;
-use super::filter::{Condition, RowFilter, fold, is_flag};
+use super::filter::{Condition, RowFilter};
 use super::heading::{self, Heading, comparable, is_annotation};
 pub(crate) use super::heading::{Topic, is_booked, is_refusal, is_void, is_void_under, says_no};
 use super::layout::Layout;
+pub(crate) use super::objection::{Meaning, Objection};
 use super::phone_column;
 pub(crate) use super::value::{check_readable, value, without_text_mark};
 use crate::base::text::remark::{Remark, remark};
@@ -159,16 +160,9 @@ impl<'a> Mailing<'a> {
             .filter(|column| self.title(*column).is_some_and(heading::is_about_texts))
     }
 
-    /// The first column whose condition leaves a row out for lack of consent.
-    pub(crate) fn withheld_consent(&self, row: &Row<'_>) -> Option<u32> {
-        self.filter.failing(row).find(|column| {
-            let text = row.text_in(*column).unwrap_or_default();
-            let title = self.title(*column).unwrap_or_default();
-            is_refusal(text) && self.topic(*column) != Topic::Status
-                || heading::is_consent(title)
-                || says_no(text) && heading::is_about_texts(title)
-                || is_flag(&fold(text)) && heading::is_about_contact(title)
-        })
+    /// How the cells of a column are read, depending on whether the text quotes it.
+    pub(crate) fn meaning(&self, column: u32, is_quoted: bool) -> Meaning<'a> {
+        Meaning::of(&self.layout, column, is_quoted)
     }
 
     pub(crate) fn ignored_columns(&self) -> impl Iterator<Item = u32> {
@@ -226,14 +220,6 @@ impl<'a> Mailing<'a> {
             .filter(|column| !self.layout.ignored.contains(column))
             .take(2)
             .collect()
-    }
-
-    /// Whether a cell such as `cancelled` is in a column about which the user has said nothing.
-    pub(crate) fn says_void(&self, row: &Row<'_>, used: &[u32]) -> bool {
-        let is_open = |column| !used.contains(column) && !self.layout.ignored.contains(column);
-        row.cells
-            .iter()
-            .any(|cell| is_open(&cell.column) && self.is_void_in(cell.column, cell.text))
     }
 
     /// Whether this text in this column says that its row no longer applies.

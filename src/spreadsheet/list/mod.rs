@@ -11,6 +11,7 @@ pub(crate) mod filter;
 mod heading;
 mod layout;
 pub(crate) mod mailing;
+mod objection;
 mod phone_column;
 mod select;
 pub(crate) mod statuses;

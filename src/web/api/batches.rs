@@ -79,7 +79,7 @@ fn upload_route() -> Route {
             "before",
             "How long before the appointment to send, such as `1d`. `at` is then the time of day.",
         )
-        .parameter::<String>("expires", "The deadline, in the same formats as `at`. `sending-day` ends each message with its day, and `none` takes that back.")
+        .parameter::<String>("expires", "The deadline, in the same formats as `at`. `sending-day` ends each message with its day, as a word such as \"tomorrow\" in the text does. `none` takes both back.")
         .parameter::<bool>(
             "update",
             "Change the waiting messages of changed rows, and cancel those of removed rows.",
@@ -88,8 +88,8 @@ fn upload_route() -> Route {
         .parameter::<String>("where", "`COLUMN=VALUE` or `COLUMN!=VALUE`: selects rows. Can be repeated.")
         .parameter::<String>("ignore_column", "A column to disregard. Can be repeated.")
         .parameter::<String>("key_column", "A column that tells apart rows with the same number. Can be repeated.")
-        .parameter::<bool>("cancel_related", "An update also cancels other lists' reminders of the appointments that it removes or moves.")
-        .parameter::<bool>("skip_invalid", "Go on without the invalid rows. An update holds the messages that may be theirs.")
+        .parameter::<bool>("cancel_related", "An update cancels, instead of holding, other lists' reminders of the appointments that it removes or moves.")
+        .parameter::<bool>("skip_invalid", "Go on without the invalid rows. The waiting messages that they may contradict are held.")
         .parameter::<u32>("expect_rows", "Refuse the file unless it has this many rows below its headings.")
         .parameter::<String>("column", "The phone column, if it is not certain.")
         .parameter::<String>("sheet", "The sheet, if several have phone numbers.")

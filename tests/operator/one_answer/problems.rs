@@ -288,11 +288,6 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
                 .after(&run("phone\n010-2000-0001\n"))
                 .after(&run(""))
         }
-        JobMarkedVoid => {
-            let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --update --yes -- printf";
-            let list = "phone,Note\n010-2000-0001,cancelled\n";
-            start(SOLAPI).after(&Vec::from_iter(job.split(' ').chain([list])))
-        }
         InputUnused => {
             let scene = start("");
             scene.world.exits(

@@ -13,7 +13,7 @@
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
 use super::batches::PREFIX;
-use super::sheet_rows;
+use super::{repeats, sheet_rows};
 use crate::model::lifecycle::Status;
 use crate::model::mark::{self, Digest, Mark, MarkKind};
 use crate::model::reason::ReasonCode;
@@ -39,8 +39,8 @@ pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<Vec<(Strin
         Ok((row.lossy("dedup_key")?, mark))
     };
     inbox
-        .prepare_cached("SELECT * FROM mark WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'")?
-        .query_map([batch_key], read)?
+        .prepare_cached("SELECT * FROM mark WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND kind <> ?2")?
+        .query_map([batch_key, repeats::KIND], read)?
         .collect()
 }
 

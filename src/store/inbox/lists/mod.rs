@@ -4,6 +4,7 @@ pub(crate) mod batches;
 pub(crate) mod left_out;
 pub(crate) mod marks;
 pub(crate) mod removal;
+pub(crate) mod repeats;
 pub(crate) mod sheet_rows;
 pub(crate) mod update;
 

@@ -27,6 +27,27 @@ use crate::store::inbox::{
 
 pub(crate) const OUTDATED: &str = "its row has changed or was removed";
 
+/// Why an upload holds a message until an update of its list has a valid row for it. All causes
+/// share the code `ROW_INVALID`.
+#[derive(Clone, Copy)]
+pub(crate) enum RowHold {
+    Invalid,
+    /// An upload without `--update` had a row that speaks against it.
+    Contradicted,
+    /// An update of another list dropped its appointment.
+    OtherList,
+}
+
+impl RowHold {
+    pub(crate) const fn detail(self) -> &'static str {
+        match self {
+            Self::Invalid => "its row may be one that was invalid in an update of its list",
+            Self::Contradicted => "a later upload of its list contradicts it",
+            Self::OtherList => "its appointment was moved or removed in another list",
+        }
+    }
+}
+
 impl Record {
     fn is_changeable(&self) -> bool {
         (self.status.is_waiting() && !self.wiped || self.may_return())
@@ -137,9 +158,8 @@ impl Turn<'_> {
     }
 
     /// Holds the waiting messages with this key, until an update has a valid row for them or none.
-    pub(crate) fn hold_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
-        let reason = ReasonCode::RowInvalid
-            .with("its row may be one that an update of its list could not read");
+    pub(crate) fn hold_row(&self, key: &str, why: RowHold, by: &By) -> rusqlite::Result<()> {
+        let reason = ReasonCode::RowInvalid.with(why.detail());
         for record in event_group::members(self, OWN, key)? {
             if !record.status.is_waiting() {
                 continue;

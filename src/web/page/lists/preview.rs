@@ -60,9 +60,8 @@ impl Visit<'_> {
             .map(|update| update.lines())
             .unwrap_or_default();
         let rows = report.left_out.iter().chain(&report.unreminded);
-        let (mut unsent, mut others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
+        let (mut unsent, others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
         let described = Vec::from_iter(lines.iter().map(|line| self.line(line, &mut unsent)));
-        others.extend(unsent.extract_if(.., |one| report.contradicted.contains(&one.row)));
 
         let warnings = report
             .warnings

@@ -5,8 +5,7 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::form::Statuses;
-use crate::lists::{ListError, ListOptions, SENDING_DAY};
-use crate::model::remark_code;
+use crate::lists::{ListError, ListOptions};
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
@@ -46,25 +45,12 @@ impl Visit<'_> {
             form.upload(self.operator, &file.bytes, confirmation, &self.login.who)
         };
 
-        let mut form = self.list_options();
+        let form = self.list_options();
         let Statuses::Answered { warnings } = self.check_statuses(&form, file)? else {
             return self.columns_form(&form, file, None, context! {});
         };
 
-        let mut report = upload(&form)?;
-        // For a text with a relative day, propose that each message expires with its day. The
-        // preview shows this proposal, and its form confirms it.
-        if report.queued.is_none()
-            && form.expires.is_none()
-            && report
-                .warnings
-                .iter()
-                .any(|one| one.code == remark_code::RELATIVE_DAY)
-        {
-            form.expires = Some(SENDING_DAY.to_owned());
-            report = upload(&form)?;
-        }
-
+        let report = upload(&form)?;
         if report.is_stopped_by_rows() {
             let problems = Some((report.invalid, report.problems));
             return self.columns_form(&form, file, problems, context! { is_stopped => true });

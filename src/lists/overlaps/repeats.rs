@@ -1,0 +1,280 @@
+//! Prevents a second copy of a text from another batch, unless both batches have appointments,
+//! which `duplicates.rs` compares.
+//!
+//! A row is left out if the other batch has a message with its number, wording and sending day,
+//! which may have gone, still waits, was cancelled for this customer, or was skipped for an opt-out.
+//! If that message still waits and the row is no appointment, the upload is refused instead: the
+//! sender may mean to replace it.
+//!
+//! # Invariants
+//!
+//! - **A row that was left out stays so,** although a later upload gives it another sending day.
+//!   The batch remembers which other batch has its message. Only that batch can free the row, by
+//!   showing that the message has not gone and never will.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use jiff::civil::Date;
+
+use super::Other;
+use super::duplicates::{is_live, makes_a_copy_needless};
+use crate::base::text::remark::{Remark, remark};
+use crate::lists::expiry::judge_when_due;
+use crate::lists::key::RowKey;
+use crate::lists::members::Known;
+use crate::lists::plan::{Checked, Plan};
+use crate::lists::report::Overlap;
+use crate::lists::sheet_rows::write_each;
+use crate::model::lifecycle::Status;
+use crate::model::mark::Digest;
+use crate::model::message::{Class, Message};
+use crate::model::remark_code;
+use crate::operations::{Operator, Refusal};
+use crate::policy::{Policy, Verdict};
+use crate::store::inbox::lists::repeats;
+
+/// Rows that are left to another batch, each with the digest of that batch's name.
+#[derive(Default)]
+pub(in crate::lists) struct Repeats {
+    /// Those from earlier uploads that no batch has freed.
+    stored: BTreeSet<(RowKey, Digest)>,
+    /// Those that this upload adds, with their send times.
+    pub(super) new: Vec<(RowKey, Digest, i64)>,
+}
+
+impl Repeats {
+    pub(super) fn read(operator: &Operator, batch_key: &str) -> Result<Self, Refusal> {
+        let mut found = Self::default();
+        repeats::visit(&*operator.read()?, batch_key, |key, list| {
+            found.stored.extend(RowKey::parse(key).zip(Some(list)));
+        })?;
+        Ok(found)
+    }
+
+    /// The batch to which an earlier upload has left this row.
+    pub(super) fn list_of(&self, key: RowKey) -> Option<Digest> {
+        let mut lists = self.stored.range((key, Digest::MIN)..=(key, Digest::MAX));
+        lists.next().map(|(_, list)| *list)
+    }
+}
+
+impl Plan<'_> {
+    /// Compares the rows to queue or change with another batch. Adds each repeat to `duplicates`,
+    /// with that batch's name.
+    pub(super) fn find_repeats(
+        &self,
+        other: &Other<'_>,
+        repeats: &mut Repeats,
+        duplicates: &mut BTreeMap<u32, String>,
+    ) -> Result<Overlap, Remark> {
+        let batch = other.calendar.batch;
+        let list = self.composer.digest(&batch.name);
+        let mut days = SendingDays::new(self);
+        let mut overlap = Overlap {
+            batch: batch.name.clone(),
+            ..Overlap::default()
+        };
+
+        let texts = BTreeSet::from_iter(other.members.values().filter_map(Known::wording));
+        let mut rows = Vec::from_iter(self.to_send().chain(self.to_change()));
+        rows.retain(|row| {
+            texts.contains(&row.wording) || repeats.stored.contains(&(row.key, list))
+        });
+        rows.sort_by_key(|row| row.key);
+
+        for rows in rows.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
+            let Ok(number) = self.composer.number(&self.row(rows[0].row)) else {
+                continue;
+            };
+            let household = other.members.range(other.key_of(&number).siblings());
+
+            // One number can have a whole list, so its messages are grouped once.
+            let mut by_wording = BTreeMap::<_, Vec<_>>::new();
+            for (_, known) in household {
+                by_wording.entry(known.wording()).or_default().push(known);
+            }
+            let frees_rows =
+                !by_wording.is_empty() && by_wording.values().flatten().all(|one| is_void(one));
+
+            let mut verdicts = BTreeMap::new();
+            for row in rows {
+                if frees_rows {
+                    repeats.stored.remove(&(row.key, list));
+                }
+                let is_queued = self.members.get(&row.key).is_some_and(Known::may_still_go);
+                if !is_queued && repeats.stored.contains(&(row.key, list)) {
+                    overlap.left_out += 1;
+                    continue;
+                }
+
+                // An erased message may have had this text.
+                let with = |wording| by_wording.get(&wording).into_iter().flatten().copied();
+                let own_days = days.of_row(row);
+                let subject = (row.wording, *own_days.start(), *own_days.end());
+                let verdict = *verdicts.entry(subject).or_insert_with(|| {
+                    with(Some(row.wording))
+                        .chain(with(None))
+                        .filter_map(|known| days.compare(row, &own_days, other, known))
+                        .max()
+                });
+
+                match verdict {
+                    Some(Match::Waits) if row.appointment.is_none() => {
+                        return Err(still_waits(&batch.name, row.row));
+                    }
+                    Some(Match::Waits | Match::Repeats) => {
+                        overlap.left_out += 1;
+                        duplicates
+                            .entry(row.row)
+                            .or_insert_with(|| batch.name.clone());
+                        if row.appointment.is_none() {
+                            repeats.new.push((row.key, list, self.due_ms(row)));
+                        }
+                    }
+                    Some(Match::OnAnotherDay) => overlap.rows.push(row.row),
+                    Some(Match::Unsent) => overlap.cancelled_rows.push(row.row),
+                    None => {}
+                }
+            }
+        }
+
+        overlap.rows.sort_unstable();
+        overlap.cancelled_rows.sort_unstable();
+        Ok(overlap)
+    }
+
+    pub(in crate::lists) fn store_repeats(&self, operator: &Operator) -> Result<(), Refusal> {
+        let new = self.claims.repeats.new.iter();
+        let new = new.map(|(key, list, due_ms)| (self.composer.dedup_key(*key), *list, *due_ms));
+        write_each(operator, new, |turn, (key, list, due_ms)| {
+            turn.store_repeat(key, *list, *due_ms)
+        })
+    }
+}
+
+/// Whether a message has certainly not gone, and never will. A rejected one can be resent.
+fn is_void(known: &Known) -> bool {
+    let may_be_resent = known.status == Some(Status::Failed) && !known.facts.is_cancelled;
+    !makes_a_copy_needless(known) && !may_be_resent
+}
+
+fn still_waits(batch: &str, row: u32) -> Remark {
+    remark!(
+        remark_code::WAITS_IN_OTHER_BATCH,
+        "the list {batch} is still waiting to send this text to the same numbers on the same day, such as that of row {row}. Update that list instead, or cancel it first",
+        "‘{batch}’ 명단에 같은 날 같은 번호({row}행 등)로 보낼 같은 내용이 아직 대기 중입니다. 그 명단을 다시 올려 고치거나, 그 명단을 먼저 취소해 주세요"
+    )
+}
+
+/// What a message with a row's number and wording means for that row, from the least to the most.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Match {
+    Unsent,
+    OnAnotherDay,
+    Repeats,
+    Waits,
+}
+
+/// Tells on which days messages go. An advertisement that is due at night has two: the day on which
+/// it is due, and that on which the advertising hours begin again.
+struct SendingDays<'a> {
+    plan: &'a Plan<'a>,
+    policy: Policy,
+    /// The days of an advertisement, by its due time.
+    cache: BTreeMap<i64, RangeInclusive<Date>>,
+}
+
+impl<'a> SendingDays<'a> {
+    fn new(plan: &'a Plan<'a>) -> Self {
+        Self {
+            plan,
+            policy: Policy::new(plan.settings),
+            cache: BTreeMap::new(),
+        }
+    }
+
+    fn of_waiting(&mut self, not_before_ms: i64, is_advertising: bool) -> RangeInclusive<Date> {
+        let Self {
+            plan,
+            policy,
+            cache,
+        } = self;
+        let due_ms = not_before_ms.max(plan.now_ms);
+        let day = plan.calendar.day(due_ms);
+        if !is_advertising {
+            return day..=day;
+        }
+
+        let days = cache.entry(due_ms).or_insert_with(|| {
+            let message = Message {
+                class: Class::Advertising,
+                not_before_ms: due_ms,
+                expires_at_ms: None,
+                ..plan.composer.blank.clone()
+            };
+            match judge_when_due(policy, &message) {
+                Verdict::Wait { until_ms, .. } => day..=plan.calendar.day(until_ms),
+                _ => day..=day,
+            }
+        });
+        days.clone()
+    }
+
+    /// An overdue reminder keeps the day for which it was meant, so that it stays left out.
+    fn of_row(&mut self, row: &Checked) -> RangeInclusive<Date> {
+        let not_before_ms = row.timing.not_before_ms;
+        let days = self.of_waiting(not_before_ms, row.class == Class::Advertising);
+        match row.appointment {
+            Some(_) => self.plan.calendar.day(not_before_ms)..=*days.end(),
+            None => days,
+        }
+    }
+
+    fn of_message(&mut self, other: &Other<'_>, known: &Known) -> RangeInclusive<Date> {
+        let batch = other.calendar.batch;
+        let not_before_ms = known.timing.not_before_ms;
+        if known.may_still_go() {
+            return self.of_waiting(not_before_ms, batch.is_advertising);
+        }
+
+        let time_ms = match known.changed_at_ms {
+            Some(went_ms) if known.has_gone() => went_ms,
+            Some(ended_ms) => ended_ms.max(not_before_ms),
+            // Only an outbox has it, as when another server has sent it.
+            None if not_before_ms > 0 => not_before_ms,
+            None => batch.last_time_ms.unwrap_or(batch.created_at_ms),
+        };
+        let day = self.plan.calendar.day(time_ms);
+        day..=day
+    }
+
+    fn compare(
+        &mut self,
+        row: &Checked,
+        ours: &RangeInclusive<Date>,
+        other: &Other<'_>,
+        known: &Known,
+    ) -> Option<Match> {
+        let theirs = self.of_message(other, known);
+        let has_same_day = ours.start() <= theirs.end() && theirs.start() <= ours.end();
+        // Without its class, the same advertisement would pass the opt-out on any day.
+        let evades_opt_out = known.was_skipped_for_opt_out()
+            && other.calendar.batch.is_advertising
+            && row.class != Class::Advertising;
+
+        if has_same_day && known.may_still_go() {
+            Some(Match::Waits)
+        } else if has_same_day && makes_a_copy_needless(known) {
+            Some(Match::Repeats)
+        } else if known.content.is_none() {
+            None
+        } else if evades_opt_out {
+            Some(Match::Repeats)
+        } else if is_live(known) {
+            Some(Match::OnAnotherDay)
+        } else {
+            Some(Match::Unsent)
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Reads what a cell says against a message to its row: a refusal, a no under a heading about texts
+//! or advertising, or a word for "cancelled".
+
+use super::filter::fold;
+use super::heading::{self, Heading, is_refusal, is_void_under, says_no, says_yes};
+use super::layout::Layout;
+use crate::base::text::pattern::is_match;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Objection {
+    /// The customer wants no messages.
+    Refusal,
+    NoAdvertising,
+    /// The row no longer applies.
+    Void,
+}
+
+/// How the cells of one column are to be read.
+pub(crate) struct Meaning<'a> {
+    title: &'a str,
+    /// The heading plainly asks for consent.
+    is_consent: bool,
+    /// A yes or a no in this column says whether the customer wants messages.
+    asks: bool,
+    /// A yes refuses, as under `Opted out`.
+    is_opposite: bool,
+    pub(crate) is_about_advertising: bool,
+    /// It has only 0 and 1. Among other numbers, a 0 is a count.
+    is_binary: bool,
+    /// The text quotes the column, so its cells may be sentences, or the news of a cancellation.
+    is_quoted: bool,
+}
+
+impl<'a> Meaning<'a> {
+    pub(super) fn of(layout: &Layout<'a>, column: u32, is_quoted: bool) -> Self {
+        let found = layout.columns.get(&column);
+        let title = found.and_then(|column| column.title).unwrap_or_default();
+        let has_phones = found.is_some_and(|column| column.heading == Some(Heading::Phone));
+
+        let is_opposite = heading::is_opposite(title);
+        let is_consent = !has_phones && heading::is_consent(title);
+        let is_vague =
+            heading::is_about_texts(title) || is_opposite && heading::is_about_contact(title);
+        let asks = is_consent || is_vague && !has_phones && !is_quoted;
+
+        let rows = layout.sheet.rows_from(layout.heading_row + 1);
+        let mut values = rows
+            .chain(layout.sheet.hidden_rows())
+            .filter_map(|row| row.text_in(column));
+        Self {
+            title,
+            is_consent,
+            asks,
+            is_opposite,
+            is_about_advertising: heading::is_about_advertising(title),
+            is_binary: asks && values.all(|text| text == title || is_bit(text)),
+            is_quoted,
+        }
+    }
+
+    pub(crate) fn objection(&self, text: &str) -> Option<Objection> {
+        let refuses = self.refuses(text);
+        if !refuses && (self.is_quoted || !is_void_under(self.title, text)) {
+            return None;
+        }
+
+        if self.is_about_advertising || refuses && heading::is_about_advertising(text) {
+            Some(Objection::NoAdvertising)
+        } else if refuses {
+            Some(Objection::Refusal)
+        } else {
+            Some(Objection::Void)
+        }
+    }
+
+    fn refuses(&self, text: &str) -> bool {
+        if is_refusal(text) {
+            true
+        } else if !self.asks {
+            false
+        } else if self.is_opposite {
+            heading::is_plain_yes(text) || is_match!("^(거부|차단|철회|blocked|stop)$", &fold(text))
+        } else {
+            says_no(text) && (self.is_binary || !is_bit(text))
+        }
+    }
+
+    /// Whether the cell gives consent. Under a heading such as `Consent date`, a date does.
+    pub(crate) fn grants(&self, text: &str) -> bool {
+        if !self.asks || self.refuses(text) {
+            false
+        } else if self.is_opposite {
+            text.is_empty() || says_no(text)
+        } else {
+            says_yes(text) || self.is_consent && !is_bit(text) && text.contains(char::is_numeric)
+        }
+    }
+
+    /// Whether the column records consent, and this cell does not give it.
+    pub(crate) fn withholds(&self, text: &str) -> bool {
+        self.is_consent && !self.grants(text)
+    }
+}
+
+fn is_bit(text: &str) -> bool {
+    is_match!(r"^[01](\.0+)?$", text)
+}

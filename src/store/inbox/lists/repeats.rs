@@ -1,0 +1,42 @@
+//! Remembers the rows that a list has left out because another list had their message.
+//!
+//! They are in the table `mark`, because a mark has no personal data, survives a restore and an
+//! erasure, and is kept as long as keys are. `key_digest` is the digest of the other list's name,
+//! and `time` the row's send time in UTC milliseconds.
+
+use rusqlite::{Connection, Result, params};
+
+use crate::model::mark::Digest;
+use crate::store::db::Lossy;
+use crate::store::inbox::Turn;
+
+/// The `kind` of such a mark.
+pub(super) const KIND: &str = "ELSEWHERE";
+
+/// Visits the key of each such row of a batch, with the digest of the other list's name.
+pub(crate) fn visit(
+    inbox: &Connection,
+    batch_key: &str,
+    mut visit: impl FnMut(&str, Digest),
+) -> Result<()> {
+    if !inbox.table_exists(None, "mark")? {
+        return Ok(());
+    }
+
+    let mut select = inbox.prepare_cached(
+        "SELECT dedup_key, key_digest FROM mark WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND kind = ?2",
+    )?;
+    let mut rows = select.query([batch_key, KIND])?;
+    while let Some(row) = rows.next()? {
+        visit(&row.lossy::<String>("dedup_key")?, row.get("key_digest")?);
+    }
+    Ok(())
+}
+
+impl Turn<'_> {
+    pub(crate) fn store_repeat(&self, key: &str, list: Digest, due_ms: i64) -> Result<()> {
+        self.prepare_cached("INSERT OR IGNORE INTO main.mark VALUES (?1, ?2, ?3, 1, 0, ?4)")?
+            .execute(params![key, KIND, due_ms, list])
+            .map(drop)
+    }
+}
