@@ -7,7 +7,8 @@
 //! again and again. Then the faults cease, and all must end.
 //! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and
 //! erases, `gateway.rs` a vendor with a login, signatures and a firewall, `credit.rs` an empty
-//! balance, `cancelling_job.rs` a job that sends and cancels, and `replaced.rs` a server that returns.
+//! balance, `cancelling_job.rs` a job that sends and cancels, `discount.rs` an owner who repeats a
+//! list, and `replaced.rs` a server that returns.
 //!
 //! `JUDGE_MINUTES=60 cargo test --test judge -- --include-ignored --nocapture` goes on for an hour,
 //! with new numbers in each round. `JUDGE_SEED=N` makes the choices of one round again; its timing
@@ -17,6 +18,7 @@ mod cancelling_job;
 mod careless;
 mod clients;
 mod credit;
+mod discount;
 mod gateway;
 mod late_clerk;
 mod national_number;

@@ -313,28 +313,51 @@ fn a_large_list_can_be_previewed_while_the_agent_runs() {
 }
 
 #[test]
-fn a_row_that_says_cancelled_is_a_problem_for_as_long_as_its_reminder_waits() {
+fn a_row_that_says_cancelled_costs_only_its_own_reminder_and_alerts_once() {
     let world = clinic();
     let agent = world.start();
-    let job = format!("{JOB} --cancel-most -- cat");
+    let job = format!("{JOB} -- cat");
     let headings = HEADINGS.replace('\n', "\tNote\n");
     let cancelled = KIM.replace('\n', "\tcancelled\n");
+    let lee = "Lee\t010-2000-0002\t2027-01-09 15:00\t\n";
+    let alerts = || agent.log().matches("alert: ").count();
 
-    // The second run has nothing new to queue.
-    for _ in 0..2 {
-        send(&world, 0, &job, &[&headings, &cancelled]);
-        is(&world, "PENDING");
-        assert_eq!(problems(&world), "JOB_MARKED_VOID");
-    }
-    world.hurry("the alert", || {
-        agent
-            .log()
-            .contains("alert: Job \"visits\" sends to rows that seem cancelled")
+    send(&world, 0, &job, &[&headings, &cancelled, lee]);
+    is(&world, "PENDING");
+    assert_eq!(problems(&world), "INPUT_UNUSED");
+    world.hurry("the alert", || alerts() > 0);
+
+    world.exits(0, &["handled", "--all", "--yes"]);
+    send(&world, 0, &job, &[&headings, lee, &cancelled]);
+    assert_eq!(problems(&world), "");
+    assert_eq!(
+        world.rows("inbox", "SELECT recipient FROM inbox"),
+        "01020000002"
+    );
+}
+
+#[test]
+fn a_problem_that_only_an_earlier_release_raises_ends_with_the_next_start() {
+    let world = clinic();
+    send(&world, 0, &format!("{JOB} -- cat"), &[HEADINGS, KIM]);
+    let stored = "INSERT INTO problem (kind, subject, severity, since_ms, what, to_do, suspends)
+                  VALUES ('JOB_MARKED_VOID', 'visits', 'warning', 1, 'x', 'y', 0);
+                  UPDATE job SET warnings = json_object('MARKED_VOID', since_ms)";
+    world.open("inbox").execute_batch(stored).unwrap();
+    assert!(
+        !world
+            .command(&["status"])
+            .text()
+            .contains("JOB_MARKED_VOID")
+    );
+
+    let _agent = world.start();
+    assert_eq!(problems(&world), "");
+    world.hurry("it is no longer stored", || {
+        world
+            .rows("inbox", "SELECT kind FROM problem WHERE subject = 'visits'")
+            .is_empty()
     });
-
-    send(&world, 0, &job, &[&headings]);
-    is(&world, "CANCELLED");
-    assert!(!problems(&world).contains("JOB_MARKED_VOID"));
 }
 
 #[test]

@@ -188,10 +188,9 @@ fn a_new_time_moves_a_waiting_reminder_and_follows_one_that_has_gone() {
             ("Na", 2, "6 15:00"),
             ("Da", 3, "5 17:00"),
         ];
-        assert_eq!(
-            codes(&send(&world, &moved, &[])["left_out"]),
-            ["2 CHANGED", "3 CHANGED", "4 CHANGED"]
-        );
+        let report = send(&world, &moved, &[]);
+        assert_eq!(codes(&report["left_out"]), ["2 CHANGED", "3 CHANGED"]);
+        assert_eq!(codes(&report["problems"]), ["4 CONTRADICTED"]);
         // Na's next reminder comes too late to keep her from coming tomorrow.
         assert_eq!(
             update(&world, &moved, &[]),
@@ -382,21 +381,21 @@ fn the_same_sheet_under_another_name_repeats_nothing() {
 }
 
 #[test]
-fn a_plain_list_under_another_name_gets_a_warning() {
+fn a_plain_list_that_repeats_a_text_on_another_day_gets_a_warning() {
     let world = clinic("");
     world.write("all.csv", "Name,Phone\nGa,010-2000-0001\n");
     let file = world.path("all.csv").display().to_string();
-    let upload = |batch, text| {
+    let upload = |batch, text, at| {
         json(&world.command(&[
-            "send", &file, "--batch", batch, "--text", text, "--yes", "--json",
+            "send", &file, "--batch", batch, "--text", text, "--at", at, "--yes", "--json",
         ]))
     };
-    upload("one", "Closed on 5 May");
+    upload("one", "Closed on 5 May", "now");
     assert_eq!(
-        codes(&upload("two", "Closed on 6 May")["warnings"]),
+        codes(&upload("two", "Closed on 6 May", "now")["warnings"]),
         [""; 0]
     );
-    let report = upload("three", "Closed on 5 May");
+    let report = upload("three", "Closed on 5 May", "1d");
     assert_eq!(
         (&report["new"], &report["overlaps"][0]["batch"]),
         (&json!(1), &json!("one"))
@@ -515,7 +514,7 @@ fn tomorrow_does_not_arrive_on_the_day() {
             &[&text[..], &["--dry-run"]].concat(),
         ),
         0,
-        "--expires sending-day",
+        "no later than its sending day",
     );
     assert_eq!(
         codes(
@@ -747,7 +746,7 @@ fn a_row_that_was_left_to_another_batch_is_not_forgotten() {
 }
 
 #[test]
-fn another_word_for_cancelled_and_a_wrong_tomorrow_get_a_warning() {
+fn the_preview_shows_an_unknown_status_and_a_dropped_condition() {
     let world = clinic("");
     let csv = |state| {
         format!(
@@ -755,24 +754,6 @@ fn another_word_for_cancelled_and_a_wrong_tomorrow_get_a_warning() {
             day(&world, 5)
         )
     };
-    let warnings = |state, flags: &[&str]| {
-        codes(&json(&run(&world, &csv(state), &[flags, &["--json"]].concat()))["warnings"])
-    };
-    assert!(warnings("예약취소", &["--where", "State!=취소"]).contains(&"MARKED_VOID".to_owned()));
-    assert_eq!(
-        warnings(
-            "ok",
-            &[
-                "--text",
-                "See you tomorrow",
-                "--before",
-                "3d",
-                "--expires",
-                "sending-day"
-            ]
-        ),
-        ["WRONG_DAY"]
-    );
     says(
         &run(
             &world,

@@ -95,7 +95,7 @@ fn the_samples_give_their_right_results() {
             "consent.csv",
             "sale",
             &["--where", "수신거부!=예"],
-            "CHECK_CONDITION; sale",
+            "3 REFUSES; CHECK_CONDITION; sale",
         ),
         (
             "consent.csv",
@@ -144,16 +144,16 @@ fn the_samples_give_their_right_results() {
         "[*name*]",
         "((name))",
         "{name}",
-        "a {{ other }}",
         "<name>",
         "[name]",
         "$name, hi",
-        "*|FNAME|*",
         "50% (x) @name@",
         "#name#",
-        "{고객명}님",
-        "%first_name%",
     ] {
+        let refused = preview(&world, &sample("plain.csv"), text, &[]);
+        says(&refused, 65, "write #{name}");
+    }
+    for text in ["a {{ other }}", "*|FNAME|*", "{고객명}님", "%first_name%"] {
         assert_eq!(
             findings(&preview(&world, &sample("plain.csv"), text, &[])),
             format!("NOT_A_PLACEHOLDER; {text}")
@@ -345,8 +345,8 @@ fn every_row_is_counted_and_no_mark_goes_unremarked() {
     let file = world.path("book.xlsx").display().to_string();
     assert_eq!(
         findings(&preview(&world, &file, "#{name}", &[])),
-        "9 PARTLY_STRUCK; 10 UNCALCULATED_FORMULA; 1 NOT_A_CUSTOMER; 4 HIDDEN; 5 HIDDEN; 6 STRUCK; HIDDEN_ROWS; STRUCK_ROWS; STRUCK_CELLS; \
-         MARKED_VOID; AFTER_GAP; LANDLINE; HIDDEN_COLUMN; CONDITIONAL_STRIKE; A"
+        "8 MARKED_VOID; 9 PARTLY_STRUCK; 10 UNCALCULATED_FORMULA; 1 NOT_A_CUSTOMER; 4 HIDDEN; 5 HIDDEN; 6 STRUCK; HIDDEN_ROWS; STRUCK_ROWS; STRUCK_CELLS; \
+         AFTER_GAP; LANDLINE; HIDDEN_COLUMN; CONDITIONAL_STRIKE; A"
     );
     says(
         &world.command(&["send", &file, "--batch", "b", "--text", "#{name}"]),

@@ -1,5 +1,7 @@
 //! Files and texts that are well-formed, but not what their author meant.
 
+use std::ops::Range;
+
 use super::{clinic, codes, edit_settings, json, patients, says, send, upload, wait_until_sent};
 
 const DITTO: &str =
@@ -66,31 +68,27 @@ fn an_import_of_opt_outs_reports_joined_rows() {
 }
 
 #[test]
-fn the_preview_warns_about_a_text_that_was_just_sent_and_a_misspelled_placeholder() {
+fn the_preview_warns_about_a_text_that_was_just_sent() {
     let world = clinic("[limits]\nsame_text = '10m'");
-    let agent = world.start();
-    send(&world, &patients(0..2), &[]);
-    wait_until_sent(&world, 2);
-    let file = world.path("list.csv").display().to_string();
+    let _agent = world.start();
+    send_singly(&world, 0..2);
     let warnings = |at| {
-        let preview = world.command(&[
-            "send",
-            &file,
-            "--batch",
-            "b",
-            "--template",
-            "reminder",
-            "--at",
-            at,
-            "--json",
-        ]);
+        let preview = upload(&world, &patients(0..2), &["--at", at, "--json"]);
         codes(&json(&preview)["warnings"])
     };
-    assert_eq!(warnings("now"), ["OVERLAP", "LIMIT_SAME_TEXT"]);
-    assert_eq!(warnings("2h"), ["OVERLAP"]);
-    agent.stop();
-    edit_settings(&world, "#{name}", "{name}");
-    assert_eq!(warnings("now"), ["NOT_A_PLACEHOLDER"]);
+    assert_eq!(warnings("now"), ["LIMIT_SAME_TEXT"]);
+    assert_eq!(warnings("2h"), [""; 0]);
+}
+
+/// Sends these patients the text of the list, but not from a list.
+fn send_singly(world: &World, numbers: Range<u32>) {
+    for number in numbers.clone() {
+        let key = format!("--key=single-{number}");
+        let to = format!("--to=010-2000-{number:04}");
+        let text = format!("--text=Hello P{number}");
+        world.exits(0, &["enqueue", "--kind=LIST", &key, &to, &text]);
+    }
+    wait_until_sent(world, numbers.len() as u32);
 }
 
 #[test]
@@ -119,21 +117,10 @@ fn the_preview_predicts_limits_before_the_clock_is_trusted() {
     let world = clinic("[limits]\nsame_text = '10m'\ntotal = '3/d'");
     world.set_clock_off(world.clock_off() - 400 * 86_400_000);
     let _agent = world.start();
-    send(&world, &patients(0..2), &[]);
-    wait_until_sent(&world, 2);
-    world.write("list.csv", &patients(0..4));
-    let file = world.path("list.csv").display().to_string();
-    let preview = world.command(&[
-        "send",
-        &file,
-        "--batch",
-        "b",
-        "--template",
-        "reminder",
-        "--json",
-    ]);
+    send_singly(&world, 0..2);
+    let preview = upload(&world, &patients(0..4), &["--json"]);
     assert_eq!(
         codes(&json(&preview)["warnings"]),
-        ["OVERLAP", "LIMIT_TOTAL", "LIMIT_SAME_TEXT"]
+        ["LIMIT_TOTAL", "LIMIT_SAME_TEXT"]
     );
 }

@@ -1,10 +1,12 @@
 //! Sending to a list, on the real program.
 
 mod appointments;
+mod between;
 mod books;
 mod cells;
 mod consent;
 mod currencies;
+mod desk;
 mod durability;
 mod erased_conditions;
 mod explanations;
@@ -15,6 +17,7 @@ mod guesses;
 mod households;
 mod lookups;
 mod mistakes;
+mod objections;
 mod options;
 mod recovered;
 mod reminders;
@@ -22,6 +25,7 @@ mod restores;
 mod results;
 mod rule;
 mod shared;
+mod texts;
 mod uploads;
 mod wiped;
 mod workbooks;

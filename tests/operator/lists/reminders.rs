@@ -271,8 +271,8 @@ fn the_batch_follows_the_sheet_whether_the_agent_runs_or_not() {
             [(6, 2), (1, 3), (3, 2), (4, 2), (5, 2)],
         );
         assert_eq!(
-            codes(&json(&upload(&world, &sheet(&world, &second), &["--json"]))["left_out"]),
-            ["3 CHANGED"]
+            codes(&json(&upload(&world, &sheet(&world, &second), &["--json"]))["problems"]),
+            ["3 CONTRADICTED"]
         );
         assert_eq!(
             changes(&update(&world, &second)),
@@ -737,10 +737,6 @@ fn the_preview_warns_of_what_is_wrong_and_of_nothing_else() {
     );
     assert_eq!(warnings(&twice(5), &[]), [""; 0]);
     assert_eq!(warnings(&twice(5), &["--update"]), ["NO_SUCH_BATCH"]);
-    assert_eq!(
-        warnings(&twice(5).replacen(",ok", ",고객 취소", 1), &[]),
-        ["MARKED_VOID"]
-    );
 }
 
 #[test]

@@ -95,3 +95,20 @@ fn a_batch_from_before_the_shared_source_stays_on_its_server() {
     );
     assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "0");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_row_that_contradicts_its_message_in_a_shared_outbox_holds_it() {
+    let (server, worlds) = (Server::start(), [clinic(""), clinic("")]);
+    let _agents = start_both(&worlds, &server);
+    let world = &worlds[0];
+    send(world, &patients(0..2), &["--at", "2h"]);
+
+    let changed = patients(0..2).replace("P1", "Other");
+    says(&upload(world, &changed, &["--yes"]), 65, "onceward cancel");
+    assert_eq!(
+        send(world, &changed, &["--skip-invalid"])["contradicted"],
+        1
+    );
+    assert_eq!(world.count("HELD"), 1);
+}
