@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use super::{clinic, codes, edit_settings, json, patients, says, send, upload, wait_until_sent};
+use super::{clinic, codes, json, patients, says, send, upload, wait_until_sent};
+use crate::support::World;
 
 const DITTO: &str =
     "Name,Phone,Memo\nA,010-2000-0001,flu\nB,010-2000-0002,\"\nC,010-2000-0003,\"\n";
