@@ -108,13 +108,15 @@ pub(super) fn is_about_texts(title: &str) -> bool {
     let may_mean_the_opposite =
         is_consent(title) || is_match!("제외|exclude|stop|unsub|^no(te?xt|sms)", &text);
 
-    !is_record
-        && !may_mean_the_opposite
-        && (is_about_advertising(title)
-            || is_match!(
-                "수신|발송|전송|연락|문자|알림|메[시세]지|카톡|친구톡|카카오|kakao|[slm]ms|te?xt|msg|messag|contact|notif|remind|send",
-                &text
-            ))
+    !is_record && !may_mean_the_opposite && mentions_texts(&text)
+}
+
+pub(super) fn mentions_texts(title: &str) -> bool {
+    is_about_advertising(title)
+        || is_match!(
+            "수신|발송|전송|연락|문자|알림|메[시세]지|카톡|친구톡|카카오|kakao|[slm]ms|te?xt|msg|messag|contact|notif|remind|send",
+            &comparable(title)
+        )
 }
 
 pub(super) fn is_about_advertising(title: &str) -> bool {

@@ -40,7 +40,7 @@ impl<'a> Meaning<'a> {
         let is_opposite = heading::is_opposite(title);
         let is_consent = !has_phones && heading::is_consent(title);
         let is_vague =
-            heading::is_about_texts(title) || is_opposite && heading::is_about_contact(title);
+            heading::is_about_texts(title) || is_opposite && heading::mentions_texts(title);
         let asks = is_consent || is_vague && !has_phones && !is_quoted;
 
         let rows = layout.sheet.rows_from(layout.heading_row + 1);

@@ -351,7 +351,7 @@ fn every_row_is_counted_and_no_mark_goes_unremarked() {
     says(
         &world.command(&["send", &file, "--batch", "b", "--text", "#{name}"]),
         65,
-        "10 rows: 4 left out, 2 invalid, 4 new.",
+        "10 rows: 4 left out, 3 invalid, 3 new.",
     );
 }
 

@@ -54,7 +54,7 @@ fn a_no_that_is_decided_or_about_something_else_stops_nothing() {
         ("SMS consent", ["Y", "No"], "--where=SMS consent=Y", "3 EXCLUDED"),
         ("수신거부", ["N", "No"], "--where=수신거부!=Y", ""),
         ("동의/거부", ["Y", "N"], "--where=동의/거부!=N", "3 EXCLUDED"),
-        ("SMS count", ["1", "0"], "", ""),
+        ("Messages sent", ["1", "0"], "", ""),
         ("Messages", ["3", "0"], "", ""),
         ("Insured", ["Yes", "No"], "", ""),
         ("Contact", ["Nora", "Noah"], "", ""),
@@ -162,7 +162,7 @@ fn an_update_cancels_the_message_of_a_hidden_or_excluded_row_that_objects() {
         let row = |(index, (start, cells)): (usize, (&str, &str))| {
             format!("\n{start}P{index},010-2000-000{index},2036-01-15 14:00,{cells}")
         };
-        "Name,Phone,Visit,Doctor,Status,Texting".to_owned()
+        "Name,Phone,Visit,Doctor,Status,TxtOk".to_owned()
             + &String::from_iter(rows.into_iter().enumerate().map(row))
     };
 
@@ -181,7 +181,7 @@ fn an_update_cancels_the_message_of_a_hidden_or_excluded_row_that_objects() {
                 ("~", "Kim,Booked,No"),
             ]));
             let update = "--update|--where=Doctor=Kim";
-            let ignoring = format!("{update}|--ignore-column=Status|--ignore-column=Texting");
+            let ignoring = format!("{update}|--ignore-column=Status|--ignore-column=TxtOk");
             assert_eq!(desk.send("a", "Hi", &ignoring)["update"]["removed"], 0);
 
             assert_eq!(desk.send("a", "Hi", update)["invalid"], 0);
@@ -246,16 +246,22 @@ fn a_list_that_selects_a_yes_to_advertising_must_be_advertising() {
         desk.write(
             "Phone,광고수신동의,Promotion\n010-2000-0001,Y,Spring\n010-2000-0002,N,Spring\n",
         );
-        for (text, flags, queued) in [
-            ("(광고) Sale", "--where=광고수신동의=Y", 1),
-            ("Your refusal is recorded", "--where=광고수신동의=N", 1),
+        for (batch, text, flags, queued) in [
+            ("marked", "(광고) Sale", "--where=광고수신동의=Y", 1),
             (
+                "refusers",
+                "Your refusal is recorded",
+                "--where=광고수신동의=N",
+                1,
+            ),
+            (
+                "notice",
                 "We are closed",
                 "--ignore-column=광고수신동의|--where=Promotion=Spring",
                 2,
             ),
         ] {
-            let report = desk.send(&format!("n{}", text.len()), text, flags);
+            let report = desk.send(batch, text, flags);
             assert_eq!(report["queued"], queued, "{text}");
         }
     });
