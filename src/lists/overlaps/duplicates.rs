@@ -270,8 +270,8 @@ impl Plan<'_> {
             } else {
                 let remark = remark!(
                     remark_code::IN_OTHER_BATCH,
-                    "the list {batch} already had this message for this number",
-                    "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다"
+                    "the list {batch} already had this message for this number. To send another, start a new list with other words",
+                    "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 또 보내려면 내용을 바꾸어 새 명단으로 보내 주세요"
                 );
                 self.keep_left_out(&self.row(*row), remark.clone(), None);
                 remark

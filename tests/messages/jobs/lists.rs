@@ -205,10 +205,8 @@ fn rows_that_a_quotation_mark_or_a_cr_joins_or_cuts_get_a_warning() {
             &[HEADINGS, &KIM.replace("Kim", "Kim\r\\nJr.")],
             Some("MISREAD_ROWS"),
         ),
-        (
-            &[HEADINGS, &KIM.replace("Kim", "Kim\\nJr.")],
-            Some("DAMAGED_TEXT"),
-        ),
+        // This row is invalid, so nothing damaged is sent.
+        (&[HEADINGS, &KIM.replace("Kim", "Kim\\nJr.")], None),
         (&[HEADINGS, KIM, lee], None),
         (&[quoted_csv], None),
     ] {

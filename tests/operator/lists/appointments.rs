@@ -1411,7 +1411,8 @@ fn a_preview_says_how_many_changed_rows_it_does_not_list() {
     let world = clinic("");
     let visits = |time| Vec::from_iter((1..=203).map(|number| ("Ga", number, time)));
     send(&world, &visits("7 10:00"), &[]);
-    let report = send(&world, &visits("7 11:00"), &[]);
+    world.exits(0, &["cancel", "--batch", "week"]);
+    let report = send(&world, &visits("7 10:00"), &["--text", "Other words"]);
     assert_eq!(codes(&report["left_out"]).len(), 200);
     assert!(
         report["warnings"]

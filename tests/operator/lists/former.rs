@@ -459,7 +459,11 @@ fn a_respelled_name_undoes_neither_a_hold_nor_a_cancellation_in_a_shared_outbox(
             &[action, &server.sql("SELECT dedup_key FROM onceward.outbox")],
         );
         let report = send(&world, &[("John", 1, "4 10:00")], &[]);
-        assert_eq!(codes(&report["left_out"]), ["2 CHANGED"], "{action}");
+        let expected = match action {
+            "hold" => "2 CONTRADICTED_SHARED",
+            _ => "2 CHANGED",
+        };
+        assert_eq!(super::desk::unsent(&report), expected);
         assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "1");
     }
 }

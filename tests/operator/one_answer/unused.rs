@@ -272,7 +272,8 @@ fn the_korean_page_names_the_common_causes_and_links_to_a_list() {
     let send = ["send", "--dest", "sol", "--text", "Dear #{Name}", "--yes"];
     let job = ["--job", "visits", "--overdue", "1h", "--", "cat", &file];
     world.exits(0, &[&send[..], &["--batch", "visits"], &job].concat());
-    world.exits(65, &[&send[..], &["--batch", "refused", &file]].concat());
+    let later = ["--batch", "refused", "--at=2d", &file];
+    world.exits(65, &[&send[..], &later].concat());
 
     let home = scene.get("/?lang=ko", &cookie);
     assert_eq!(
