@@ -85,6 +85,10 @@ pub(crate) struct ListOptions {
     #[arg(skip)]
     #[serde(skip)]
     pub(crate) is_trial: bool,
+    /// The report gets an outlook, which only the page shows.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) wants_outlook: bool,
     /// Send only to the rows with this value, or with != to those without it; can be repeated
     #[arg(long = "where", value_name = "COLUMN=VALUE")]
     pub(crate) conditions: Vec<String>,
@@ -255,7 +259,7 @@ impl ListOptions {
         let text = self
             .text
             .clone()
-            .filter(|text| text.contains("#{") || self.before.is_some() && has_several_numbers);
+            .filter(|text| text.contains("#{") || has_several_numbers);
         let subject = if text.is_some() {
             self.subject.clone()
         } else {

@@ -12,7 +12,9 @@ use super::members::Known;
 use super::report::Counts;
 use super::{BatchName, ListOptions, SeenValues, members};
 use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
+use crate::model::remark_code;
 use crate::model::reports::Delivery;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::lists::batches::{MemberQuery, PREFIX};
@@ -114,9 +116,12 @@ pub(crate) struct Progress {
     /// Rows that were skipped as invalid, and appointments that were listed instead of reminded.
     #[serde(default)]
     pub(crate) left_out: Vec<LeftOutRow>,
-    /// Messages that were rejected or reported as undelivered.
+    /// Messages that were rejected or reported as undelivered, and whose rows the list still has.
     #[serde(skip)]
     pub(crate) failed: u32,
+    /// The other such messages, for example those to a number that was corrected since.
+    #[serde(skip)]
+    pub(crate) former: Counts,
     /// Like `reasons`, without unknown outcomes, holds and cancellations.
     #[serde(skip)]
     pub(crate) failures: BTreeMap<String, u32>,
@@ -238,9 +243,18 @@ impl ShowBatch {
             count => sheet_rows::in_order(&*operator.read()?, batch_key, range.start, count)?,
         };
 
-        let failures = members
-            .values()
-            .filter(|known| has_failed(known) || has_ended_unsent(known));
+        let mut failed = Vec::new();
+        let mut former = Counts::default();
+        let reader = operator.read()?;
+        for (key, known) in members.iter().filter(|(_, known)| has_failed(known)) {
+            match sheet_rows::of_key(&reader, &format!("{batch_key}:{key}"))? {
+                Some(SheetRow { number: None, .. }) => former.add(known),
+                _ => failed.push(known),
+            }
+        }
+        drop(reader);
+
+        let unsent = members.values().filter(|known| has_ended_unsent(known));
         let progress = Progress {
             delivered: members.values().filter(|known| known.is_delivered).count() as u32,
             due_ms: due_times()
@@ -249,8 +263,9 @@ impl ShowBatch {
                 .filter(|(_, last_ms)| *last_ms > clock::wall_ms()),
             reasons: frequent_reasons(members.values()),
             left_out: left_out::with_prefix(&*operator.read()?, &format!("{batch_key}:"))?,
-            failed: members.values().filter(|known| has_failed(known)).count() as u32,
-            failures: frequent_reasons(failures),
+            failed: failed.len() as u32,
+            former,
+            failures: frequent_reasons(failed.into_iter().chain(unsent)),
             batch,
             total: members.len() as u32,
             counts,
@@ -265,9 +280,39 @@ impl ShowBatch {
 
         Ok((progress, rows.into_iter().filter_map(with_state).collect()))
     }
+
+    /// The rows that the batch keeps without a message, each with the reason.
+    pub(crate) fn rows_without_message(
+        &self,
+        operator: &Operator,
+    ) -> Result<Vec<(SheetRow, Remark)>, Refusal> {
+        let batch = self.definition(operator)?;
+        let batch_key = &batch.key();
+        let query = MemberQuery {
+            batch_key,
+            with_payloads: false,
+        };
+        let members = members::load(operator, &batch.source, query)?;
+
+        let reader = operator.read()?;
+        let left_out = left_out::with_prefix(&reader, &format!("{batch_key}:"))?;
+        let mut rows = Vec::from_iter(left_out.into_iter().map(|one| (one.row, one.remark)));
+        sheet_rows::visit(&reader, batch_key, |key, row, _| {
+            let is_claim = RowKey::parse(key).is_some_and(|key| !members.contains_key(&key));
+            if is_claim && row.number.is_some() && row.appointment.is_some() {
+                let remark = remark!(
+                    remark_code::IN_OTHER_BATCH,
+                    "another list had this reminder",
+                    "다른 명단에 같은 알림이 있었습니다"
+                );
+                rows.push((row.clone(), remark));
+            }
+        })?;
+        Ok(rows)
+    }
 }
 
-fn has_failed(known: &Known) -> bool {
+pub(super) fn has_failed(known: &Known) -> bool {
     known.status == Some(Status::Failed)
         || known.status == Some(Status::Sent) && known.is_undelivered
 }

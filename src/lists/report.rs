@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::members::Known;
+use super::outlook::Outlook;
 use crate::base::text::remark::Remark;
 use crate::model::content::FinalText;
 use crate::model::lifecycle::Status;
@@ -131,6 +132,8 @@ pub(crate) struct ListReport {
     pub(crate) confirmation: Option<String>,
     /// Rows that this request added, including opted-out ones. `None` in a preview.
     pub(crate) queued: Option<u32>,
+    #[serde(skip)]
+    pub(crate) outlook: Outlook,
 }
 
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]

@@ -193,6 +193,9 @@ impl ListOptions {
             plan.report.warnings.push(warning);
         }
 
+        if self.wants_outlook {
+            plan.report.outlook = plan.outlook(operator)?;
+        }
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
@@ -328,6 +331,7 @@ fn queue(
         plan.store_sheet_rows(operator)?;
         plan.store_statuses(operator)?;
         plan.store_left_out(operator)?;
+        plan.stop_corrected_numbers(operator, who)?;
         let inserted = insert(operator, plan, &definition.source)?;
 
         // A second revision, because a backup that was made meanwhile has only some of the keys.

@@ -7,7 +7,7 @@ use ring::hmac;
 use serde::Serialize;
 
 use super::warnings::foreign_placeholder;
-use super::{ListError, RowRemark, compose, schedule};
+use super::{ListError, RowRemark, compose, outlook, schedule};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::{normalize, time};
@@ -43,7 +43,8 @@ pub(crate) struct SingleMessage {
 pub(crate) struct SinglePreview {
     pub(crate) recipient: String,
     pub(crate) texts: Vec<FinalText>,
-    pub(crate) not_before_ms: Option<i64>,
+    /// When it goes. `None`: immediately.
+    pub(crate) time_ms: Option<i64>,
     pub(crate) is_opted_out: bool,
     #[serde(skip)]
     pub(crate) warnings: Vec<Remark>,
@@ -91,8 +92,9 @@ impl SingleMessage {
         let texts = render::final_texts(settings, &outgoing);
 
         let not_before_ms = at.filter(|time_ms| *time_ms > now_ms);
-        let is_night =
-            schedule::is_at_night(not_before_ms.unwrap_or(now_ms), &settings.agent.timezone);
+        let due_ms = not_before_ms.unwrap_or(now_ms);
+        let waits_until_ms = outlook::waits_until_ms(settings, &outgoing, due_ms);
+        let is_night = schedule::is_at_night(due_ms, &settings.agent.timezone);
         let mut warnings = Vec::new();
         if is_repeat {
             warnings.push(remark!(
@@ -101,7 +103,14 @@ impl SingleMessage {
                 "이 번호로 같은 내용이 이미 등록되었거나 최근에 발송되어, 고객이 두 번 받을 수 있습니다. 시각만 바꾸려면 그 메시지를 열어 ‘발송 시각 변경’을 눌러 주세요"
             ));
         }
-        if is_night && !self.at.as_deref().is_some_and(time::names_its_hour) {
+        if let Some(time_ms) = waits_until_ms {
+            let time = schedule::describe(time_ms, &settings.agent.timezone);
+            warnings.push(remark!(
+                "WINDOW",
+                "advertising is not allowed at the send time, so it waits until {time}",
+                "광고를 보낼 수 없는 시간이므로 {time}에 발송합니다"
+            ));
+        } else if is_night && !self.at.as_deref().is_some_and(time::names_its_hour) {
             warnings.push(remark!(
                 "NIGHT",
                 "the message would go out at night, between 21:00 and 08:00",
@@ -133,7 +142,7 @@ impl SingleMessage {
             recipient: outgoing.recipient,
             warnings,
             texts,
-            not_before_ms,
+            time_ms: waits_until_ms.or(not_before_ms),
         })
     }
 

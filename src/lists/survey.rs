@@ -13,10 +13,12 @@ use super::row_times::RowTimes;
 use super::send::read_sheets;
 use super::{ListError, ListOptions, identity};
 use crate::base::clock;
+use crate::base::text::pattern::is_match;
 use crate::base::text::remark::Remark;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{Operator, Refusal};
-use crate::spreadsheet::list::mailing::{Mailing, Topic, is_booked, is_refusal};
+use crate::spreadsheet::list::filter::fold;
+use crate::spreadsheet::list::mailing::{Mailing, Topic, is_booked, is_refusal, says_no};
 use crate::spreadsheet::list::statuses;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::sheet_rows;
@@ -27,6 +29,7 @@ const SAMPLE_ROWS: usize = 200;
 const ROWS_MAX: usize = 30;
 pub(super) const COLUMNS_MAX: usize = 40;
 const CELL_CHARS_MAX: usize = 60;
+const ADVERTISEMENTS_MAX: usize = 100;
 
 #[derive(Serialize)]
 pub(crate) struct Survey {
@@ -53,12 +56,24 @@ pub(crate) struct Column {
     pub(crate) label: String,
     /// Its values, if it may be a status.
     pub(crate) values: Vec<ValueCount>,
+    /// Those of them that speak against a message, such as `unsubscribed` or `Cancelled`.
+    #[serde(skip)]
+    objections: Vec<String>,
     pub(crate) is_consent: bool,
+    /// Only for consent: how many rows have something in it, and how many have nothing.
+    pub(crate) filled: u32,
+    pub(crate) empty: u32,
     #[serde(skip)]
     pub(crate) topic: Topic,
     /// The value to propose, from the upcoming rows: a word for "booked", or else the most frequent
     /// value that is neither a word for "cancelled" nor a refusal. In a tie, the first one.
     pub(crate) usual_value: Option<String>,
+}
+
+impl Column {
+    pub(crate) fn objects(&self, value: &str) -> bool {
+        self.objections.iter().any(|one| fold(one) == fold(value))
+    }
 }
 
 impl ListOptions {
@@ -79,7 +94,10 @@ impl ListOptions {
         let chosen = RowTimes::columns(self, &mailing)
             .ok()
             .filter(|columns| !columns.is_empty());
-        let proposed = RowTimes::propose(&mailing, agent);
+        let mut proposed = RowTimes::propose(&mailing, agent);
+        if (proposed.first()).is_some_and(|day| is_no_appointment(&mailing.name_of(*day))) {
+            proposed.clear();
+        }
         let time_columns = chosen.as_ref().unwrap_or(&proposed);
 
         let used = Vec::from_iter(time_columns.iter().copied().chain([mailing.phone_column]));
@@ -87,6 +105,7 @@ impl ListOptions {
             row.cell_in(mailing.phone_column).is_some()
         });
         let consent = mailing.consent_columns();
+        let about_texts = Vec::from_iter(mailing.columns_about_texts());
 
         let times = RowTimes::of_appointments(time_columns, &mailing, agent);
         let is_upcoming = |row: &Row<'_>| times.as_ref().is_none_or(|times| times.is_upcoming(row));
@@ -108,18 +127,35 @@ impl ListOptions {
             .rows()
             .enumerate()
             .filter(|(index, row)| *index < FIRST_ROWS || wanted_rows.contains(&row.number));
-        let column = |index: &u32| Column {
-            name: name(*index),
-            label: mailing.describe(*index),
-            values: values
-                .remove(index)
-                .into_iter()
-                .flatten()
-                .map(ValueCount::from)
-                .collect(),
-            is_consent: consent.contains(index),
-            topic: mailing.topic(*index),
-            usual_value: usual_value(&mailing, &upcoming, *index),
+        let column = |index: &u32| {
+            let values = values.remove(index).unwrap_or_default();
+            let objections = values.iter().map(|(value, _)| value.clone());
+            let objections = objections.filter(|value| is_objection(&mailing, *index, value));
+            let objections = Vec::from_iter(objections);
+
+            let is_consent = consent.contains(index)
+                || about_texts.contains(index) && objections.iter().any(|value| says_no(value));
+            let (mut filled, mut empty) = (0, 0);
+            if is_consent {
+                for row in mailing.rows_with_phone() {
+                    match row.text_in(*index) {
+                        Some(_) => filled += 1,
+                        None => empty += 1,
+                    }
+                }
+            }
+
+            Column {
+                name: name(*index),
+                label: mailing.describe(*index),
+                values: values.into_iter().map(ValueCount::from).collect(),
+                objections,
+                is_consent,
+                filled,
+                empty,
+                topic: mailing.topic(*index),
+                usual_value: usual_value(&mailing, &upcoming, *index),
+            }
         };
 
         Ok(Survey {
@@ -133,6 +169,20 @@ impl ListOptions {
             sheets,
         })
     }
+}
+
+fn is_objection(mailing: &Mailing<'_>, column: u32, value: &str) -> bool {
+    is_refusal(value)
+        || mailing.is_void_in(column, value)
+        || says_no(value) && mailing.columns_about_texts().any(|one| one == column)
+}
+
+/// Whether the dates under this heading end or recur, so that nobody is expected on them.
+fn is_no_appointment(heading: &str) -> bool {
+    is_match!(
+        "(?i)expir|valid|until|renew|birth|anniversar|만료|유효|소멸|종료일|사용 ?기[한간]|생일|생년|기념일",
+        heading
+    )
 }
 
 fn usual_value(mailing: &Mailing<'_>, rows: &[Row<'_>], column: u32) -> Option<String> {
@@ -151,6 +201,19 @@ fn usual_value(mailing: &Mailing<'_>, rows: &[Row<'_>], column: u32) -> Option<S
 }
 
 impl Survey {
+    /// The names and texts of the latest lists of advertising.
+    pub(crate) fn advertisements(operator: &Operator) -> Result<Vec<(String, String)>, Refusal> {
+        let mut batches = identity::local_definitions(operator)?;
+        batches.retain(|batch| batch.is_advertising);
+        batches.sort_by_key(|batch| Reverse(batch.created_at_ms));
+        batches.dedup_by(|one, other| one.name == other.name);
+
+        let with_text = batches
+            .into_iter()
+            .filter_map(|batch| Some((batch.name, batch.written.text?)));
+        Ok(with_text.take(ADVERTISEMENTS_MAX).collect())
+    }
+
     /// The current list that has most of the file's appointments, by number and time, if it has
     /// over half. In a tie, the newest.
     pub(crate) fn matching_list(

@@ -1,10 +1,12 @@
 //! CSV files as HTTP responses.
 
 use onceward_wire::Answer;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::{Language, ListResults, Spreadsheet};
 use crate::operations::messages::queries::export::{ExportRow, Exported};
 use crate::operations::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
+use crate::store::inbox::lists::sheet_rows::SheetRow;
 
 /// Maximum size of a file, which is built in memory. It holds about 150,000 messages.
 const BYTES_MAX: usize = 32 << 20;
@@ -17,14 +19,16 @@ pub(super) struct MessageFile {
 
 impl MessageFile {
     pub(super) fn answer(self, operator: &Operator, who: &str) -> Result<Answer, Refusal> {
-        self.answer_with(operator, who, |_| {})
+        self.answer_with(operator, who, Vec::new(), |_| {})
     }
 
-    /// The same, after `edit` has changed each row.
+    /// The same, after `edit` has changed each row. A list's file also gets the rows in `left_out`,
+    /// each with the reason why it has no message.
     pub(super) fn answer_with(
         self,
         operator: &Operator,
         who: &str,
+        left_out: Vec<(SheetRow, String)>,
         edit: impl Fn(&mut ExportRow),
     ) -> Result<Answer, Refusal> {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
@@ -32,6 +36,9 @@ impl MessageFile {
         let mut text = sheet.message_headings();
         let mut exported = Exported::default();
         let mut results = ListResults::default();
+        for (row, why) in left_out {
+            results.add_left_out(&sheet, row, &why);
+        }
 
         while text.len() + results.bytes <= BYTES_MAX {
             let mut page = if self.reveal {
@@ -50,10 +57,10 @@ impl MessageFile {
 
             request.after = page.next;
             if request.after.is_none() {
-                if request.is_of_batch() {
-                    text = results.into_file(&sheet, usize::MAX);
-                }
-                return Ok(attachment("messages", text));
+                return Ok(match request.batch() {
+                    Some(name) => attachment(name, results.into_file(&sheet, usize::MAX)),
+                    None => attachment("messages", text),
+                });
             }
         }
 
@@ -70,8 +77,15 @@ impl MessageFile {
 }
 
 pub(super) fn attachment(name: &str, csv: String) -> Answer {
-    Answer::new(200, "text/csv; charset=utf-8", csv).header(
-        "Content-Disposition",
-        &format!("attachment; filename=\"onceward-{name}.csv\""),
-    )
+    let name = format!("onceward-{name}.csv");
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
+    let plain = name.replace(|character| !is_plain(character), "_");
+    let mut disposition = format!("attachment; filename=\"{plain}\"");
+    if plain != name {
+        // RFC 6266.
+        let encoded = utf8_percent_encode(&name, NON_ALPHANUMERIC);
+        disposition += &format!("; filename*=UTF-8''{encoded}");
+    }
+
+    Answer::new(200, "text/csv; charset=utf-8", csv).header("Content-Disposition", &disposition)
 }

@@ -261,10 +261,12 @@ fn start_connection(
 /// Answers the requests of one connection, until it closes or the server stops.
 fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat) {
     let on_socket = token.is_none();
-    let mut connection = Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT)
-        .with_body_limit(uploads::body_limit(on_socket));
+    let body_limit = uploads::body_limit(on_socket);
+    let mut connection = Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT);
 
     while !shared.stopping.load(Ordering::SeqCst) {
+        // The size is checked below, where the head tells whether a person reads the refusal.
+        connection = connection.with_body_limit(uploads::ANNOUNCED_BYTES_MAX);
         let head = match connection.head() {
             Ok(head) => head,
             Err(NoRequest::Gone) => return,
@@ -273,6 +275,11 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
         let _in_flight = shared.in_flight.clone();
         let operator = shared.operator();
 
+        connection = connection.with_body_limit(body_limit);
+        if head.body_bytes > body_limit {
+            let answer = uploads::too_large(body_limit);
+            return connection.refuse(&for_its_reader(&operator, &head, token, answer));
+        }
         if on_socket && uploads::is_large_run(&head) {
             return serve_large_run(shared, connection, &head);
         }
@@ -284,7 +291,7 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
                 if admit(&operator, &head, token).is_ok() {
                     api::note_unread_body(&operator, &head);
                 }
-                return connection.refuse(&answer);
+                return connection.refuse(&for_its_reader(&operator, &head, token, answer));
             }
         };
         if let Err(answer) = admit(&operator, &head, token) {
@@ -315,6 +322,20 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
         if connection.answer(&answer, keep_alive).is_err() || !keep_alive {
             return;
         }
+    }
+}
+
+/// The refusal of an unread body: a page if a signed-in person has posted a file, or else `answer`.
+fn for_its_reader(
+    operator: &Operator,
+    head: &Head,
+    token: Option<&Token>,
+    answer: Answer,
+) -> Answer {
+    if admit(operator, head, token).is_ok() && page::is_upload(operator, head) {
+        page::refuse_upload(operator, head, &answer)
+    } else {
+        answer
     }
 }
 

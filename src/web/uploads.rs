@@ -16,6 +16,8 @@ use crate::operations::Operator;
 
 /// Maximum size of an upload's body. It holds the largest file in base64.
 const BYTES_MAX: usize = 16 << 20;
+/// The largest `Content-Length` with which a head is still read. Such a body never is.
+pub(super) const ANNOUNCED_BYTES_MAX: usize = usize::MAX / 2;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 const CONCURRENT_MAX: usize = 2;
 
@@ -60,6 +62,11 @@ pub(super) fn body_limit(on_socket: bool) -> usize {
     }
 }
 
+pub(super) fn too_large(limit: usize) -> Answer {
+    let text = format!("The request body exceeds the limit of {limit} bytes.\n");
+    Answer::text(413, text)
+}
+
 /// Whether a request on the socket has the output of a large run.
 pub(super) fn is_large_run(head: &Head) -> bool {
     head.method == "POST" && head.path() == LargeRun::PATH && head.body_bytes > 0
@@ -87,10 +94,7 @@ impl Slots {
 
         let limit = if is_upload { BYTES_MAX } else { BODY_BYTES_MAX };
         if head.body_bytes > limit {
-            return Err(Answer::text(
-                413,
-                format!("The request body exceeds the limit of {limit} bytes.\n"),
-            ));
+            return Err(too_large(limit));
         }
 
         let slot = self.clone();

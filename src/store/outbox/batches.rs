@@ -82,7 +82,7 @@ pub(crate) struct Written {
     pub(crate) at_columns: Vec<String>,
     pub(crate) before: Option<String>,
     pub(crate) expires: Option<String>,
-    /// The message text, if it has variables or is a reminder to several numbers. Any other text
+    /// The message text, if it has variables or goes to several numbers. Any other text
     /// may be about a person, and is not stored.
     pub(crate) text: Option<String>,
     pub(crate) subject: Option<String>,

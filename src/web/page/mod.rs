@@ -63,7 +63,7 @@ use onceward_wire::{Answer, Head};
 pub(crate) use self::spreadsheets::{Language, ListResults, Spreadsheet};
 pub(super) use self::upload::is_upload;
 use self::visit::Visit;
-use self::words::Words;
+use self::words::{Words, say};
 use super::proxy;
 use crate::base::clock;
 use crate::operations::{Action, Operator, Refusal};
@@ -217,7 +217,32 @@ pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
         Some((_, kind, text)) => Answer::new(200, &format!("{kind}; charset=utf-8"), *text),
         None => page(operator, head, body),
     };
+    with_protections(answer)
+}
 
+/// Explains why a form's file was not read. `refusal` is the response that a program would get.
+pub(super) fn refuse_upload(operator: &Operator, head: &Head, refusal: &Answer) -> Answer {
+    let words = words_for(operator, head);
+    let text = match refusal.status {
+        413 => upload::too_large(&words),
+        _ => say!(
+            words,
+            "Other files are being uploaded. Try again in a moment.",
+            "다른 파일을 올리는 중입니다. 잠시 후 다시 시도해 주세요."
+        ),
+    };
+
+    let back = came_from(operator, head);
+    with_protections(notice(
+        &words,
+        refusal.status,
+        words.not_done(),
+        &text,
+        back,
+    ))
+}
+
+fn with_protections(answer: Answer) -> Answer {
     answer
         .header("Content-Security-Policy", CONTENT_SECURITY_POLICY)
         .header("X-Content-Type-Options", "nosniff")
@@ -225,13 +250,16 @@ pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
         .header("Cache-Control", "no-store")
 }
 
-fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
-    let zone = operator.settings.agent.timezone.clone();
-    let words = Words {
+fn words_for(operator: &Operator, head: &Head) -> Words {
+    Words {
         ko: speaks_korean(head),
-        zone,
+        zone: operator.settings.agent.timezone.clone(),
         now_ms: clock::wall_ms(),
-    };
+    }
+}
+
+fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
+    let words = words_for(operator, head);
 
     let answer = route(operator, head, body, &words).unwrap_or_else(|refusal| {
         let status = refusal.kind.codes().1;

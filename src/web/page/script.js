@@ -126,6 +126,82 @@ for (const button of document.querySelectorAll("[data-inserts]")) {
 }
 find("[data-reloads]")?.addEventListener("change", () => find("[name=edit]").click());
 
+// Ticked values and "Send regardless" exclude each other.
+for (const regardless of document.querySelectorAll("fieldset [name=ignored]")) {
+  const group = regardless.closest("fieldset");
+  group.addEventListener("change", ({ target }) => {
+    const others = target === regardless ? group.querySelectorAll("[name=sends]") : [regardless];
+    if (target.checked) for (const other of others) other.checked = false;
+  });
+}
+
+// A list without appointments needs its class. The server asks too, and knows the same two signs of advertising.
+const classes = find("#class");
+if (classes) {
+  const advertising = classes.querySelector("[value=advertising]");
+  const requireClass = () => { advertising.required = !find("#day").value || !find("[name=before]").value; };
+  requireClass();
+  classes.form.addEventListener("change", requireClass);
+  find("[name=text]").addEventListener("input", ({ target }) => {
+    const text = target.value.replace(/\s/g, "");
+    const { mark, advertised } = classes.dataset;
+    const isAdvertising = text.includes(mark) || (text !== "" && advertised.split(" ").includes(text));
+    if (isAdvertising && !classes.querySelector(":checked")) advertising.checked = true;
+  });
+}
+
+// The server does not read a file that is too large, and a browser that is still sending it may miss the reason.
+find("[data-bytes-max]")?.addEventListener("change", ({ target }) => {
+  const { bytesMax, tooLarge } = target.dataset;
+  target.setCustomValidity(target.files[0]?.size > Number(bytesMax) ? tooLarge : "");
+  target.reportValidity();
+});
+
+// A screen that answers a POST cannot be loaded again without a warning, and then lacks what was typed. So its entry in
+// the history becomes a GET that holds the form's fields, and Back or a reload posts those. No button is among them, so
+// this never confirms. `data-resumes` is "edit" in a form that must be shown again instead of being checked.
+const RESUME = "?resume";
+
+function keepFields(form) {
+  const fields = [...new FormData(form)].filter(([name, value]) => name !== "token" && typeof value === "string");
+  if (form.dataset.resumes === "edit") fields.push(["edit", "1"]);
+  try {
+    history.replaceState({ fields }, "", location.pathname + RESUME);
+  } catch {
+    // The file is larger than this browser's history allows.
+  }
+}
+
+// A form that is submitted while the page loads replaces its entry in the history.
+function resume(emptyForm, fields) {
+  const form = Object.assign(document.createElement("form"), { method: "post", action: location.pathname, enctype: emptyForm.enctype });
+  for (const [name, value] of [["token", emptyForm.elements.token.value], ...fields]) {
+    form.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
+  }
+  find("main").replaceChildren(form);
+  form.submit();
+}
+
+const step = find("[data-resumes]");
+if (step && location.search === RESUME && history.state?.fields) {
+  resume(step, history.state.fields);
+} else if (step?.dataset.resumes === "never") {
+  history.replaceState(null, "", location.href);
+} else if (step) {
+  let typing;
+  const keep = () => {
+    clearTimeout(typing);
+    keepFields(step);
+  };
+  keep();
+  step.addEventListener("change", keep);
+  step.addEventListener("submit", keep);
+  step.addEventListener("input", () => {
+    clearTimeout(typing);
+    typing = setTimeout(keep, 500);
+  });
+}
+
 // Whoever goes to the last search wants to write another one. A tap first puts the cursor somewhere.
 find("#q")?.addEventListener("focus", ({ target }) => setTimeout(() => {
   if (document.activeElement === target && target.value === target.defaultValue) target.select();

@@ -1,6 +1,8 @@
 //! The CSV files of the command line, the API and the page. They use the page's wording, because
 //! the same people read them.
 
+use jiff::civil::Time;
+
 use super::words::{Words, say};
 use crate::base::clock;
 pub(crate) use crate::base::text::language::Language;
@@ -34,8 +36,12 @@ const MESSAGE_HEADINGS: [(&str, &str); 15] = [
 ];
 
 /// The additional headings in the results of a list.
-const SHEET_HEADINGS: [(&str, &str); 3] =
-    [("Row", "행"), ("Key cell", "구분 값"), ("Name", "이름")];
+const SHEET_HEADINGS: [(&str, &str); 4] = [
+    ("Row", "행"),
+    ("Key cell", "구분 값"),
+    ("Name", "이름"),
+    ("Appointment", "예약 일시"),
+];
 
 const USAGE_HEADINGS: [(&str, &str); 13] = [
     ("Day", "날짜"),
@@ -70,22 +76,36 @@ pub(crate) struct ListResults {
 impl ListResults {
     pub(crate) fn add(&mut self, sheet: &Spreadsheet, rows: &[ExportRow]) {
         for row in rows {
-            let SheetRow {
-                number,
-                key_cell,
-                name,
-                ..
-            } = row.message.sheet_row.clone().unwrap_or_default();
-            let mut cells = sheet.message(row);
-            let number_text = number.map(|number| number.to_string());
-            cells.push(Cell::Value(number_text.unwrap_or_default()));
-            cells.extend([key_cell, name].map(|text| Cell::Text(text.unwrap_or_default())));
-
-            let line = lines([cells]);
-            self.bytes += line.len();
-            self.lines
-                .push((number.unwrap_or(u32::MAX), row.message.created_at_ms, line));
+            let sheet_row = row.message.sheet_row.clone().unwrap_or_default();
+            self.push(sheet.message(row), sheet_row, row.message.created_at_ms);
         }
+    }
+
+    /// Adds a row that has no message, with the reason.
+    pub(in crate::web) fn add_left_out(&mut self, sheet: &Spreadsheet, row: SheetRow, why: &str) {
+        let cells = MESSAGE_HEADINGS.map(|(heading, _)| match heading {
+            "Result" => Cell::text(sheet.words.say("No message", "보내지 않음")),
+            "Reason" => Cell::text(why),
+            _ => Cell::text(""),
+        });
+        self.push(cells.into(), row, i64::MAX);
+    }
+
+    fn push(&mut self, mut cells: Vec<Cell>, row: SheetRow, created_at_ms: i64) {
+        let number = row.number.map(|number| number.to_string());
+        // An appointment without a time is stored as its midnight.
+        let appointment = row.appointment().map(|at| match at.time() {
+            Time::MIN => at.strftime("%F").to_string(),
+            _ => at.strftime("%F %H:%M").to_string(),
+        });
+        cells.push(Cell::Value(number.unwrap_or_default()));
+        cells.extend([row.key_cell, row.name].map(|text| Cell::Text(text.unwrap_or_default())));
+        cells.push(Cell::Value(appointment.unwrap_or_default()));
+
+        let line = lines([cells]);
+        self.bytes += line.len();
+        self.lines
+            .push((row.number.unwrap_or(u32::MAX), created_at_ms, line));
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -6,7 +6,8 @@ use minijinja::value::Value;
 use minijinja::{Environment, HtmlEscape, State};
 
 use super::words::Words;
-use super::{icons, url_encode};
+use super::{icons, upload, url_encode};
+use crate::base::text::limits::UPLOAD;
 
 pub(super) fn all() -> &'static Environment<'static> {
     static TEMPLATES: OnceLock<Environment<'static>> = OnceLock::new();
@@ -50,6 +51,9 @@ fn add_templates(all: &mut Environment<'static>) {
         ("download.html", include_str!("download.html")),
         ("lists/batch.html", include_str!("lists/batch.html")),
         ("lists/batches.html", include_str!("lists/batches.html")),
+        ("lists/class.html", include_str!("lists/class.html")),
+        ("lists/gist.html", include_str!("lists/gist.html")),
+        ("lists/which.html", include_str!("lists/which.html")),
         ("lists/call.html", include_str!("lists/call.html")),
         ("lists/line.html", include_str!("lists/line.html")),
         ("lists/question.html", include_str!("lists/question.html")),
@@ -131,6 +135,10 @@ fn add_functions(all: &mut Environment<'static>) {
     all.add_function("name", |text: &str| {
         let text = with_visible_controls(text);
         Value::from_safe_string(HtmlEscape(&text).to_string().replace('_', "_<wbr>"))
+    });
+    all.add_function("upload_bytes_max", || UPLOAD.0);
+    all.add_function("too_large", |state: &State<'_, '_>| {
+        upload::too_large(&words_of(state))
     });
     all.add_function("url", |value: &str| url_encode(value));
 }

@@ -8,7 +8,7 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
 use memchr::memmem;
 use onceward_wire::Head;
 
-use super::words::say;
+use super::words::{Words, say};
 use super::{Visit, is_at, login};
 use crate::base::text::limits::UPLOAD;
 use crate::operations::{Kind, Operator, Refusal};
@@ -107,16 +107,20 @@ pub(in crate::web) fn is_upload(operator: &Operator, head: &Head) -> bool {
         && login::session_cookie(operator, head).is_some_and(is_signed_in)
 }
 
+pub(super) fn too_large(words: &Words) -> String {
+    say!(
+        words,
+        "The file is larger than {UPLOAD}. Split it.",
+        "파일이 {UPLOAD}보다 큽니다. 나누어 올려 주세요."
+    )
+}
+
 impl Visit<'_> {
     /// The file that was chosen in this form, or else the one that the form carries.
     pub(super) fn upload(&self) -> Result<Upload<'_>, Refusal> {
         let text = match self.chosen_file().or_else(|| self.carried_file()) {
             Some(file) if file.bytes.len() as u64 <= UPLOAD.0 => return Ok(file),
-            Some(_) => say!(
-                self.words,
-                "The file is larger than {UPLOAD}. Split it.",
-                "파일이 {UPLOAD}보다 큽니다. 나누어 올려 주세요."
-            ),
+            Some(_) => too_large(self.words),
             None => say!(self.words, "Choose a file.", "파일을 선택해 주세요."),
         };
         Err(Refusal::new(Kind::Usage, text))

@@ -309,11 +309,11 @@ fn the_batch_follows_the_sheet_whether_the_agent_runs_or_not() {
             (expected.to_vec(), 0)
         );
         let results = world.command(&["queue", "--batch", "week", "--csv"]).out;
-        let ends = Vec::from_iter(
-            results
-                .lines()
-                .map(|line| line.splitn(16, ',').last().expect("cells").replace('"', "")),
-        );
+        let ends = Vec::from_iter(results.lines().map(|line| {
+            Vec::from_iter(line.split(',').skip(15).take(3))
+                .join(",")
+                .replace('"', "")
+        }));
         assert_eq!(
             ends[..4],
             [

@@ -18,7 +18,7 @@ fn an_opt_out_warns_of_the_region_and_a_preview_names_the_zone() {
 
     let file = "file_name=a.csv&file_base64=UGhvbmUKMDEwLTIwMDAtMDAwMQo";
     let preview = browser
-        .post("/send", &format!("{file}&batch=a&text=Hi"))
+        .post("/send", &format!("{file}&batch=a&text=Hi&class=notice"))
         .body;
     assert!(
         preview.contains("<dd>America&#x2f;Chicago</dd>"),

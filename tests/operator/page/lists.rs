@@ -109,6 +109,7 @@ fn a_clinic_reminds_299_of_300_patients() {
     );
     name_list(&browser, "독감 2027");
     browser.click("#day [value='']");
+    browser.click("[value=notice]");
     browser.click("option[value='접종안내']");
     browser.write("[name=at]", "내일 09:00");
     go(
@@ -138,6 +139,7 @@ fn a_clinic_reminds_299_of_300_patients() {
     rows.reverse();
     choose(&browser, world, "patients-final.csv", &rows);
     go(&browser, "main .main", &[]);
+    browser.click("[value=notice]");
     go(
         &browser,
         "main .main",
@@ -400,6 +402,7 @@ fn the_question_says_that_a_part_of_the_list_will_be_held() {
     choose(&browser, world, "patients.csv", &rows);
     go(&browser, "main .main", &[]);
     browser.click("#day [value='']");
+    browser.click("[value=notice]");
     browser.click("option[value='접종안내']");
     go(
         &browser,
@@ -454,6 +457,7 @@ fn one_message_is_sent_once_and_a_list_that_reached_nobody_says_so() {
     browser.write("[name=file]", &world.path("bad.csv").display().to_string());
     go(&browser, "main .main", &[]);
     browser.click("#day [value='']");
+    browser.click("[value=notice]");
     browser.click("option[value='접종안내']");
     go(
         &browser,

@@ -25,6 +25,7 @@ mod safari;
 mod screen_reader;
 mod seen;
 mod send_again;
+mod sending;
 mod slips;
 mod stopped;
 mod timely_advice;

@@ -48,6 +48,7 @@ fn a_status_that_refuses_is_asked_about() {
         assert_eq!(values(&browser, "[data-new-value] input"), json!([yes, no]));
 
         browser.write("[name=text]", "Sale");
+        browser.click("[value=notice]");
         browser.click(&format!("[value='{yes}']"));
         go(
             &browser,
@@ -105,6 +106,7 @@ fn a_customer_who_gets_the_message_is_not_listed_as_getting_none() {
 
     choose(&page, &browser, "/send", csv);
     browser.write("[name=text]", "Sale");
+    browser.click("[value=notice]");
     browser.click("[name=sends][value='SMS consent=Yes']");
     go(
         &browser,

@@ -162,6 +162,7 @@ fn in_webkit_staff_sign_in_search_settle_and_send_a_list() {
     browser.write("[name=file]", &world.path("news.csv").display().to_string());
     go("main .main", "columns");
     browser.write("[name=text]", ", we open at nine");
+    browser.click("[value=notice]");
     go("main .main", "preview");
     go("[name=confirm]", "sent");
     for digits in ["0011", "0012"] {

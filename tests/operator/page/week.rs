@@ -26,7 +26,7 @@ impl Desk<'_> {
     }
 
     /// Leads to the second screen.
-    fn choose(&self, file: &str, visits: &[Visit]) {
+    fn choose(&self, file: &str, is_known: bool, visits: &[Visit]) {
         let line = |(name, number, days, time, status): &Visit| {
             let phone = if number.is_empty() {
                 String::new()
@@ -45,6 +45,11 @@ impl Desk<'_> {
         self.browser
             .write("[name=file]", &self.world.path(file).display().to_string());
         picture(self.browser, "week-1-file");
+        if is_known {
+            go(self.browser, NEXT, &["고칠까요, 새 명단으로 보낼까요"]);
+            picture(self.browser, "week-1-which");
+            self.browser.click("[value^='again:']");
+        }
         go(self.browser, NEXT, &["열과 내용을 확인", visits[0].0]);
     }
 
@@ -88,7 +93,7 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
         ("새롬", "0006", 5, "16:30", "확정"),
         ("아라", "0008", 5, "17:00", "확정"),
     ];
-    desk.choose("이번 주.csv", &visits);
+    desk.choose("이번 주.csv", false, &visits);
     assert!(
         browser
             .is("document.querySelector('.cells .wrong').parentElement.innerText.includes('바다')")
@@ -126,8 +131,8 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     go(browser, "[href^='/cancel']", &["취소할까요"]);
     go(browser, NEXT, &["취소했습니다"]);
 
-    // From here on, the clerk accepts every proposal.
-    desk.choose("동료의 사본.csv", &visits);
+    // From here on, the clerk chooses the update, and accepts every proposal.
+    desk.choose("동료의 사본.csv", true, &visits);
     go(
         browser,
         NEXT,
@@ -137,7 +142,7 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
 
     (visits[1].0, visits[3].2, visits[6].1) = ("자람", 4, "0005");
     (visits[7].4, visits[8].4) = ("고객 취소", "Postponed");
-    desk.choose("이번 주.csv", &visits);
+    desk.choose("이번 주.csv", true, &visits);
     assert_eq!(
         browser.ask("document.querySelectorAll('[data-new-value]').length"),
         2
@@ -231,6 +236,7 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     // Three screens, and no typing.
     desk.choose(
         "이번 주.csv",
+        false,
         &[
             ("가람", "0001", 9, "14:00", "확정"),
             ("하늘", "0007", 9, "15:00", "고객 취소"),

@@ -158,10 +158,13 @@ impl ExportMessages {
     /// Whether the export is the result of one list. It then has the columns and the order of its
     /// sheet.
     pub(crate) fn is_of_batch(&self) -> bool {
-        self.filter
-            .key
-            .as_ref()
-            .is_some_and(|key| key.starts_with(PREFIX) && key.ends_with(":*"))
+        self.batch().is_some()
+    }
+
+    /// The name of that list.
+    pub(crate) fn batch(&self) -> Option<&str> {
+        let key = self.filter.key.as_deref()?;
+        key.strip_prefix(PREFIX)?.strip_suffix(":*")
     }
 
     fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {

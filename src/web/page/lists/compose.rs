@@ -69,7 +69,8 @@ impl Visit<'_> {
         let warnings = preview.warnings.iter().map(|warning| self.remark(warning));
 
         let values = context! {
-            time => preview.not_before_ms.map(|time_ms| self.full_time(time_ms)),
+            queued => message.queued_id(self.operator, None)?,
+            time => preview.time_ms.map(|time_ms| self.full_time(time_ms)),
             warnings => Vec::from_iter(warnings),
             stopped => self.words.all_stopped(&self.overview),
             preview => Serde(&preview),

@@ -1,4 +1,4 @@
-//! The two screens before a preview: the file, and then its columns and the text.
+//! The screen before a preview: the columns of the file, the text and the options.
 
 use std::collections::BTreeSet;
 
@@ -6,19 +6,12 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use super::class::ADVERTISING;
 use super::statuses;
 use crate::base::text::time;
-use crate::lists::{
-    BatchName, DEFAULT_KIND, ListBatches, ListError, ListOptions, RowRemark, ShowBatch, Survey,
-};
-use crate::operations::Refusal;
+use crate::lists::{DEFAULT_KIND, ListError, ListOptions, RowRemark, Survey};
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
-
-/// The values of the field `start` begin with one of these, followed by a batch's name.
-const LIKE: &str = "like:";
-const AGAIN: &str = "again:";
-const BATCHES_OFFERED: usize = 10;
 
 /// Whether the form has decided on the statuses in a file.
 pub(super) enum Statuses {
@@ -30,123 +23,6 @@ pub(super) enum Statuses {
 }
 
 impl Visit<'_> {
-    pub(in crate::web::page) fn ask_for_list(&self) -> Result<Answer, Refusal> {
-        self.require_lists()?;
-        self.file_form(None)
-    }
-
-    pub(super) fn file_form(&self, error: Option<String>) -> Result<Answer, Refusal> {
-        let batches = self.run(&ListBatches {})?.batches;
-        let again = self
-            .field("batch")
-            .filter(|name| self.options_of(name).is_some());
-        let again = again.or_else(|| self.field("start")?.strip_prefix(AGAIN));
-
-        let newest = batches.into_iter().take(BATCHES_OFFERED);
-        let names = Vec::from_iter(newest.map(|batch| batch.name));
-        let options = names.iter().filter_map(|name| self.options_of(name));
-        let mut models = Vec::from_iter(
-            options.filter(|options| options.text.is_some() || options.template.is_some()),
-        );
-        // Reminders come every week, and a notice only once.
-        models.sort_by_key(|options| options.at_columns.is_empty());
-        let models = Vec::from_iter(models.into_iter().map(|options| options.batch));
-
-        Ok(self.render("lists/file.html", context! { names, models, again, error }))
-    }
-
-    fn options_of(&self, batch: &str) -> Option<ListOptions> {
-        let show = ShowBatch {
-            name: batch.to_owned(),
-        };
-        show.options(self.operator).ok()
-    }
-
-    /// The second screen, with an earlier batch's options as far as they fit the file, and
-    /// otherwise with proposals.
-    pub(super) fn propose(&self, file: &Upload<'_>, start: &str) -> Result<Answer, ListError> {
-        let is_decided = start.starts_with(AGAIN) || self.field("separate").is_some();
-        let matching = if is_decided {
-            None
-        } else {
-            Survey::matching_list(self.operator, &file.bytes)?
-        };
-        let again = matching
-            .as_deref()
-            .or(start.strip_prefix(AGAIN))
-            .and_then(|name| self.options_of(name));
-        let like = start
-            .strip_prefix(LIKE)
-            .and_then(|name| self.options_of(name));
-        let is_again = again.is_some();
-        let is_first = again.is_none() && like.is_none();
-
-        let model = again.as_ref().or(like.as_ref()).map(|options| ShowBatch {
-            name: options.batch.clone(),
-        });
-        let seen = model
-            .map(|batch| batch.seen_values(self.operator))
-            .transpose()?;
-
-        let mut form = again.unwrap_or_else(|| ListOptions {
-            batch: self.unused_name(&file.name),
-            update: false,
-            skip_invalid: false,
-            // The deadline depends on the new text, so it is not inherited.
-            expires: None,
-            ..like.unwrap_or_default()
-        });
-        let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
-
-        let has = |name: &str| survey.columns.iter().any(|column| column.name == name);
-        if !is_again {
-            form.key_columns.retain(|name| has(name));
-            form.ignored.retain(|name| has(name));
-            form.conditions.retain(|text| {
-                survey
-                    .columns
-                    .iter()
-                    .any(|column| statuses::is_about(text, &column.name))
-            });
-        }
-
-        if is_first || !form.at_columns.is_empty() {
-            form.at_columns = survey
-                .time_columns
-                .as_ref()
-                .unwrap_or(&survey.proposed_time_columns)
-                .clone();
-        }
-        if is_first && !form.at_columns.is_empty() {
-            form.before = Some("1d".to_owned());
-            form.at = Some("10:00".to_owned());
-        }
-        form.conditions
-            .extend(statuses::propose(&form, &survey, seen.as_ref()));
-        form.column = survey.phone_column;
-        form.sheet = (survey.sheets.len() > 1).then_some(survey.sheet);
-
-        let findings = context! { instead => matching.map(|_| start) };
-        self.columns_form(&form, file, None, findings)
-    }
-
-    /// A name for a new list. It gets a date if necessary, because a file that is exported each
-    /// week may always have the same name.
-    fn unused_name(&self, file_name: &str) -> String {
-        let stem = BatchName::like(file_name);
-        let stem = stem
-            .as_ref()
-            .map_or(self.words.say("list", "명단"), BatchName::as_str);
-        let dated = format!("{stem}-{}", self.words.time(self.words.now_ms, "%m-%d"));
-
-        let mut names = [stem.to_owned(), dated.clone()]
-            .into_iter()
-            .chain((2..100).map(|count| format!("{dated}-{count}")));
-        names
-            .find(|name| self.options_of(name).is_none())
-            .unwrap_or_default()
-    }
-
     /// The second screen. `problems` are the number of invalid rows and the remarks on them.
     /// Without them, a trial upload finds them.
     pub(super) fn columns_form(
@@ -166,11 +42,7 @@ impl Visit<'_> {
         let questions = statuses::questions(form, &survey);
         let mut conditions = form.conditions.clone();
         let mut ignored = form.ignored.clone();
-        conditions.retain(|text| {
-            !questions
-                .iter()
-                .any(|question| statuses::is_about(text, question.name))
-        });
+        conditions.retain(|text| !questions.iter().any(|question| question.shows(text)));
         ignored.retain(|name| !questions.iter().any(|question| question.name == name));
 
         let new_values = Vec::from_iter(questions.iter().flat_map(statuses::Question::new_values));
@@ -179,6 +51,7 @@ impl Visit<'_> {
             .as_deref()
             .and_then(time::time_of_day)
             .map(|time| time.strftime("%H:%M").to_string());
+        let known = self.options_of(&form.batch);
         let values = context! {
             invalid, conditions, ignored, time_of_day,
             new_values => Serde(&new_values),
@@ -191,7 +64,9 @@ impl Visit<'_> {
             questions => Serde(&questions),
             rows => self.row_remarks(&problems),
             keys => form.key_columns.clone(),
-            is_known => self.options_of(&form.batch).is_some(),
+            is_known => known.is_some(),
+            class => self.class_question(form, known.as_ref())?,
+            new_list => self.is_new_list(known.is_some()),
             keeps_related => self.keeps_related(),
             ..findings
         };
@@ -230,6 +105,7 @@ impl Visit<'_> {
     ) -> Result<(u32, Vec<RowRemark>), ListError> {
         let mut trial = ListOptions {
             is_trial: true,
+            wants_outlook: false,
             ..form.clone()
         };
         if trial.template.is_none() {
@@ -271,6 +147,11 @@ impl Visit<'_> {
         survey.rows.iter().map(row).collect()
     }
 
+    /// Whether the person means to start a list, whatever another tab has done with its name since.
+    pub(super) fn is_new_list(&self, is_known: bool) -> bool {
+        !is_known || self.field("new_list").is_some() && self.chosen_start().is_none()
+    }
+
     /// Whether a person has unticked the preview's box that cancels the other lists' reminders.
     pub(super) fn keeps_related(&self) -> bool {
         self.field("related_was_offered").is_some() && self.field("cancel_related").is_none()
@@ -298,20 +179,17 @@ impl Visit<'_> {
             cancel_most: field("cancel_most").is_some(),
             cancel_related: field("cancel_related").is_some(),
             skip_invalid: field("skip_invalid").is_some(),
-            expect_rows: None,
-            is_job: false,
-            format: None,
-            is_trial: false,
+            wants_outlook: true,
             has_picked_values,
-            ignored: self.lines("ignored"),
+            ignored: self.ignored_columns(),
             key_columns: self.lines("key_column"),
             column: field("column"),
             sheet: field("sheet"),
-            advertising: field("advertising").is_some(),
-            kind: None,
+            advertising: self.field("class") == Some(ADVERTISING),
             destination: field("destination"),
             at_columns,
             conditions: [conditions, self.ticked_conditions()].concat(),
+            ..ListOptions::default()
         };
 
         // The second screen also posts the fields that it hides.

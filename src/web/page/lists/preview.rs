@@ -6,8 +6,10 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use crate::lists::{Line, ListOptions, ListReport, RowRemark};
+use super::class::ADVERTISING;
+use crate::lists::{Line, ListOptions, ListReport, RowRemark, Waiting};
 use crate::model::remark_code;
+use crate::operations::Refusal;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
@@ -32,8 +34,9 @@ impl Visit<'_> {
         file: &Upload<'_>,
         form: &ListOptions,
         report: &ListReport,
-        status_warnings: &[String],
-    ) -> Answer {
+        mut warnings: Vec<String>,
+    ) -> Result<Answer, Refusal> {
+        let outlook = &report.outlook;
         let day = |(day, count): (&String, &u32)| {
             let hour = |ms| self.words.time(ms, "%H:%M");
             let hours = report
@@ -60,34 +63,64 @@ impl Visit<'_> {
             .map(|update| update.lines())
             .unwrap_or_default();
         let rows = report.left_out.iter().chain(&report.unreminded);
-        let (mut unsent, others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
-        let described = Vec::from_iter(lines.iter().map(|line| self.line(line, &mut unsent)));
+        let rows = rows.chain(&outlook.opted_out);
+        let (mut missed, mut others): (Vec<_>, Vec<_>) = rows.partition(|row| self.is_missed(row));
+        let described = Vec::from_iter(lines.iter().map(|line| self.line(line, &mut missed)));
 
-        let warnings = report
-            .warnings
-            .iter()
-            .filter(|one| !WARNINGS_OF_LEFT_OUT_ROWS.contains(&one.code.as_str()));
+        // A customer who is said to get no message must have none that waits.
+        let mut unsent = Vec::from_iter(report.problems.iter().chain(missed));
+        let mut take = |state| {
+            Vec::from_iter(
+                unsent.extract_if(.., |one| outlook.waiting.get(&one.row) == Some(&state)),
+            )
+        };
+        let queued = take(Waiting::Queued);
+        let held = take(Waiting::Held);
+        others.extend(take(Waiting::InOtherRow));
+        let elsewhere = unsent.extract_if(.., |one| one.remark.code == remark_code::IN_OTHER_BATCH);
+        let elsewhere = Vec::from_iter(elsewhere);
 
+        if !outlook.is_advertising
+            && let Some(name) = self.advertised_by(form)?
+        {
+            warnings.push(say!(
+                self.words,
+                "This text was advertising in the list “{name}”.",
+                "‘{name}’ 명단에서는 광고로 보낸 내용입니다."
+            ));
+        }
+        for warning in &report.warnings {
+            if !WARNINGS_OF_LEFT_OUT_ROWS.contains(&warning.code.as_str()) {
+                warnings.push(self.remark(warning));
+            }
+        }
+
+        let time_ms = outlook.waits_until_ms.or(report.not_before_ms);
         let values = context! {
+            warnings,
             report => Serde(report),
-            time => report.not_before_ms.map(|time_ms| self.full_time(time_ms)),
+            outlook => Serde(outlook),
+            time => time_ms.map(|time_ms| self.full_time(time_ms)),
             deadline => report.expires_at_ms.map(|time_ms| self.full_time(time_ms)),
             days => Serde(Vec::from_iter(report.days.iter().map(day))),
             lines => described,
             related_times => Vec::from_iter(report.related.iter().map(|one| self.when(one.not_before_ms))),
             file_rows => report.file_rows() - report.titles,
             stopped => self.words.all_stopped(&self.overview),
-            unsent => self.row_remarks(report.problems.iter().chain(unsent)),
+            unsent => self.row_remarks(unsent),
+            queued => self.row_remarks(queued),
+            held => self.row_remarks(held),
+            elsewhere => self.row_remarks(elsewhere),
             rows => self.row_remarks(others.into_iter().skip(report.titles as usize)),
-            warnings => Vec::from_iter(warnings.map(|warning| self.remark(warning))),
-            status_warnings => Serde(status_warnings),
+            chosen_class => if form.advertising { ADVERTISING } else { self.field("class").unwrap_or_default() },
+            new_list => self.is_new_list(self.options_of(&form.batch).is_some()),
             form => Serde(form),
             picked => form.has_picked_values,
             keeps_related => self.keeps_related(),
             file_name => file.name.as_str(),
             fields => Serde(file.fields()),
         };
-        self.render("lists/preview.html", values)
+        Ok(self.render("lists/preview.html", values))
     }
 
     /// Whether the row's customer may expect a message.

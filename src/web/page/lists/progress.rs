@@ -178,6 +178,7 @@ impl Visit<'_> {
             query => format!("batch={}", url_encode(&progress.batch.name)),
             stopped => self.words.all_stopped(&self.overview),
             failed => progress.failed,
+            former => Serde(&progress.former),
             probably_lost,
             is_from_job,
             can_resend => progress.failed + probably_lost > 0 && self.can_resend_some(&filter)?,

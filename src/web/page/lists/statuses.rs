@@ -5,8 +5,8 @@
 //!
 //! The proposed values are those that the list has sent before. Otherwise, a list of appointments
 //! proposes a word such as `Booked`, or else the most frequent value, and any other list proposes
-//! every value that is not void. A column of consent has no such default, and a status such as
-//! `unsubscribed` is never proposed.
+//! every value. A column of consent has no such default. A value that speaks against a message, such
+//! as `unsubscribed` or `Cancelled`, is never proposed, because its tick would ask for those rows.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use crate::lists::{Column, ListOptions, SeenValues, Survey};
 use crate::spreadsheet::list::filter::{Condition, fold, on_one_line};
-use crate::spreadsheet::list::mailing::{Topic, is_booked, is_refusal, is_void_under};
+use crate::spreadsheet::list::mailing::{Topic, is_booked};
 use crate::web::page::Visit;
 use crate::web::page::words::{Words, say};
 
@@ -30,6 +30,8 @@ pub(super) struct Question<'a> {
     /// Whether the column is a status. Any other is folded away, and its new values are sent.
     is_status: bool,
     choices: Vec<Choice>,
+    /// For consent with too many values to tick, such as dates: the filled cells and the empty ones.
+    cells: Option<[Cells; 2]>,
     /// The values that get no message, although no question about them is possible.
     #[serde(skip)]
     unaskable: Vec<(&'a str, u32)>,
@@ -43,7 +45,23 @@ struct Choice {
     is_sent: Option<bool>,
 }
 
+#[derive(Serialize)]
+struct Cells {
+    condition: String,
+    rows: u32,
+    is_sent: bool,
+}
+
 impl Question<'_> {
+    /// Whether its ticks stand for this condition. Any other stays among the typed ones.
+    pub(super) fn shows(&self, condition: &str) -> bool {
+        let has_ticks = self.choices.iter().any(|one| one.is_sent == Some(true));
+        let is_about_empty = Condition::parse(condition).is_ok_and(|one| one.value.is_empty());
+
+        is_about(condition, self.name)
+            && (!self.is_consent || has_ticks || self.cells.is_some() && is_about_empty)
+    }
+
     /// The statuses that need a yes or a no. A new value for consent counts as no.
     pub(super) fn new_values(&self) -> impl Iterator<Item = &str> {
         self.choices
@@ -73,6 +91,13 @@ pub(super) fn is_about(condition: &str, column: &str) -> bool {
     Condition::parse(condition).is_ok_and(|condition| fold(condition.column) == fold(column))
 }
 
+/// Whether a condition of another list or sheet is about this column, and asks for no value that
+/// speaks against a message.
+pub(super) fn may_inherit(condition: &str, column: &Column) -> bool {
+    let asks_for_objection = |one: Condition<'_>| one.is_wanted && column.objects(one.value);
+    is_about(condition, &column.name) && !Condition::parse(condition).is_ok_and(asks_for_objection)
+}
+
 /// The form's conditions on a column, by folded value.
 fn answers<'a>(form: &'a ListOptions, column: &Column) -> BTreeMap<String, Condition<'a>> {
     let own = form
@@ -91,7 +116,19 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
             continue;
         }
 
-        let answers = answers(form, column);
+        let mut answers = answers(form, column);
+        let cells = column.values.is_empty().then(|| {
+            let wants_empty = answers.remove("").map(|answer| answer.is_wanted);
+            let cells = |sign, rows, is_empty| Cells {
+                condition: format!("{}{sign}", column.name),
+                rows,
+                is_sent: wants_empty == Some(is_empty),
+            };
+            [
+                cells("!=", column.filled, false),
+                cells("=", column.empty, true),
+            ]
+        });
         let has_wanted = answers.values().any(|answer| answer.is_wanted);
         let is_ignored = form.ignored.contains(&column.name);
         // `Doctor=Kim` may select a part of the list, which must not cancel the other parts.
@@ -135,6 +172,7 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
             is_consent: column.is_consent,
             is_status,
             choices,
+            cells,
             unaskable,
         });
     }
@@ -166,8 +204,7 @@ pub(super) fn propose(
         let has_begun_to_vary = seen.is_some_and(|seen| {
             seen.count(name) == 1 && values().any(|value| !seen.has(name, value))
         });
-        let is_void = |value: &str| is_void_under(name, value);
-        let is_telling = |value: &String| is_void(value) || is_booked(value) || is_refusal(value);
+        let is_telling = |value: &String| column.objects(value) || is_booked(value);
         let is_status = match column.topic {
             _ if column.is_consent => !answers.is_empty(),
             Topic::Status => true,
@@ -179,11 +216,10 @@ pub(super) fn propose(
         }
 
         let is_sent = |value: &&String| match seen {
-            // A status without a tick is asked about. For consent, no tick would mean no.
-            _ if is_refusal(value) && !column.is_consent => false,
+            _ if column.objects(value) => false,
             Some(seen) => seen.has(name, value),
             None if column.is_consent => false,
-            None if form.at_columns.is_empty() => !is_void(value),
+            None if form.at_columns.is_empty() => true,
             None => column.usual_value.as_ref() == Some(*value),
         };
         let open = values()
@@ -196,15 +232,44 @@ pub(super) fn propose(
 }
 
 impl Visit<'_> {
+    /// The columns of consent that have both a ticked value and "Send regardless".
+    pub(super) fn ticked_and_ignored(&self) -> Vec<String> {
+        let ticked = self.lines("sends");
+        let ignored = self.lines("ignored");
+
+        let mut columns = self.lines("consents");
+        columns.retain(|column| {
+            ignored.contains(column) && ticked.iter().any(|choice| is_about(choice, column))
+        });
+        columns
+    }
+
+    /// The columns to ignore. A ticked value of consent wins, because it sends to fewer customers.
+    pub(super) fn ignored_columns(&self) -> Vec<String> {
+        let ticked = self.ticked_and_ignored();
+        let mut ignored = self.lines("ignored");
+        ignored.retain(|column| !ticked.contains(column));
+        ignored
+    }
+
     /// The conditions that the form's ticks and answers stand for.
     pub(super) fn ticked_conditions(&self) -> Vec<String> {
         let ticked = self.lines("sends");
         let statuses = self.lines("statuses");
         let consents = self.lines("consents");
-        let ignored = self.lines("ignored");
+        let ignored = self.ignored_columns();
+        let asked = self.lines("asked");
 
+        // The ticks for filled and empty cells are conditions. Together they are no answer.
         let mut conditions = Vec::new();
-        for choice in self.lines("asked") {
+        for column in &consents {
+            let is_own = |choice: &&String| is_about(choice, column) && !asked.contains(choice);
+            if let [only] = Vec::from_iter(ticked.iter().filter(is_own))[..] {
+                conditions.push(only.clone());
+            }
+        }
+
+        for choice in asked {
             let Ok(Condition { column, value, .. }) = Condition::parse(&choice) else {
                 continue;
             };

@@ -1,0 +1,299 @@
+//! What the page's preview says beyond the report: the class, the true send time, the left-out rows
+//! that keep a message, and another list that has gone to the same customers today. Nothing here
+//! changes what is sent.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use super::key::RowKey;
+use super::members::{self, Known};
+use super::plan::{Checked, Plan};
+use super::update::Update;
+use super::{RowRemark, identity, left_out, schedule};
+use crate::base::clock::{DAY_MS, Now};
+use crate::config::Settings;
+use crate::ingest::render;
+use crate::model::lifecycle::Status;
+use crate::model::message::{Class, Message};
+use crate::operations::opt_outs::verdict;
+use crate::operations::{Operator, Refusal};
+use crate::policy::{Policy, Stage, Verdict};
+use crate::spreadsheet::table::Row;
+use crate::store::inbox::lists::batches::MemberQuery;
+use crate::store::outbox::batches::Definition;
+
+/// Rows per lookup in the opt-outs.
+const OPT_OUT_CHUNK: usize = 1_000;
+const NAMED_MAX: usize = 200;
+/// A list may have gone today if it was due this recently. A hold or an outage can delay it.
+const DELAY_MAX_MS: i64 = 7 * DAY_MS;
+
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Outlook {
+    pub(crate) is_advertising: bool,
+    /// Of a notice: how many of its new messages would be skipped if it were advertising.
+    pub(crate) refused_advertising: u32,
+    /// When the advertising hours begin, if the list has one send time, and that is outside them.
+    pub(crate) waits_until_ms: Option<i64>,
+    /// The messages expire at the end of their sending days.
+    pub(crate) ends_with_day: bool,
+    pub(crate) earlier: Option<EarlierList>,
+    /// How many messages did not arrive, and now have a row with another number.
+    pub(crate) corrected: usize,
+    /// The opted-out rows without an appointment. The report names the others.
+    #[serde(skip)]
+    pub(crate) opted_out: Vec<RowRemark>,
+    /// The invalid and left-out rows whose customers have a waiting message after this upload.
+    #[serde(skip)]
+    pub(crate) waiting: BTreeMap<u32, Waiting>,
+}
+
+/// Another list that has gone to the file's customers today.
+#[derive(Debug, Serialize)]
+pub(crate) struct EarlierList {
+    pub(crate) batch: String,
+    pub(crate) customers: usize,
+    /// When the first of their messages went.
+    pub(crate) time_ms: i64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Waiting {
+    /// A message from an earlier upload still goes.
+    Queued,
+    /// A message from an earlier upload is on hold.
+    Held,
+    /// Another row of the file has the customer's message.
+    InOtherRow,
+}
+
+/// When the advertising hours let a rendered message go, if it is due outside them.
+pub(super) fn waits_until_ms(settings: &Settings, message: &Message, due_ms: i64) -> Option<i64> {
+    match Policy::new(settings).judge(message, Stage::Claim, Now::sure(due_ms)) {
+        Verdict::Wait { until_ms, .. } => Some(until_ms),
+        Verdict::Go(_) | Verdict::Skip(_) | Verdict::Expire(_) => None,
+    }
+}
+
+impl Plan<'_> {
+    pub(super) fn outlook(&self, operator: &Operator) -> Result<Outlook, Refusal> {
+        let is_advertising = self.composer.blank.class == Class::Advertising
+            || (self.in_file.values()).any(|row| row.class == Class::Advertising);
+        let is_notice = !is_advertising && !self.composer.has_appointments();
+        let first = self.to_send().chain(self.to_change()).next();
+
+        Ok(Outlook {
+            is_advertising,
+            refused_advertising: if is_notice {
+                self.count_refusals(operator)
+            } else {
+                0
+            },
+            waits_until_ms: first.and_then(|row| self.common_wait_ms(row)),
+            ends_with_day: first.is_some_and(|row| self.ends_with_day(row)),
+            earlier: self.earlier_list(operator)?,
+            corrected: self.corrected_numbers(operator)?.len(),
+            opted_out: self.opted_out_rows(),
+            waiting: self.waiting_rows(),
+        })
+    }
+
+    fn count_refusals(&self, operator: &Operator) -> u32 {
+        let rows = Vec::from_iter(self.to_send().map(|row| row.row));
+        let as_advertising = |row: &u32| Message {
+            class: Class::Advertising,
+            ..self.message(*row)
+        };
+
+        let mut count = 0;
+        for rows in rows.chunks(OPT_OUT_CHUNK) {
+            let messages = Vec::from_iter(rows.iter().map(as_advertising));
+            let verdicts = verdict::opted_out(operator, &Vec::from_iter(&messages));
+            count += verdicts.into_iter().map(u32::from).sum::<u32>();
+        }
+        count
+    }
+
+    fn common_wait_ms(&self, row: &Checked) -> Option<i64> {
+        if self.composer.row_times.is_some() {
+            return None;
+        }
+
+        let mut input = self.message(row.row);
+        let outgoing = render::predict(self.settings, &mut input).apply(input);
+        waits_until_ms(self.settings, &outgoing, self.due_ms(row))
+    }
+
+    fn ends_with_day(&self, row: &Checked) -> bool {
+        let zone = &self.settings.agent.timezone;
+        row.timing.expires_at_ms == Some(schedule::end_of_day(self.due_ms(row), zone))
+    }
+
+    fn opted_out_rows(&self) -> Vec<RowRemark> {
+        let is_unnamed = |row: &&Checked| row.is_opted_out && row.appointment.is_none();
+        let name = |row: &Checked| RowRemark {
+            name: self.composer.sheet_row(&self.row(row.row)).name,
+            ..RowRemark::new(row.row, left_out::blocked())
+        };
+
+        let rows = self.additions.iter().filter(is_unnamed);
+        rows.take(NAMED_MAX).map(name).collect()
+    }
+
+    fn waiting_rows(&self) -> BTreeMap<u32, Waiting> {
+        let report = &self.report;
+        let remarks = report.problems.iter().chain(&report.left_out);
+        let listed = BTreeSet::from_iter(remarks.map(|remark| remark.row));
+        let in_file = self.in_file.iter().map(|(key, row)| (row.row, *key));
+        let kept = self.kept.iter().map(|(key, row)| (*row, *key));
+        let own_keys = in_file.chain(kept).filter(|(row, _)| listed.contains(row));
+        let own_keys = BTreeMap::from_iter(own_keys);
+
+        let changes = report.update.iter().flat_map(|update| &update.changes);
+        let holds = changes.filter(|change| change.action == super::RowAction::Hold);
+        let held = BTreeSet::from_iter(holds.filter_map(|hold| RowKey::parse(&hold.dedup_key)));
+        let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
+        let state = |key: &RowKey| {
+            let known = self.members.get(key).filter(|known| known.may_still_go())?;
+            if held.contains(key) {
+                Some(Waiting::Held)
+            } else if stopped.contains(key) {
+                None
+            } else if known.status == Some(Status::Pending) {
+                Some(Waiting::Queued)
+            } else {
+                Some(Waiting::Held)
+            }
+        };
+
+        let going = self.going_rows();
+        let mailing = &self.composer.mailing;
+        let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+        let mut waiting = BTreeMap::new();
+        for row in rows.filter(|row| listed.contains(&row.number)) {
+            let found = match own_keys.get(&row.number) {
+                Some(key) => state(key),
+                None => self.rowless_messages(&row).iter().find_map(state),
+            };
+            let in_other_row = || {
+                self.is_served_by_other_row(&row, &going)
+                    .then_some(Waiting::InOtherRow)
+            };
+            waiting.extend(found.or_else(in_other_row).map(|state| (row.number, state)));
+        }
+        waiting
+    }
+
+    /// The earlier messages that no valid row has, and that may be this row's.
+    fn rowless_messages(&self, row: &Row<'_>) -> Vec<RowKey> {
+        let Some(key) = self.composer.key_of(row) else {
+            return Vec::new();
+        };
+
+        let at = self.composer.appointment(row).map(|(_, own)| own.at);
+        let person = self.composer.person(row);
+        let may_be_its = |key: RowKey, known: &Known| {
+            !self.composer.has_appointments()
+                || !known.person.is_other_than(person)
+                    && (known.appointment == at || self.may_be_invalid(key, known))
+        };
+
+        let siblings = self.members.range(key.siblings());
+        siblings
+            .filter(|(key, known)| !self.in_file.contains_key(key) && may_be_its(**key, known))
+            .map(|(key, _)| *key)
+            .collect()
+    }
+
+    /// Whether one of the `going` rows has this row's number, and its name and appointment if there
+    /// are appointments.
+    fn is_served_by_other_row(&self, row: &Row<'_>, going: &BTreeSet<u32>) -> bool {
+        let Some(key) = self.composer.key_of(row) else {
+            return false;
+        };
+
+        let at = self.composer.appointment(row).map(|(_, own)| own.at);
+        let person = self.composer.person(row);
+        let is_same_customer = |other: &Checked| {
+            other.appointment.is_none_or(|theirs| {
+                Some(theirs.at) == at
+                    && !person.is_other_than(self.composer.person(&self.row(other.row)))
+            })
+        };
+
+        let mut siblings = self.in_file.range(key.siblings());
+        siblings.any(|(_, other)| going.contains(&other.row) && is_same_customer(other))
+    }
+
+    /// The latest list of today that has over half of the file's numbers, or whose own numbers are
+    /// mostly in the file.
+    fn earlier_list(&self, operator: &Operator) -> Result<Option<EarlierList>, Refusal> {
+        let mut batches = identity::latest_definitions(operator)?;
+        batches.retain(|batch| {
+            let due_ms = batch.last_time_ms.unwrap_or(batch.created_at_ms);
+            batch.name != self.calendar.batch.name && due_ms > self.now_ms - DELAY_MAX_MS
+        });
+        if batches.is_empty() {
+            return Ok(None);
+        }
+
+        let rows = self.in_file.values().map(|row| self.row(row.row));
+        let numbers = rows.filter_map(|row| self.composer.number(&row).ok());
+        let numbers = BTreeSet::from_iter(numbers.map(|number| number.e164().to_owned()));
+
+        let mut found = Vec::new();
+        for batch in &batches {
+            found.extend(self.compare_numbers(operator, batch, &numbers)?);
+        }
+        Ok(found.into_iter().max_by_key(|list| list.time_ms))
+    }
+
+    fn compare_numbers(
+        &self,
+        operator: &Operator,
+        batch: &Definition,
+        numbers: &BTreeSet<String>,
+    ) -> Result<Option<EarlierList>, Refusal> {
+        let query = MemberQuery {
+            batch_key: &batch.key(),
+            with_payloads: false,
+        };
+        let members = members::load(operator, &batch.source, query)?;
+
+        let today = self.calendar.day(self.now_ms);
+        let went_today_ms = |known: &Known| {
+            let due_ms = known.timing.not_before_ms.max(batch.created_at_ms);
+            let time_ms = known.changed_at_ms.unwrap_or(due_ms);
+            let may_have_arrived = known.has_gone() && known.status != Some(Status::Failed);
+            (may_have_arrived && self.calendar.day(time_ms) == today).then_some(time_ms)
+        };
+        if members.values().find_map(went_today_ms).is_none() {
+            return Ok(None);
+        }
+
+        // A long list is still being sent, so its due messages count as shared too.
+        let is_due = |known: &Known| {
+            known.status == Some(Status::Pending) && known.timing.not_before_ms <= self.now_ms
+        };
+        let secret = batch.digest_key();
+        let mut times_ms = Vec::new();
+        let mut shared = 0;
+        for number in numbers {
+            let keys = RowKey::new(&secret, number, &[]).siblings();
+            let theirs = || members.range(keys.clone()).map(|(_, known)| known);
+            let time_ms = theirs().find_map(went_today_ms);
+            times_ms.extend(time_ms);
+            shared += usize::from(time_ms.is_some() || theirs().any(is_due));
+        }
+        if 2 * shared <= numbers.len().min(members.len()) {
+            return Ok(None);
+        }
+
+        Ok(times_ms.iter().min().map(|time_ms| EarlierList {
+            batch: batch.name.clone(),
+            customers: times_ms.len(),
+            time_ms: *time_ms,
+        }))
+    }
+}
