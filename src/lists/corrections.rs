@@ -43,7 +43,7 @@ impl Plan<'_> {
 
         let reader = operator.read()?;
         let mut failed = Vec::new();
-        for (key, known) in self.deleted() {
+        for (key, known) in self.missing() {
             if has_failed(known)
                 && known.has_row
                 && let Some(row) = sheet_rows::of_key(&reader, &self.composer.dedup_key(*key))?

@@ -6,19 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
+use super::expiry::judge_when_due;
 use super::key::RowKey;
 use super::members::{self, Known};
 use super::plan::{Checked, Plan};
-use super::update::Update;
 use super::{RowRemark, identity, left_out, schedule};
-use crate::base::clock::{DAY_MS, Now};
+use crate::base::clock::DAY_MS;
 use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
-use crate::policy::{Policy, Stage, Verdict};
+use crate::policy::{Policy, Verdict};
+use crate::spreadsheet::list::mailing::Objection;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::outbox::batches::Definition;
@@ -32,8 +33,9 @@ const DELAY_MAX_MS: i64 = 7 * DAY_MS;
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Outlook {
     pub(crate) is_advertising: bool,
-    /// Of a notice: how many of its new messages would be skipped if it were advertising.
-    pub(crate) refused_advertising: u32,
+    /// How many of the new messages go to customers who have refused advertising, by the opt-outs or
+    /// by a cell that the sender has overruled. Zero for reminders that are no advertising.
+    pub(crate) refused_advertising: usize,
     /// When the advertising hours begin, if the list has one send time, and that is outside them.
     pub(crate) waits_until_ms: Option<i64>,
     /// The messages expire at the end of their sending days.
@@ -70,7 +72,11 @@ pub(crate) enum Waiting {
 
 /// When the advertising hours let a rendered message go, if it is due outside them.
 pub(super) fn waits_until_ms(settings: &Settings, message: &Message, due_ms: i64) -> Option<i64> {
-    match Policy::new(settings).judge(message, Stage::Claim, Now::sure(due_ms)) {
+    let message = Message {
+        not_before_ms: due_ms,
+        ..message.clone()
+    };
+    match judge_when_due(&Policy::new(settings), &message) {
         Verdict::Wait { until_ms, .. } => Some(until_ms),
         Verdict::Go(_) | Verdict::Skip(_) | Verdict::Expire(_) => None,
     }
@@ -78,18 +84,11 @@ pub(super) fn waits_until_ms(settings: &Settings, message: &Message, due_ms: i64
 
 impl Plan<'_> {
     pub(super) fn outlook(&self, operator: &Operator) -> Result<Outlook, Refusal> {
-        let is_advertising = self.composer.blank.class == Class::Advertising
-            || (self.in_file.values()).any(|row| row.class == Class::Advertising);
-        let is_notice = !is_advertising && !self.composer.has_appointments();
         let first = self.to_send().chain(self.to_change()).next();
 
         Ok(Outlook {
-            is_advertising,
-            refused_advertising: if is_notice {
-                self.count_refusals(operator)
-            } else {
-                0
-            },
+            is_advertising: self.composer.is_advertising,
+            refused_advertising: self.count_refusals(operator),
             waits_until_ms: first.and_then(|row| self.common_wait_ms(row)),
             ends_with_day: first.is_some_and(|row| self.ends_with_day(row)),
             earlier: self.earlier_list(operator)?,
@@ -99,18 +98,36 @@ impl Plan<'_> {
         })
     }
 
-    fn count_refusals(&self, operator: &Operator) -> u32 {
-        let rows = Vec::from_iter(self.to_send().map(|row| row.row));
+    fn count_refusals(&self, operator: &Operator) -> usize {
+        if self.composer.has_appointments() && !self.composer.is_advertising {
+            return 0;
+        }
+
+        let mailing = &self.composer.mailing;
+        let overruled = mailing.ignored_columns().chain(mailing.filter.columns());
+        let overruled = Vec::from_iter(overruled.map(|one| (one, mailing.meaning(one, false))));
+        let says_so = |row: u32| {
+            overruled.iter().any(|(column, meaning)| {
+                let text = self.row(row).text_in(*column);
+                let objection = text.and_then(|text| meaning.objection(text));
+                objection.is_some_and(|one| one != Objection::Void)
+            })
+        };
+        let rows = self.to_send().map(|row| row.row);
+        let (refusing, others): (Vec<_>, Vec<_>) = rows.partition(|row| says_so(*row));
+        if self.composer.is_advertising {
+            return refusing.len();
+        }
+
         let as_advertising = |row: &u32| Message {
             class: Class::Advertising,
             ..self.message(*row)
         };
-
-        let mut count = 0;
-        for rows in rows.chunks(OPT_OUT_CHUNK) {
+        let mut count = refusing.len();
+        for rows in others.chunks(OPT_OUT_CHUNK) {
             let messages = Vec::from_iter(rows.iter().map(as_advertising));
             let verdicts = verdict::opted_out(operator, &Vec::from_iter(&messages));
-            count += verdicts.into_iter().map(u32::from).sum::<u32>();
+            count += verdicts.into_iter().filter(|refuses| *refuses).count();
         }
         count
     }
@@ -150,10 +167,8 @@ impl Plan<'_> {
         let own_keys = in_file.chain(kept).filter(|(row, _)| listed.contains(row));
         let own_keys = BTreeMap::from_iter(own_keys);
 
-        let changes = report.update.iter().flat_map(|update| &update.changes);
-        let holds = changes.filter(|change| change.action == super::RowAction::Hold);
-        let held = BTreeSet::from_iter(holds.filter_map(|hold| RowKey::parse(&hold.dedup_key)));
-        let stopped = BTreeSet::from_iter(self.update.iter().flat_map(Update::stopped));
+        let held = BTreeSet::from_iter(self.held_keys());
+        let stopped = BTreeSet::from_iter(self.stopped());
         let state = |key: &RowKey| {
             let known = self.members.get(key).filter(|known| known.may_still_go())?;
             if held.contains(key) {

@@ -18,7 +18,7 @@ use crate::base::text::remark::Remark;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{Operator, Refusal};
 use crate::spreadsheet::list::filter::fold;
-use crate::spreadsheet::list::mailing::{Mailing, Topic, is_booked, is_refusal, says_no};
+use crate::spreadsheet::list::mailing::{Mailing, Objection, Topic, is_booked, is_refusal};
 use crate::spreadsheet::list::statuses;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::sheet_rows;
@@ -129,12 +129,20 @@ impl ListOptions {
             .filter(|(index, row)| *index < FIRST_ROWS || wanted_rows.contains(&row.number));
         let column = |index: &u32| {
             let values = values.remove(index).unwrap_or_default();
-            let objections = values.iter().map(|(value, _)| value.clone());
-            let objections = objections.filter(|value| is_objection(&mailing, *index, value));
-            let objections = Vec::from_iter(objections);
+            let meaning = mailing.meaning(*index, false);
+            let texts = || values.iter().map(|(value, _)| value);
+            let objections = texts().filter(|value| meaning.objection(value).is_some());
+            let objections = Vec::from_iter(objections.cloned());
 
-            let is_consent = consent.contains(index)
-                || about_texts.contains(index) && objections.iter().any(|value| says_no(value));
+            // A vague heading, such as `Newsletter`, is about consent once a row says no under it.
+            let refuses = |value: &String| {
+                matches!(
+                    meaning.objection(value),
+                    Some(Objection::Refusal | Objection::NoAdvertising)
+                )
+            };
+            let asks = about_texts.contains(index) || texts().any(|value| meaning.grants(value));
+            let is_consent = consent.contains(index) || asks && texts().any(refuses);
             let (mut filled, mut empty) = (0, 0);
             if is_consent {
                 for row in mailing.rows_with_phone() {
@@ -169,12 +177,6 @@ impl ListOptions {
             sheets,
         })
     }
-}
-
-fn is_objection(mailing: &Mailing<'_>, column: u32, value: &str) -> bool {
-    is_refusal(value)
-        || mailing.is_void_in(column, value)
-        || says_no(value) && mailing.columns_about_texts().any(|one| one == column)
 }
 
 /// Whether the dates under this heading end or recur, so that nobody is expected on them.

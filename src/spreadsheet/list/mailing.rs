@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
 use super::heading::{self, Heading, comparable, is_annotation};
-pub(crate) use super::heading::{Topic, is_booked, is_refusal, is_void, is_void_under, says_no};
+pub(crate) use super::heading::{Topic, is_booked, is_refusal, is_void, is_void_under};
 use super::layout::Layout;
 pub(crate) use super::objection::{Meaning, Objection};
 use super::phone_column;

@@ -87,6 +87,9 @@ fn korean_cause(input: &UnusedInput) -> String {
         return match input.cause.as_str() {
             "invalid number" | "invalid recipient" => format!("{place}: {WRONG_NUMBER}"),
             "invalid character" => format!("{place}: {UNFIT_CHARACTER}"),
+            "refuses" => format!("{place}: 수신을 거부한 고객으로 적혀 있습니다"),
+            "marked void" => format!("{place}: 취소된 행으로 적혀 있습니다"),
+            "wrong day" => format!("{place}: ‘내일’ 같은 말이 예약일과 맞지 않습니다"),
             _ => format!("{place} 내용을 사용할 수 없습니다"),
         };
     }

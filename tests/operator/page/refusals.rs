@@ -53,7 +53,7 @@ fn a_status_that_refuses_is_asked_about() {
         go(
             &browser,
             NEXT,
-            &["Send 3 messages now?", "say no in column"],
+            &["Send 3 messages now?", "1 of these customers has refused"],
         );
     }
 }
@@ -102,17 +102,13 @@ fn a_customer_who_gets_the_message_is_not_listed_as_getting_none() {
     let page = clinic(&[]);
     let browser = page.browser();
     let csv =
-        "Name,Phone,SMS consent\nAnn,010-2000-0001,Yes\nBob,010-2000-0002,No\nAnn,01020000001,No\n";
+        "Name,Phone,SMS consent\nAnn,010-2000-0001,Yes\nBob,010-2000-0002,No\nAnn,01020000001,\n";
 
     choose(&page, &browser, "/send", csv);
     browser.write("[name=text]", "Sale");
     browser.click("[value=notice]");
     browser.click("[name=sends][value='SMS consent=Yes']");
-    go(
-        &browser,
-        NEXT,
-        &["another row with the same number has no consent"],
-    );
+    go(&browser, NEXT, &["Send 1 message now?"]);
 
     let shown = browser
         .ask("document.querySelector('.preview').innerText")

@@ -57,7 +57,7 @@ const STOPS: [Screen; 5] = [
 ];
 
 /// The other forms, and why they need no visit of their own.
-const HARMLESS: [(&str, &str); 11] = [
+const HARMLESS: [(&str, &str); 12] = [
     ("ask.html", "the frame of most questions"),
     ("step.html", "a confirmed action, which goes on by itself"),
     ("office/opt_outs_added.html", "stops messages"),
@@ -67,6 +67,7 @@ const HARMLESS: [(&str, &str); 11] = [
     ("login.html", "ends a login"),
     ("lists/call.html", "fills in another form"),
     ("lists/file.html", "leads to another form"),
+    ("lists/which.html", "leads to another form"),
     ("lists/send.html", "leads to a preview"),
     ("lists/compose.html", "leads to a preview"),
 ];

@@ -1,4 +1,4 @@
-//! A typed `\n` gets a warning in every preview, on the page and on the command line.
+//! A typed `\n` gets a warning in the preview of one message, and makes a row of a list invalid.
 
 use super::Page;
 use crate::support::World;
@@ -42,7 +42,7 @@ fn check_and_a_dry_run_warn_of_a_template_in_single_quotes() {
 }
 
 #[test]
-fn a_list_names_a_row_that_is_no_sample() {
+fn a_row_of_a_list_is_invalid_although_it_is_no_sample() {
     let world = World::with(&format!(
         "{NEUTRAL}\n[[template]]\nname = 'note'\ntext = '#{{Note}}'"
     ));
@@ -54,7 +54,7 @@ fn a_list_names_a_row_that_is_no_sample() {
 
     let file = world.path("list.csv");
     let said = world.exits(
-        0,
+        65,
         &[
             "send",
             file.to_str().unwrap(),
@@ -63,7 +63,10 @@ fn a_list_names_a_row_that_is_no_sample() {
             "--dry-run",
         ],
     );
-    assert!(said.contains(WARNING) && said.contains("row 3"), "{said}");
+    assert!(
+        said.contains(WARNING) && said.contains("Fix 1 row"),
+        "{said}"
+    );
 }
 
 #[test]

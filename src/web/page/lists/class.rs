@@ -5,6 +5,7 @@ use minijinja::context;
 use minijinja::value::Value;
 
 use crate::lists::{ListOptions, Survey};
+use crate::model::content::advertising;
 use crate::model::message::Class;
 use crate::operations::Refusal;
 use crate::web::page::Visit;
@@ -46,7 +47,8 @@ impl Visit<'_> {
     pub(super) fn is_plainly_advertising(&self, form: &ListOptions) -> Result<bool, Refusal> {
         let mut templates = self.operator.settings.templates.iter();
         let template = templates.find(|template| Some(&template.name) == form.template.as_ref());
-        let is_marked = |text: &String| without_spaces(text).contains(MARK);
+        let is_marked =
+            |text: &String| without_spaces(text).contains(MARK) || advertising::is_marked(text);
 
         Ok(template.is_some_and(|one| one.class == Class::Advertising)
             || form.text.as_ref().is_some_and(is_marked)

@@ -7,9 +7,10 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::class::ADVERTISING;
-use super::statuses;
+use super::{remedies, statuses};
 use crate::base::text::time;
 use crate::lists::{DEFAULT_KIND, ListError, ListOptions, RowRemark, Survey};
+use crate::model::remark_code;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
 
@@ -63,6 +64,8 @@ impl Visit<'_> {
             survey => Serde(&survey),
             questions => Serde(&questions),
             rows => self.row_remarks(&problems),
+            objecting => Serde(remedies::objecting_columns(&survey, &problems)),
+            has_wrong_day => problems.iter().any(|one| one.remark.code == remark_code::WRONG_DAY),
             keys => form.key_columns.clone(),
             is_known => known.is_some(),
             class => self.class_question(form, known.as_ref())?,
@@ -108,8 +111,10 @@ impl Visit<'_> {
             wants_outlook: false,
             ..form.clone()
         };
-        if trial.template.is_none() {
-            trial.text.get_or_insert_with(|| "-".to_owned());
+        if trial.template.is_none() && trial.text.is_none() {
+            // In the list itself, this text would contradict every waiting message.
+            trial.batch = self.unused_name(&file.name);
+            trial.text = Some("-".to_owned());
         }
 
         let columns = form

@@ -11,6 +11,7 @@ mod compose;
 mod form;
 mod preview;
 mod progress;
+mod remedies;
 mod send;
 mod send_now;
 mod start;

@@ -206,7 +206,7 @@ impl Visit<'_> {
                 numbers => Vec::from_iter(group.iter().map(|row| row.row)),
                 names => Vec::from_iter(group.iter().filter_map(|row| row.name.clone())),
                 column => group[0].column.as_deref(),
-                text => self.remark(&group[0].remark),
+                text => self.with_remedy(&group[0].remark),
             }
         };
         groups.iter().map(describe).collect()

@@ -6,6 +6,7 @@ use onceward_wire::Answer;
 
 use super::form::Statuses;
 use crate::lists::{ListError, ListOptions, RowRemark};
+use crate::model::remark_code;
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
@@ -187,7 +188,7 @@ impl Visit<'_> {
 
     pub(super) fn list_error(&self, error: ListError) -> (Kind, String) {
         match error {
-            ListError::Input(remark) => (Kind::BadData, self.remark(&remark)),
+            ListError::Input(remark) => (Kind::BadData, self.with_remedy(&remark)),
             ListError::Conflict(remark) => (Kind::Conflict, self.remark(&remark)),
             ListError::TryAgain(remark) => (Kind::TryAgain, self.remark(&remark)),
             ListError::Other(refusal) => (refusal.kind, self.words.refusal(&refusal)),
@@ -202,8 +203,18 @@ impl Visit<'_> {
     }
 
     fn refuse_list(&self, file: &Upload<'_>, error: ListError) -> Result<Answer, ListError> {
+        let code = match &error {
+            ListError::Input(remark) | ListError::Conflict(remark) => remark.code.clone(),
+            ListError::TryAgain(_) | ListError::Other(_) => String::new(),
+        };
         let (kind, error) = self.list_error(error);
-        let findings = context! { error, was_confirmed => self.field("confirm").is_some() };
+        let findings = context! {
+            error,
+            was_confirmed => self.field("confirm").is_some(),
+            // Ignoring that column would send to the customers whom it leaves out.
+            hides_regardless => code == remark_code::NOT_ADVERTISING,
+            links_lists => code == remark_code::WAITS_IN_OTHER_BATCH,
+        };
         self.form_with_error(&self.list_options(), file, kind, findings)
     }
 

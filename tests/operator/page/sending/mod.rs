@@ -4,6 +4,7 @@ mod answers;
 mod phone;
 mod previews;
 mod results;
+mod rules;
 mod screen;
 
 use self::screen::Screen;
