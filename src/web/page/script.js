@@ -194,6 +194,10 @@ if (step && location.search === RESUME && history.state?.fields) {
     keepFields(step);
   };
   keep();
+  // WebKit shows a page as it was left, but a preview may have been confirmed since.
+  addEventListener("pageshow", ({ persisted }) => {
+    if (persisted && location.search === RESUME) location.reload();
+  });
   step.addEventListener("change", keep);
   step.addEventListener("submit", keep);
   step.addEventListener("input", () => {

@@ -50,7 +50,7 @@ pub(super) fn front_desk() -> Page {
     page
 }
 
-fn sign_in(page: &Page) -> Browser {
+pub(super) fn sign_in(page: &Page) -> Browser {
     let browser = Browser::webkit();
     page.visit(&browser, &page.link(&["--send-lists"]));
     browser.wait_for("#needs");

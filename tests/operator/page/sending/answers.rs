@@ -1,7 +1,8 @@
 //! The page asks what it cannot know, inherits only what is safe, and changes no answer.
 
-use std::io::{Cursor, Write};
+use std::io::{Read, Write};
 
+use super::workbook::workbook;
 use super::{
     CONSENTS, MEMBERS, NO_MESSAGE, Screen, day, korean_owner, owner, queued, refuse_advertising,
     remind, shop, upload, upload_again, upload_new, visits, wait_for,
@@ -201,50 +202,6 @@ fn a_text_without_a_variable_is_remembered_for_several_numbers() {
     }
 }
 
-/// A workbook of text cells. Each sheet is a name and its CSV.
-fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
-    const SCHEMAS: &str = "http://schemas.openxmlformats.org";
-    let office = format!("{SCHEMAS}/officeDocument/2006/relationships");
-    let main = format!(r#"xmlns="{SCHEMAS}/spreadsheetml/2006/main" xmlns:r="{office}""#);
-    let link = |id: &str, kind: &str, target: &str| {
-        format!(r#"<Relationship Id="{id}" Type="{office}/{kind}" Target="{target}"/>"#)
-    };
-    let links = |all: &str| {
-        format!(
-            r#"<Relationships xmlns="{SCHEMAS}/package/2006/relationships">{all}</Relationships>"#
-        )
-    };
-
-    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    let mut add = |path: &str, xml: String| {
-        let options = zip::write::SimpleFileOptions::default();
-        zip.start_file(path, options).unwrap();
-        zip.write_all(xml.as_bytes()).unwrap();
-    };
-    let (mut names, mut targets) = (String::new(), String::new());
-    for (id, (name, csv)) in (1..).zip(sheets) {
-        let cell = |text| format!(r#"<c t="inlineStr"><is><t>{text}</t></is></c>"#);
-        let cells = |line: &str| String::from_iter(line.split(',').map(str::to_owned).map(cell));
-        let rows = String::from_iter(
-            csv.lines()
-                .map(|line| format!("<row>{}</row>", cells(line))),
-        );
-        let path = format!("worksheets/sheet{id}.xml");
-        let sheet = format!("<worksheet {main}><sheetData>{rows}</sheetData></worksheet>");
-        add(&format!("xl/{path}"), sheet);
-        names += &format!(r#"<sheet name="{name}" sheetId="{id}" r:id="s{id}"/>"#);
-        targets += &link(&format!("s{id}"), "worksheet", &path);
-    }
-    let book = format!("<workbook {main}><sheets>{names}</sheets></workbook>");
-    add("xl/workbook.xml", book);
-    add("xl/_rels/workbook.xml.rels", links(&targets));
-    add(
-        "_rels/.rels",
-        links(&link("b", "officeDocument", "xl/workbook.xml")),
-    );
-    zip.finish().unwrap().into_inner()
-}
-
 #[test]
 fn another_sheet_has_its_own_conditions() {
     let page = shop();
@@ -296,8 +253,6 @@ fn an_update_cannot_be_renamed() {
 
 #[test]
 fn a_file_that_is_far_too_large_gets_a_page_in_the_users_language() {
-    use std::io::Read;
-
     let page = shop();
     let response = |cookies: &str| {
         let mut stream = std::net::TcpStream::connect(page.address).unwrap();

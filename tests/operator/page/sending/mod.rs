@@ -6,6 +6,7 @@ mod previews;
 mod results;
 mod rules;
 mod screen;
+mod workbook;
 
 use self::screen::Screen;
 use super::Page;

@@ -94,38 +94,60 @@ fn the_form_keeps_its_answers_consistent() {
 
 #[test]
 #[ignore = "needs Chromium and chromedriver"]
-fn back_and_reload_keep_the_text_and_send_nothing() {
+fn back_and_reload_keep_the_text_and_send_nothing_in_chromium() {
+    go_back_and_reload(phone);
+}
+
+#[test]
+#[ignore = "needs WebKitWebDriver and Xvfb"]
+fn back_and_reload_keep_the_text_and_send_nothing_in_webkit() {
+    go_back_and_reload(|page| {
+        let browser = crate::page::safari::sign_in(page);
+        browser.resize_window(390);
+        browser
+    });
+}
+
+/// Continues to the next screen. WebKit may show the old page again, just before it reloads.
+#[track_caller]
+fn leave(browser: &Browser, button: &str, expected: &[&str]) {
+    browser.ask("document.body.classList.add('left')");
+    go(browser, button, expected);
+}
+
+fn go_back_and_reload(start: fn(&Page) -> Browser) {
     let page = shop();
-    let (world, browser) = (&page.world, phone(&page));
+    let (world, browser) = (&page.world, start(&page));
     let text = || browser.ask("document.querySelector('textarea[name=text]').value");
 
     choose(&page, &browser, "/send", CONSENTS);
     browser.click("[name=sends][value='Consent=Y']");
-    browser.write("[name=text]", "Sale\nall week");
+    browser.write("[name=text]", "Sale\u{e007}all week"); // the Enter key
+    assert_eq!(text(), "Sale\nall week");
     wait("the text is kept", || {
         browser.is("JSON.stringify(history.state).includes('all week')")
     });
     travel(&browser, "location.reload()", "#class");
     browser.click("[value=advertising]");
-    go(&browser, NEXT, &["Send 2 messages now?"]);
+    leave(&browser, NEXT, &["Send 2 messages now?"]);
     travel(&browser, "location.reload()", ".gist");
     travel(&browser, "history.back()", "#class");
     assert_eq!(text(), "Sale\nall week");
     assert_eq!(checked(&browser), json!(["Consent=Y", "advertising"]));
     assert_eq!(queued(world), 0);
 
-    go(&browser, NEXT, &["Send 2 messages now?"]);
-    go(&browser, "[name=confirm]", &["Find a customer"]);
+    leave(&browser, NEXT, &["Send 2 messages now?"]);
+    leave(&browser, "[name=confirm]", &["Find a customer"]);
     travel(&browser, "history.back()", ".confirm .button");
     travel(&browser, "history.back()", "#class");
-    go(&browser, ".back", &["Excel or CSV"]);
+    leave(&browser, ".back", &["Excel or CSV"]);
     wait_for(world, "SENT", "1 3");
 
     page.visit(&browser, "/compose");
     browser.write("[name=number]", "010-2000-0009");
     browser.write("[name=text]", "Ready");
-    go(&browser, NEXT, &["Send this message now?"]);
-    go(&browser, "[name=confirm]", &[]);
+    leave(&browser, NEXT, &["Send this message now?"]);
+    leave(&browser, "[name=confirm]", &[]);
     travel(&browser, "history.back()", ".ask a[href^='/message']");
     travel(&browser, "history.back()", "textarea");
     assert_eq!(text(), "Ready");

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::workbook::workbook;
 use super::{
     CONSENTS, MEMBERS, NO_MESSAGE, Screen, korean_owner, owner, queued, refuse_advertising, remind,
     shop, shop_at, upload, upload_again, upload_new, visits, wait_for,
@@ -59,6 +60,29 @@ fn a_row_that_keeps_its_message_has_a_heading_of_its_own() {
     );
     preview.press("confirm");
     wait_for(world, "PENDING", "1 2 3");
+}
+
+#[test]
+fn a_hidden_row_keeps_its_reminder_unless_it_says_cancelled() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    remind(&page, &browser);
+    let at = format!("{} 14:00", super::day(world, 5));
+    let sheet = format!(
+        "Name,Phone,Visit,Note\nAnn,010-2000-0001,{at}\n~Bob,010-2000-0002,{at}\n~Cho,010-2000-0003,{at},Cancelled\n"
+    );
+
+    let first = Screen::open(&browser, "/send?batch=members");
+    let form = first.with_file("members.xlsx", workbook(&[("Week", &sheet)]));
+    let preview = form.next().lacks(NO_MESSAGE);
+
+    assert!(
+        preview
+            .under(STILL_GOES)
+            .ends_with("Bob: The row is hidden.")
+    );
+    preview.says("will be cancelled").press("confirm");
+    wait_for(world, "PENDING", "1 2");
 }
 
 #[test]
