@@ -155,6 +155,7 @@ fn a_phone_signs_in_uploads_a_list_and_stops_sending() {
         browser.write("[name=file]", &world.path("list.csv").to_string_lossy());
         go(&browser, "main .main", &["Kim"]);
         browser.write("[name=text]", "Hello #{Name}");
+        browser.click("[value=notice]");
         go(&browser, "main .main", &["Hello Kim"]);
         go(&browser, "[name=confirm]", &[]);
         wait("the list is sent", || world.count("SENT") == 1);

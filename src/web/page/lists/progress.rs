@@ -11,6 +11,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::{Action, Change, Filter, Kind, Refusal};
+use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::store::inbox::results::lost_fallback;
 use crate::web::page::{Visit, redirect, url_encode};
 
@@ -186,6 +187,30 @@ impl Visit<'_> {
             partly => self.field("partly").is_some(),
         };
         Ok(self.render("lists/batch.html", values))
+    }
+
+    /// For a download: the rows that have no message, each with the reason. Empty unless the
+    /// selection is the whole of one list.
+    pub(in crate::web::page) fn rows_without_message(
+        &self,
+        selection: &Filter,
+    ) -> Result<Vec<(SheetRow, String)>, Refusal> {
+        let Some(batch) = self.field("batch") else {
+            return Ok(Vec::new());
+        };
+        let whole = Filter {
+            key: Some(BatchName::pattern(batch)?),
+            ..Filter::default()
+        };
+        if selection.filter != whole || !selection.refinement.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let show = ShowBatch {
+            name: batch.to_owned(),
+        };
+        let rows = show.rows_without_message(self.operator)?.into_iter();
+        Ok(rows.map(|(row, why)| (row, self.remark(&why))).collect())
     }
 
     fn batch_row(&self, one: &BatchRow) -> Value {
