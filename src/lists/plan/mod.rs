@@ -277,6 +277,9 @@ impl<'a> Plan<'a> {
                 "it is too late for a reminder, but the appointment is still ahead. Contact the customer yourself",
                 "예약은 남아 있지만 알림을 보내기에는 늦었습니다. 고객에게 따로 알려 주세요"
             );
+            if !self.members.contains_key(&row.key) {
+                self.keep_left_out(&self.row(row.row), remark.clone(), None);
+            }
             self.report.leave_out_upcoming(row.row, remark);
         } else {
             let remark = remark!(

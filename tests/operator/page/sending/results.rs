@@ -54,6 +54,23 @@ fn the_file_has_every_row_with_its_appointment_and_the_lists_name() {
     assert!(plain.head.contains("filename=\"onceward-members.csv\""));
 }
 
+#[test]
+fn the_file_has_an_upcoming_appointment_that_was_too_late_to_remind() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    let (today, past) = (day(world, 0), day(world, -3));
+    let late = format!("Dan,010-2000-0004,{today} 18:00\nEve,010-2000-0005,{past} 18:00\n");
+    let form = upload(&browser, &(visits(world) + &late));
+
+    let list = form.set("text", "See you tomorrow").next().press("confirm");
+
+    list.says("1 row has no message.");
+    let file = browser.get("/download?batch=members");
+    let dan = file.lines().find(|line| line.contains("Dan"));
+    assert!(dan.is_some_and(|line| line.contains("too late")), "{file}");
+    assert!(!file.contains("Eve"), "{file}");
+}
+
 /// Sends to the members, of whom Bob gets nothing.
 fn lose_bobs_message(page: &Page, browser: &Browser<'_>, fault: &str) {
     page.world.faults(&[&format!("recipient=0002,{fault}")]);
