@@ -8,7 +8,7 @@ use crate::settings::values::duration;
 
 /// How delivery reports are received.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Reports {
+pub(crate) enum Reports {
     /// Disabled.
     Off,
     /// The agent polls at this interval.

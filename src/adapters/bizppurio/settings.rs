@@ -51,7 +51,7 @@ const MISSED_WEBHOOK: FollowUp = FollowUp {
 
 /// `type = "bizppurio"`
 #[derive(Clone, PartialEq, Debug)]
-pub struct BizPpurioSettings {
+pub(crate) struct BizPpurioSettings {
     /// The account's id.
     pub account: String,
     /// Its password.

@@ -38,7 +38,7 @@ const KINDS: [RuleKind; 3] = [
 
 /// `lookup`: a GET that names the message id, with the headers of the destination.
 #[derive(Clone, PartialEq, Debug)]
-pub struct LookUpSettings {
+pub(crate) struct LookUpSettings {
     /// Contains `{message_id}` or `{{ message_id }}`.
     pub url: String,
     rules: Rules,

@@ -24,7 +24,7 @@ use crate::settings::values::{duration, integer, text, unless_empty, whole};
 
 /// `type = "http"`
 #[derive(Clone, PartialEq, Debug)]
-pub struct HttpSettings {
+pub(crate) struct HttpSettings {
     /// The headers of a request. The value of a template is its source.
     pub headers: Vec<(String, Secret)>,
     /// The header that carries the message id; empty = none.

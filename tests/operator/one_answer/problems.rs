@@ -477,7 +477,6 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             });
             scene
         }
-        _ => panic!("add a scene that causes {kind:?}"),
     };
     let cookie = scene.log_in();
     (cause_after_login(kind, scene), cookie)

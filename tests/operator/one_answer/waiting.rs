@@ -180,7 +180,6 @@ fn cause(reason: WaitReason) -> (Scene, [&'static str; 3]) {
                 ["agent", "at ", "Handled by"],
             )
         }
-        _ => panic!("add a scene that causes {reason:?}"),
     }
 }
 

@@ -88,7 +88,7 @@ pub(crate) enum Recognised {
 
 /// A compiled template.
 #[derive(Clone)]
-pub struct Template {
+pub(crate) struct Template {
     environment: Environment<'static>,
     target: Target,
     source: String,

@@ -19,10 +19,6 @@ pub(crate) fn visit(
     batch_key: &str,
     mut visit: impl FnMut(&str, Digest),
 ) -> Result<()> {
-    if !inbox.table_exists(None, "mark")? {
-        return Ok(());
-    }
-
     let mut select = inbox.prepare_cached(
         "SELECT dedup_key, key_digest FROM mark WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND kind = ?2",
     )?;

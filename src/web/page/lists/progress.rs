@@ -202,7 +202,7 @@ impl Visit<'_> {
             key: Some(BatchName::pattern(batch)?),
             ..Filter::default()
         };
-        if selection.filter != whole || !selection.refinement.is_empty() {
+        if *selection != whole {
             return Ok(Vec::new());
         }
 
