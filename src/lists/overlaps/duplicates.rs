@@ -5,8 +5,8 @@
 //! out, in two cases:
 //!
 //! 1. The other batch has a reminder of the appointment, with the same sending day and the same or
-//!    a wiped wording, which waits, may have gone, was cancelled for this customer, or was skipped
-//!    for an opt-out. Once the row was left out, its wording no longer matters.
+//!    a wiped wording, which waits, may have gone, can be resent, was cancelled for this customer,
+//!    or was skipped for an opt-out. Once the row was left out, its wording no longer matters.
 //! 2. The row is due by today, and the other batch had a reminder in doubt at its slot, which it
 //!    has changed or removed since.
 //!
@@ -96,16 +96,19 @@ pub(super) fn is_live(known: &Known) -> bool {
     known.was_requested || known.may_still_go()
 }
 
-/// Whether a message waits or may have gone, or shows that a copy is unwanted too: it was cancelled
-/// for this customer, or skipped for an opt-out.
+/// Whether a message waits, may have gone or can be resent, or shows that a copy is unwanted too: it
+/// was cancelled for this customer, or skipped for an opt-out.
 pub(super) fn makes_a_copy_needless(known: &Known) -> bool {
     let is_unwanted = known.status == Some(Status::Cancelled)
         && (reason::code(known.reason.as_deref()) == Some(ReasonCode::Cancel)
             || known.content.is_none())
         && !known.facts.is_cancelled_in_bulk;
-    let may_have_gone = known.was_requested && known.status != Some(Status::Failed);
+    let may_arrive = match known.status {
+        Some(Status::Failed) => !known.facts.is_cancelled,
+        _ => known.was_requested,
+    };
 
-    known.may_still_go() || may_have_gone || is_unwanted || known.was_skipped_for_opt_out()
+    known.may_still_go() || may_arrive || is_unwanted || known.was_skipped_for_opt_out()
 }
 
 impl Plan<'_> {
@@ -270,8 +273,8 @@ impl Plan<'_> {
             } else {
                 let remark = remark!(
                     remark_code::IN_OTHER_BATCH,
-                    "the list {batch} already had this message for this number. To send another, start a new list with other words",
-                    "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 또 보내려면 내용을 바꾸어 새 명단으로 보내 주세요"
+                    "the list {batch} already had this message for this number. If it was rejected, resend it there. To send another, start a new list with other words",
+                    "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 발송에 실패했다면 그 명단에서 다시 보내 주세요. 또 보내려면 내용을 바꾸어 새 명단으로 보내 주세요"
                 );
                 self.keep_left_out(&self.row(*row), remark.clone(), None);
                 remark

@@ -2,8 +2,8 @@
 //! which `duplicates.rs` compares.
 //!
 //! A row is left out if the other batch has a message with its number, wording and sending day,
-//! which may have gone, still waits, was cancelled for this customer, or was skipped for an opt-out.
-//! If that message still waits and the row is no appointment, the upload is refused instead: the
+//! which may have gone, still waits, can be resent, was cancelled for this customer, or was skipped
+//! for an opt-out. If that message still waits and the row is no appointment, the upload is refused instead: the
 //! sender may mean to replace it.
 //!
 //! # Invariants
@@ -26,7 +26,6 @@ use crate::lists::members::Known;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
 use crate::lists::sheet_rows::write_each;
-use crate::model::lifecycle::Status;
 use crate::model::mark::Digest;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
@@ -94,8 +93,9 @@ impl Plan<'_> {
             for (_, known) in household {
                 by_wording.entry(known.wording()).or_default().push(known);
             }
+            let mut messages = by_wording.values().flatten();
             let frees_rows =
-                !by_wording.is_empty() && by_wording.values().flatten().all(|one| is_void(one));
+                !by_wording.is_empty() && !messages.any(|one| makes_a_copy_needless(one));
 
             let mut verdicts = BTreeMap::new();
             for row in rows {
@@ -151,12 +151,6 @@ impl Plan<'_> {
             turn.store_repeat(key, *list, *due_ms)
         })
     }
-}
-
-/// Whether a message has certainly not gone, and never will. A rejected one can be resent.
-fn is_void(known: &Known) -> bool {
-    let may_be_resent = known.status == Some(Status::Failed) && !known.facts.is_cancelled;
-    !makes_a_copy_needless(known) && !may_be_resent
 }
 
 fn still_waits(batch: &str, row: u32) -> Remark {

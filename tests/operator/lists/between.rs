@@ -205,3 +205,22 @@ fn a_reminder_that_was_left_out_stays_so_when_it_is_reworded() {
         assert_eq!(desk.send("copy", "Soon", &second_reminder)["queued"], 1);
     });
 }
+
+#[test]
+fn a_rejected_message_is_repeated_only_once_it_cannot_be_resent() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    desk.world.faults(&["status=400"]);
+    desk.write(&patients(1..2)).send("first", SALE, "");
+    desk.has("first", "FAILED");
+    desk.world.faults(&[]);
+    desk.world.skip(HOUR);
+
+    assert_eq!(unsent(&desk.send("second", SALE, "")), "2 IN_OTHER_BATCH");
+
+    let _ = desk.world.command(&["cancel", "--batch=first", "--yes"]);
+    desk.send("second", SALE, "");
+    desk.has("second", "SENT");
+    let _ = desk.world.command(&["resend", "--batch=first", "--yes"]);
+    desk.has("first", "FAILED");
+}
