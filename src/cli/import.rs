@@ -6,15 +6,18 @@ use std::path::{Path, PathBuf};
 use super::input::{Input, unreadable};
 use super::print::{errln, outln};
 use super::reach::Context;
+use super::unused::Unused;
 use crate::config::{DestinationSettings, Settings};
 use crate::lists::explain;
 use crate::model::recipient::{self, RecipientError};
+use crate::model::unused::UnusedInput;
 use crate::operations::opt_outs::{Covers, ImportOptOuts};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::spreadsheet::list::{Entry, Finding, List, Options};
 use crate::spreadsheet::table;
 
+const ORIGIN: &str = "suppress import";
 const BATCH_RECIPIENTS: usize = 10_000;
 /// Maximum bytes of recipients per request. Even fully escaped, they fit into the API's body limit.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 8;
@@ -55,8 +58,19 @@ pub(super) struct Args {
 pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = Input::open(&args.file);
     let context = &Context::load(settings)?;
-    let Input { reader, name, .. } = input?;
 
+    let mut unused = Unused::new(context, args.dry_run);
+    input
+        .and_then(|input| import(context, input, args, &mut unused))
+        .inspect_err(|refusal| unused.add_if_first(refusal.as_unused(ORIGIN, None)))
+}
+
+fn import(
+    context: &Context,
+    Input { reader, name, .. }: Input,
+    args: Args,
+    unused: &mut Unused<'_>,
+) -> Result<(), Refusal> {
     let options = Options {
         region: context.settings.agent.region,
         columns: &args.columns,
@@ -65,8 +79,13 @@ pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         conditions: &args.conditions,
         ignored: &args.ignored,
     };
-    let sheets = table::read(reader).map_err(|error| unreadable(&name, &error))?;
+    let mut note = |cause: &str| unused.add(UnusedInput::new(ORIGIN, None, "", cause));
+    let sheets = table::read(reader).map_err(|error| {
+        note("no opt-out was imported, because the file cannot be read");
+        unreadable(&name, &error)
+    })?;
     let list = List::new(&sheets, &options).map_err(|error| {
+        note(&format!("no opt-out was imported, because {error}"));
         Refusal::new(
             Kind::BadData,
             format!("{}: {error}. Nothing was imported.", name.display()),
@@ -95,6 +114,7 @@ pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     result?;
 
     if import.rejected > 0 {
+        note("some rows were rejected, so their opt-outs are missing");
         Err(Refusal::new(Kind::BadData, ""))
     } else {
         Ok(())

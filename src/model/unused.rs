@@ -26,7 +26,7 @@ pub(crate) struct UnusedInput {
     pub(crate) at_ms: i64,
     /// Null if the input had no key, and after `erase`.
     pub(crate) dedup_key: Option<String>,
-    /// `API`, `enqueue`, `send`, `job NAME` or `source NAME`.
+    /// `API`, `enqueue`, `send`, `suppress import`, `job NAME` or `source NAME`.
     pub(crate) origin: String,
     /// Empty if the cause concerns the whole input.
     pub(crate) field: String,

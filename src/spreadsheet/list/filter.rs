@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::heading::{Heading, is_about_contact, is_consent};
 use super::layout::Layout;
-use super::objection::Meaning;
+use super::objection::{Meaning, Objection};
 use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
@@ -69,6 +69,24 @@ impl RowFilter {
         self.0
             .get(&column)
             .is_some_and(|values| values.wanted.contains(&fold(text)))
+    }
+
+    /// Whether a condition with `=` names another spelling of this refusal, and none with `!=`
+    /// names this one.
+    pub(super) fn asks_for_like(&self, column: u32, text: &str, meaning: &Meaning<'_>) -> bool {
+        let objection = meaning
+            .objection(text)
+            .filter(|one| *one != Objection::Void);
+        objection.is_some()
+            && self
+                .0
+                .get(&column)
+                .is_some_and(|Values { wanted, unwanted }| {
+                    !unwanted.contains(&fold(text))
+                        && wanted
+                            .iter()
+                            .any(|value| meaning.objection(value) == objection)
+                })
     }
 
     /// Whether the conditions on a column take the rows with consent, and leave out the others.

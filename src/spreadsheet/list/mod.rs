@@ -17,18 +17,23 @@ mod select;
 pub(crate) mod statuses;
 mod value;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use self::cell::{Content, has_words};
 use self::filter::RowFilter;
 use self::heading::{Heading, comparable, is_annotation};
 use self::layout::Layout;
+use self::objection::Meaning;
 use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::Remark;
 use crate::model::recipient::{self, Confidence, RecipientError};
+
+/// The reason for rejecting a row that a condition has left out.
+pub(crate) const OTHER_SPELLING: &str =
+    "also refuses, in another spelling than the condition has. Add a condition for its value";
 
 pub(crate) struct List<'a> {
     sheets: Vec<SelectedSheet<'a>>,
@@ -85,12 +90,25 @@ impl<'a> List<'a> {
             .zip(selections)
             .zip(filters)
             .map(|((layout, selection), filter)| SelectedSheet {
+                meanings: filter
+                    .columns()
+                    .map(|column| (column, Meaning::of(&layout, column, false)))
+                    .collect(),
                 layout,
                 selection,
                 filter,
                 options,
             })
             .collect();
+        for sheet in &sheets {
+            if let Some(column) = sheet.column_with_both_answers() {
+                let name = sheet.layout.describe(column);
+                return Err(ListError::BothAnswers(
+                    sheet.layout.locate(&format!("column {name}")),
+                ));
+            }
+        }
+
         let list = Self {
             notes: sheets.iter().flat_map(SelectedSheet::notes).collect(),
             sheets,
@@ -105,13 +123,10 @@ impl<'a> List<'a> {
         Ok(list)
     }
 
-    /// Reasons to think that the file also has customers who have not opted out, or that the
-    /// conditions miss some who have.
+    /// Reasons to think that the conditions select other rows than were meant.
     pub(crate) fn warnings(&self) -> Vec<Remark> {
-        self.sheets
-            .iter()
-            .flat_map(SelectedSheet::warnings)
-            .collect()
+        let of_sheet = |sheet: &SelectedSheet<'_>| sheet.filter.warnings(&sheet.layout, false);
+        self.sheets.iter().flat_map(of_sheet).collect()
     }
 
     /// Whether a column that is not read may hold phone numbers.
@@ -142,62 +157,58 @@ struct SelectedSheet<'a> {
     layout: Layout<'a>,
     selection: Selection,
     filter: RowFilter,
+    /// For each column with a condition.
+    meanings: BTreeMap<u32, Meaning<'a>>,
     options: &'a Options<'a>,
 }
 
 impl SelectedSheet<'_> {
-    fn warnings(&self) -> Vec<Remark> {
-        let Self {
-            layout, selection, ..
-        } = self;
+    /// A column in which some of the imported rows refuse messages, and others accept them.
+    fn column_with_both_answers(&self) -> Option<u32> {
+        let layout = &self.layout;
+        let is_open = |column: &&u32| {
+            !layout.ignored.contains(column) && !self.selection.columns.contains(column)
+        };
+        let mut columns = Vec::from_iter(
+            layout
+                .columns
+                .keys()
+                .filter(is_open)
+                .map(|column| (*column, Meaning::of(layout, *column, false), [false; 2])),
+        );
 
-        let mut columns = BTreeSet::from_iter(self.filter.unused_consent(layout));
-        columns.extend(self.partly_refusing_columns());
+        for row in layout.sheet.rows_from(layout.heading_row + 1) {
+            let has_recipient = self.selection.columns.iter().any(|column| {
+                row.text_in(*column).is_some_and(|text| {
+                    self.selection.holds_ids || text.contains(|c: char| c.is_numeric() || c == '@')
+                })
+            });
+            if !has_recipient || self.filter.excludes(&row).is_some() {
+                continue;
+            }
 
-        let mut warnings = Vec::new();
-        for column in columns {
-            if !selection.columns.is_empty() && !selection.columns.contains(&column) {
-                let name = layout.locate(&layout.describe(column));
-                warnings.push(remark!(
-                    "CONSENT_COLUMN",
-                    "column {name} appears to mark who has opted out, but every row is imported. Select rows with a condition, or ignore the column",
-                    "{name} 열은 수신 거부 여부로 보이지만 모든 행을 등록합니다. 등록할 행의 조건을 적어 다시 올릴 수 있습니다"
-                ));
+            for (column, meaning, seen) in &mut columns {
+                let text = row.text_in(*column).unwrap_or_default();
+                if let Some(accepts) = meaning.answer(text)
+                    && !self.filter.asks_for(*column, text)
+                {
+                    seen[usize::from(accepts)] = true;
+                    if *seen == [true; 2] {
+                        return Some(*column);
+                    }
+                }
             }
         }
-
-        warnings.extend(self.filter.warnings(layout, false));
-        warnings
+        None
     }
 
-    /// The columns in which some of the imported rows refuse messages, and others do not. Those
-    /// with a condition, and the dismissed ones, are left out.
-    fn partly_refusing_columns(&self) -> Vec<u32> {
-        let layout = &self.layout;
-        let has_recipient = |row: &Row<'_>| {
-            let mut read = self.selection.columns.iter();
-            read.any(|column| row.cell_in(*column).is_some())
-        };
-        let imported = || {
-            let rows = layout.sheet.rows_from(layout.heading_row + 1);
-            rows.filter(|row| has_recipient(row) && self.filter.excludes(row).is_none())
-        };
-
-        let mut columns = Vec::new();
-        for (index, column) in &layout.columns {
-            let is_decided = layout.ignored.contains(index)
-                || self.filter.columns().any(|other| other == *index);
-            let is_about_texts = column.title.is_some_and(heading::is_about_texts);
-            let refuses = |row: Row<'_>| {
-                let text = row.text_in(*index).unwrap_or_default();
-                heading::is_refusal(text) || is_about_texts && heading::says_no(text)
-            };
-
-            if !is_decided && imported().any(refuses) && !imported().all(refuses) {
-                columns.push(*index);
-            }
-        }
-        columns
+    /// Whether a row fails only conditions that ask for its own refusal in another spelling.
+    fn refuses_in_other_words(&self, row: &Row<'_>) -> bool {
+        self.filter.failing(row).all(|column| {
+            let text = row.text_in(column).unwrap_or_default();
+            self.filter
+                .asks_for_like(column, text, &self.meanings[&column])
+        })
     }
 
     fn has_unread_numbers(&self) -> bool {
@@ -254,7 +265,12 @@ impl SelectedSheet<'_> {
             })
         };
         if !is_title && self.filter.excludes(row).filter(is_known).is_some() {
-            return vec![self.row_entry(row.number, Finding::Excluded)];
+            let finding = if self.refuses_in_other_words(row) {
+                rejected(OTHER_SPELLING)
+            } else {
+                Finding::Excluded
+            };
+            return vec![self.row_entry(row.number, finding)];
         }
 
         let mut entries = Vec::new();

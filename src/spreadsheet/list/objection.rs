@@ -96,6 +96,21 @@ impl<'a> Meaning<'a> {
         }
     }
 
+    /// Whether the cell accepts or refuses messages. `None` if it is no answer, as a date or a
+    /// reason is not.
+    pub(super) fn answer(&self, text: &str) -> Option<bool> {
+        if self.refuses(text) || text.is_empty() && self.withholds(text) {
+            return Some(false);
+        }
+
+        let accepts = if self.is_opposite && self.asks {
+            self.grants(text)
+        } else {
+            text.is_empty() || says_yes(text) || is_match!("^(?i:active|정상)$", text)
+        };
+        accepts.then_some(true)
+    }
+
     /// Whether the column records consent, and this cell does not give it.
     pub(crate) fn withholds(&self, text: &str) -> bool {
         self.is_consent && !self.grants(text)

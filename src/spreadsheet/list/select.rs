@@ -38,6 +38,10 @@ pub(crate) enum ListError {
     NoSuchSheet(String),
     #[error("{0} has a phone number that is split across cells. Join the parts in one column")]
     SplitNumber(String),
+    #[error(
+        "{0} has both customers who refuse messages and customers who do not. Select those who refuse with --where 'COLUMN=VALUE', or import every row with --ignore-column COLUMN"
+    )]
+    BothAnswers(String),
 }
 
 #[derive(Default)]

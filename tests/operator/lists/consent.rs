@@ -115,32 +115,73 @@ fn a_yes_under_canceled_is_a_cancelled_row() {
     assert_eq!(report["new"], 2);
 }
 
+/// Imports a file with one further column, and returns what the command said.
+fn import(world: &World, heading: &str, values: [&str; 2], flags: &[&str], code: i32) -> String {
+    world.write("list.csv", &list(heading, values));
+    let file = world.path("list.csv").display().to_string();
+    world.exits(code, &[&["suppress", "import", &file], flags].concat())
+}
+
 #[test]
-fn an_import_warns_if_only_some_rows_refuse_and_takes_them_all() {
-    for (heading, values, flags, warns) in [
-        ("Status", ["subscribed", "unsubscribed"], &[][..], true),
-        ("SMS", ["수신", "수신거부"], &[], true),
-        ("TxtMsgOk", ["Yes", "No"], &[], true),
-        ("Status", ["opted out", "unsubscribed"], &[], false),
-        ("Insured", ["Yes", "No"], &[], false),
-        (
-            "Status",
-            ["subscribed", "unsubscribed"],
-            &["--where=Status=unsubscribed"],
-            false,
-        ),
-    ] {
+fn an_import_of_opt_outs_refuses_a_column_with_both_answers() {
+    let status = ["subscribed", "unsubscribed"];
+    let cases = [
+        ("Status", status, &[][..], 0),
+        ("SMS", ["수신", "수신거부"], &[], 0),
+        ("비고", ["", "수신거부"], &[], 0),
+        ("TxtMsgOk", ["Yes", "No"], &[], 0),
+        ("SMS consent", ["Y", ""], &[], 0),
+        ("Opted out", ["Y", ""], &[], 0),
+        ("SMS consent", ["Yes", "N"], &["--where=SMS consent!=Y"], 0),
+        ("Status", ["opted out", "unsubscribed"], &[], 2),
+        ("Insured", ["Yes", "No"], &[], 2),
+        ("수신거부일시", ["2026-12-01 10:00", ""], &[], 2),
+        ("Opt-out reason", ["too many", ""], &[], 2),
+        ("SMS consent", ["N", "No"], &[], 2),
+        ("Status", status, &["--where=Status=unsubscribed"], 1),
+        ("Status", status, &["--ignore-column=Status"], 2),
+    ];
+    crate::support::side_by_side(cases, |(heading, values, flags, count)| {
         let world = clinic("");
-        world.write("list.csv", &list(heading, values));
-        let file = world.path("list.csv").display().to_string();
+        let code = if count == 0 { 65 } else { 0 };
+        let said = import(&world, heading, values, flags, code);
 
-        let said = world.exits(0, &[&["suppress", "import", &file], flags].concat());
+        assert_eq!(said.contains("--ignore-column"), count == 0, "{said}");
+        let stored = world.ask("outbox", "SELECT count(*) FROM suppress");
+        assert_eq!(stored, Some(count), "{heading}");
+    });
+}
 
-        assert_eq!(said.contains("Warning"), warns, "{heading}: {said}");
-        let count = if flags.is_empty() { 2 } else { 1 };
-        assert_eq!(
-            world.ask("outbox", "SELECT count(*) FROM suppress"),
-            Some(count)
-        );
-    }
+#[test]
+fn an_import_names_the_refusals_that_its_condition_misses() {
+    let world = clinic("");
+    let condition = ["--where=Opted out=Y"];
+    let said = import(&world, "Opted out", ["Y", "Yes"], &condition, 65);
+    assert!(said.contains("row 3: also refuses"), "{said}");
+    assert!(said.contains("1 opt-out added"), "{said}");
+
+    import(&world, "Opted out", ["Y", "N"], &condition, 0);
+    let other_scope = ["광고수신거부", "수신거부"];
+    import(
+        &world,
+        "Status",
+        other_scope,
+        &["--where=Status=광고수신거부"],
+        0,
+    );
+}
+
+#[test]
+fn an_import_that_is_refused_off_a_terminal_raises_an_alert() {
+    let world = clinic("");
+    let _agent = world.start();
+    import(&world, "SMS consent", ["Y", "N"], &["--dry-run"], 65);
+    world.exits(0, &["status"]);
+
+    import(&world, "SMS consent", ["Y", "N"], &[], 65);
+    crate::support::wait("the problem is raised", || {
+        world.rows("inbox", "SELECT kind FROM problem") == "INPUT_UNUSED"
+    });
+    let said = world.command(&["queue", "--trouble"]).unwrapped();
+    assert!(said.contains("no opt-out was imported"), "{said}");
 }

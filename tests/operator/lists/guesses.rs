@@ -493,16 +493,14 @@ fn a_value_that_the_sheet_does_not_show_is_not_sent() {
 }
 
 #[test]
-fn an_import_of_opt_outs_obeys_a_condition_and_only_warns_without_one() {
+fn an_import_of_opt_outs_obeys_a_condition_and_is_refused_without_one() {
     let import = |flags: &[&str]| {
         clinic("").command(&[&["suppress", "import", &sample("consent.csv")], flags].concat())
     };
-    let plain = import(&[]);
-    says(&plain, 0, "2 opt-outs added");
-    says(&plain, 0, "Warning: column C (수신거부)");
+    says(&import(&[]), 65, "column C (수신거부) has both");
     says(&import(&["--where", "수신거부=Y"]), 0, "1 opt-out added");
     says(&import(&["--where", "typo=Y"]), 65, "no column");
-    assert!(!import(&["--ignore-column", "C"]).text().contains("Warning"));
+    says(&import(&["--ignore-column", "C"]), 0, "2 opt-outs added");
 }
 
 #[test]

@@ -9,11 +9,11 @@ use crate::base::text::pattern::captures;
 use crate::model::recipient::{Recipient, strict};
 use crate::operations::opt_outs::Covers;
 use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal};
-use crate::spreadsheet::list::{Entry, Finding, List, ListError, Options};
+use crate::spreadsheet::list::{Entry, Finding, List, ListError, OTHER_SPELLING, Options};
 use crate::web::page::Visit;
 use crate::web::page::words::say;
 
-const OPTIONS: [&str; 4] = ["column", "where", "class", "note"];
+const OPTIONS: [&str; 5] = ["column", "where", "ignored", "class", "note"];
 
 impl Visit<'_> {
     pub(in crate::web::page) fn opt_outs(&self) -> Result<Answer, Refusal> {
@@ -78,11 +78,13 @@ impl Visit<'_> {
             .iter()
             .any(|one| one.capabilities().any_recipient);
         let conditions = self.lines("where");
+        let ignored = self.lines("ignored");
         let options = Options {
             region: settings.agent.region,
             columns: &columns,
             accepts_ids,
             conditions: &conditions,
+            ignored: &ignored,
             ..Options::default()
         };
         let list = List::new(&sheets, &options).map_err(|error| self.unusable_opt_outs(&error))?;
@@ -159,8 +161,13 @@ impl Visit<'_> {
                 .get(3)
                 .map(|column| format!(" {}열", column.as_str()))
                 .unwrap_or_default();
+            let advice = if reason == OTHER_SPELLING {
+                "조건과 다른 표기로 수신을 거부했습니다. 이 값도 조건에 적어 주세요."
+            } else {
+                "전화번호 열에 온전한 번호가 있는지 확인해 주세요."
+            };
             format!(
-                "{}{}행{column}: 전화번호 열에 온전한 번호가 있는지 확인해 주세요.",
+                "{}{}행{column}: {advice}",
                 parts[1].replacen("sheet", "시트", 1),
                 &parts[2]
             )
@@ -176,6 +183,16 @@ impl Visit<'_> {
                 "Several columns have phone numbers. Enter the columns to read.",
                 "전화번호 열이 여러 개입니다. 읽을 열을 입력해 주세요."
             ),
+            ListError::BothAnswers(place) => {
+                let name = place
+                    .replacen("sheet", "시트", 1)
+                    .replacen("column ", "", 1);
+                say!(
+                    self.words,
+                    "In {place}, some customers refuse messages and others do not. Enter a condition for those who refuse. If the column means something else, enter it as a column to ignore.",
+                    "{name} 열에 수신을 거부한 고객과 거부하지 않은 고객이 함께 있습니다. 거부한 고객의 조건을 적어 주세요. 다른 뜻의 열이라면 무시할 열에 적습니다."
+                )
+            }
             ListError::InvalidCondition(_) => {
                 say!(
                     self.words,
