@@ -4,7 +4,7 @@
 use encoding_rs::WINDOWS_1252;
 use serde_json::Value;
 
-use crate::base::text::pattern::is_match;
+use crate::base::text::pattern::{captures, is_match};
 
 /// Whether a text has damage from an earlier conversion: an escaped control character, question
 /// marks in place of a name's letters, or UTF-8 that was read as Western text.
@@ -55,6 +55,24 @@ pub(crate) fn has_part_read_as_western(text: &str) -> bool {
     parts.any(|part| {
         part.starts_with(|c| matches!(c, 'Â'..='Å' | 'à'..='ï')) && is_read_as_western(part)
     })
+}
+
+/// An HTML entity or the start of a tag. `A & B`, `<3`, `<안내>` and `Block <B>` are plain text.
+pub(crate) fn html_in(text: &str) -> Option<&str> {
+    if !text.contains(['&', '<']) {
+        return None;
+    }
+
+    let found = captures!(
+        concat!(
+            r"(&(?:amp|lt|gt|quot|apos|nbsp|[lr][sd]quo|[nm]dash|hellip|middot|szlig|copy|reg|trade|euro|pound",
+            r"|[A-Za-z](?:acute|grave|uml|tilde|circ|cedil|slash|ring)|#\d{2,6}|#[xX][0-9A-Fa-f]{2,5});",
+            r"|</[A-Za-z][A-Za-z0-9]{0,9}>|<(?:[biup]|br|BR|hr|div|span|strong|em|font|li|ul|h[1-6]) ?/?>)",
+            r"|(<(?:[ap]|div|span|img|font|table|td)) [a-z]+="
+        ),
+        text
+    )?;
+    Some(found.get(1).or(found.get(2))?.as_str())
 }
 
 /// [`is_in_text`] for each string of a payload.

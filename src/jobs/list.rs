@@ -184,7 +184,6 @@ fn findings(
         has_lines: report.file_rows() > 0,
         ..Findings::default()
     };
-    findings.warn_if(report.has_damaged_text, job_warning::DAMAGED_TEXT);
     findings.warn_if(is_misread, job_warning::MISREAD_ROWS);
     findings.warn_if(report.invalid > 0, job_warning::INVALID_INPUT);
     findings.warn_if(leaves_out_rows, job_warning::ROWS_LEFT_OUT);

@@ -19,11 +19,10 @@ use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::ingest::validate;
-use crate::model::content::{Neutral, Number, Template, typed_break, variables};
+use crate::model::content::{Neutral, Number, Template, variables};
 use crate::model::mark::{self, Digest, Identity};
 use crate::model::message::{Class, DestinationName, Message, MessageId};
 use crate::model::recipient::Region;
-use crate::model::remark_code;
 use crate::operations::Refusal;
 use crate::policy::route;
 use crate::spreadsheet::list::mailing::{self, Mailing};
@@ -479,7 +478,7 @@ impl<'a> Composer<'a> {
             .ok();
         let mut cell = |column| {
             mailing::value(row, column)
-                .and_then(|value| self.without_typed_break(column, value))
+                .and_then(|value| self.check_if_quoted(row, column).map(|()| value))
                 .map_err(|remark| problems.insert(column, remark))
                 .unwrap_or_default()
         };
@@ -496,7 +495,7 @@ impl<'a> Composer<'a> {
         let mut timing = None;
         let mut appointment = None;
         if let Some(times) = &self.row_times {
-            match times.of(row) {
+            match times.checked(row) {
                 Ok((own_timing, own_appointment)) => {
                     timing = Some(own_timing);
                     appointment = own_appointment;
@@ -550,15 +549,9 @@ impl<'a> Composer<'a> {
         Ok((key, message, appointment))
     }
 
-    fn without_typed_break<'r>(&self, column: u32, value: &'r str) -> Result<&'r str, Remark> {
-        if value.contains(typed_break::TYPED) && self.quotes(column) {
-            return Err(remark!(
-                remark_code::TYPED_LINE_BREAK,
-                "the cell has \\n, which the customer would read as two characters. For a line break, press Alt+Enter in the cell",
-                "칸의 \\n은 줄바꿈이 되지 않고 글자 그대로 발송됩니다. 줄을 바꾸려면 엑셀 칸에서 Alt+Enter를 눌러 주세요"
-            ));
-        }
-        Ok(value)
+    fn check_if_quoted(&self, row: &Row<'_>, column: u32) -> Result<(), Remark> {
+        let cell = row.cell_in(column).filter(|_| self.quotes(column));
+        cell.map_or(Ok(()), mailing::check_quotable)
     }
 
     /// The row's phone number. It is refused if the batch's first region would read it differently,

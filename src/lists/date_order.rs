@@ -1,12 +1,12 @@
 //! Decides whether the typed dates of a column have the month or the day first.
 //!
-//! The column's unambiguous dates decide. Only in the region US is a date that is still ambiguous
-//! then read month first, and only in its usual form, `3/4/2027`, and if no date of the column
+//! The column's unambiguous dates decide, unless they contradict the region's order. Only in the
+//! region US is a date that is still ambiguous then read month first, and only in its usual form, `3/4/2027`, and if no date of the column
 //! contradicts that. A workbook's date cells have their own formats, and say nothing about a date
 //! that is typed as text.
 
-use jiff::ZonedDateTime;
 use jiff::civil::{Date, Time};
+use jiff::{ToSpan, ZonedDateTime};
 
 use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
@@ -23,20 +23,20 @@ const MONTH_BEFORE_DAY: [&str; 20] = [
     "PW", "TW", "US", "VI",
 ];
 
+/// A two-digit year is read only if its date is at most this many years from today.
+const SHORT_YEARS_MAX: i16 = 2;
+
 pub(super) struct ColumnOrder {
     order: Option<DateOrder>,
-    surprise: Option<Surprise>,
-}
-
-/// A reading that a list warns of.
-#[derive(Clone, Copy)]
-enum Surprise {
     /// Some dates are read month first because of the region alone.
-    MonthAssumed,
-    /// This row is the first that has the day first, in the region US.
-    DayFirst(u32),
-    /// This row is the first that has the month first, in a region that writes the day first.
-    MonthFirst(u32),
+    assumes_month: bool,
+    /// The first row whose date has the opposite of the region's order. It may be a typo, so it
+    /// decides nothing.
+    pub(super) contradicting_row: Option<u32>,
+    /// In a date with a two-digit year.
+    is_year_first: bool,
+    /// The column has several values, and all are midnight in UTC, as some programs export dates.
+    pub(super) has_utc_dates: bool,
 }
 
 impl ColumnOrder {
@@ -46,36 +46,38 @@ impl ColumnOrder {
         region: Region,
         now: &ZonedDateTime,
     ) -> Self {
+        let is_year_first = region == Region::KOREA;
         let typed = Vec::from_iter(rows.filter_map(|row| {
             let cell = row.cell_in(column).filter(|cell| cell.time.is_none())?;
-            Some((row.number, mailing::without_text_mark(cell.text)))
+            let text = mailing::without_text_mark(cell.text);
+            Some((row.number, time::with_full_year(text, is_year_first)))
         }));
-        let texts = || typed.iter().map(|(_, text)| *text);
+        let texts = || typed.iter().map(|(_, text)| &**text);
         let order = DateOrder::of_column(texts());
 
-        let deciding_row = || {
-            let found = typed
-                .iter()
-                .find(|(_, text)| DateOrder::of_cell(text).is_some());
-            found.map(|(row, _)| *row)
-        };
-
         let is_us = region.as_str() == "US";
-        let writes_day_first = !MONTH_BEFORE_DAY.contains(&region.as_str());
-        let surprise = match order {
-            Some(DateOrder::MonthFirst) if writes_day_first => {
-                deciding_row().map(Surprise::MonthFirst)
-            }
-            Some(DateOrder::DayFirst) if is_us => deciding_row().map(Surprise::DayFirst),
-            None if is_us => {
-                let is_open = |text| needs_assumption(text, now);
-                let may_assume =
-                    texts().any(is_open) && !texts().any(|text| has_day_first(text, now));
-                may_assume.then_some(Surprise::MonthAssumed)
-            }
-            _ => None,
+        let is_contradicted = match order {
+            Some(DateOrder::MonthFirst) => !MONTH_BEFORE_DAY.contains(&region.as_str()),
+            Some(DateOrder::DayFirst) => is_us,
+            None => false,
         };
-        Self { order, surprise }
+        let contradicting = typed
+            .iter()
+            .find(|(_, text)| is_contradicted && DateOrder::of_cell(text).is_some());
+
+        // A repeated heading or a placeholder is no value.
+        let values = || texts().filter(|text| text.starts_with(|c: char| c.is_ascii_digit()));
+        Self {
+            order: order.filter(|_| !is_contradicted),
+            assumes_month: is_us
+                && order.is_none()
+                && texts().any(|text| needs_assumption(text, now))
+                && !texts().any(|text| has_day_first(text, now)),
+            contradicting_row: contradicting.map(|(row, _)| *row),
+            is_year_first,
+            has_utc_dates: values().nth(1).is_some()
+                && values().all(|text| time::date_of_utc_midnight(text).is_some()),
+        }
     }
 
     /// Reads a cell of the column, as [`time::in_cell`] does.
@@ -85,32 +87,37 @@ impl ColumnOrder {
         time: Option<&str>,
         now: &ZonedDateTime,
     ) -> Result<(Date, Option<Time>), TimeError> {
-        let order = match self.surprise {
-            Some(Surprise::MonthAssumed) if needs_assumption(text, now) => {
-                Some(DateOrder::MonthFirst)
-            }
-            _ => self.order,
+        let full = time::with_full_year(text, self.is_year_first);
+        let order = if self.assumes_month && needs_assumption(&full, now) {
+            Some(DateOrder::MonthFirst)
+        } else {
+            self.order
         };
-        time::in_cell(text, time, order, now)
+        let found = time::in_cell(&full, time, order, now);
+
+        // Beside a column of times, midnight in UTC is only a date.
+        if let Some(date) = time.and_then(|_| time::date_of_utc_midnight(text))
+            && (self.has_utc_dates || found == Err(TimeError::TwoTimes))
+        {
+            return time::in_cell(date, time, order, now);
+        }
+
+        let (day, time) = found?;
+        let earliest = now.date().saturating_sub(SHORT_YEARS_MAX.years());
+        let latest = now.date().saturating_add(SHORT_YEARS_MAX.years());
+        if full != text && !(earliest..=latest).contains(&day) {
+            return Err(TimeError::FarShortYear);
+        }
+        Ok((day, time))
     }
 
     pub(super) fn warning(&self) -> Option<Remark> {
-        Some(match self.surprise? {
-            Surprise::MonthAssumed => remark!(
+        self.assumes_month.then(|| {
+            remark!(
                 remark_code::MONTH_FIRST,
                 "dates such as 3/4/2027 are read month first, as March 4, because the region is US",
                 "국가 설정이 US이므로 3/4/2027 같은 날짜는 월을 먼저, 즉 3월 4일로 읽습니다"
-            ),
-            Surprise::MonthFirst(row) => remark!(
-                remark_code::MONTH_FIRST,
-                "dates such as 3/4/2027 are read month first, as March 4, because row {row} has the month first. If that is a typo, correct it",
-                "{row}행의 날짜는 월이 먼저이므로 3/4/2027 같은 날짜도 3월 4일로 읽습니다. 잘못 적은 것이면 그 행을 고쳐 주세요"
-            ),
-            Surprise::DayFirst(row) => remark!(
-                remark_code::DAY_FIRST,
-                "dates such as 3/4/2027 are read day first, as April 3, because row {row} has the day first. If that is a typo, correct it",
-                "{row}행의 날짜는 일이 먼저이므로 3/4/2027 같은 날짜도 4월 3일로 읽습니다. 잘못 적은 것이면 그 행을 고쳐 주세요"
-            ),
+            )
         })
     }
 }
@@ -121,8 +128,7 @@ fn needs_assumption(text: &str, now: &ZonedDateTime) -> bool {
         && time::in_cell(text, None, None, now) == Err(TimeError::AmbiguousCell)
 }
 
-/// Whether a date has the day first, by its numbers or by its weekday. Its year may have two digits,
-/// although such a date is refused.
+/// Whether a date has the day first, by its numbers or by its weekday.
 fn has_day_first(text: &str, now: &ZonedDateTime) -> bool {
     let read = |order| time::in_cell(text, None, order, now);
     let alone = read(None);

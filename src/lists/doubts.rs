@@ -42,8 +42,6 @@ pub(super) enum Doubt {
     /// Sent at once, because its send time has passed.
     TimePassed,
     Night,
-    /// Its appointment is between 01:00 and 06:59, as when `2:30` means the afternoon.
-    EarlyAppointment,
     /// The text quotes a time in another zone.
     OtherZone,
 }
@@ -151,9 +149,6 @@ impl Plan<'_> {
             .number(&row, self.settings.agent.region)
             .is_ok_and(|number| number.is_landline());
         let goes_at_once = is_overdue && !is_held && self.postponed_ms(checked).is_none();
-        let is_early = checked
-            .appointment
-            .is_some_and(|appointment| (1..7).contains(&appointment.at.hour()));
         let goes_at_night = checked.class != Class::Advertising
             && !is_requested
             && schedule::is_at_night(self.due_ms(checked), zone);
@@ -166,7 +161,6 @@ impl Plan<'_> {
             (Doubt::Short, mailing.is_short(&row)),
             (Doubt::Landline, is_landline),
             (Doubt::TimePassed, goes_at_once),
-            (Doubt::EarlyAppointment, is_early),
             (Doubt::Night, goes_at_night),
         ] {
             if applies {
@@ -242,8 +236,6 @@ impl Doubt {
             Self::AfterGap => ("AFTER_GAP", "the last rows are separated from the table, but will be sent. Check that they are not a footer", "표와 떨어져 있는 마지막 행도 발송합니다. 고객이 맞는지 확인해 주세요"),
             Self::Landline => ("LANDLINE", "these numbers are landlines, which usually cannot receive text messages", "문자를 받지 못할 수 있는 일반 전화번호입니다"),
             Self::TimePassed => ("SENT_AT_ONCE", "these reminders are overdue and will be sent immediately. Check that their text is still correct", "보낼 시각이 이미 지나 바로 발송합니다. 내용이 여전히 맞는지 확인해 주세요"),
-            Self::EarlyAppointment => ("EARLY_APPOINTMENT", "these appointments are read as between 01:00 and 06:59. For the afternoon, write 14:30 or 2:30 PM. If the times are in another time zone, such as UTC, export local times",
-                                       "예약 시각을 새벽(01:00~06:59)으로 읽었습니다. 오후라면 ‘14:30’이나 ‘오후 2:30’처럼 적고, UTC 등 다른 시간대의 시각이라면 현지 시각으로 바꿔 주세요"),
             Self::OtherZone => ("OTHER_TIME_ZONE", "these texts quote a time in another time zone, which is not the local time of the appointment. Export local times",
                 "내용에 들어가는 시각이 다른 시간대 기준이어서 실제 예약 시각과 다릅니다. 현지 시각으로 적어 주세요"),
             Self::Night => ("NIGHT", "these messages would go out at night, between 21:00 and 08:00", "밤(21:00~08:00)에 발송됩니다"),

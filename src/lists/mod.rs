@@ -71,6 +71,7 @@ mod update;
 mod warnings;
 pub(crate) mod witness;
 mod wording;
+mod zones;
 
 pub(crate) use self::compose::DEFAULT_KIND;
 pub(crate) use self::identity::with_two_secrets;
@@ -134,6 +135,8 @@ pub(crate) fn explain(remark: &Remark) -> String {
         remark_code::MARKED_VOID => {
             " (--where 'COLUMN!=VALUE', --where 'COLUMN=VALUE' or --ignore-column COLUMN)"
         }
+        remark_code::OTHER_ZONE => " (--ignore-column COLUMN)",
+        remark_code::NEEDS_TIME => " (--at 10:00)",
         remark_code::NOT_ADVERTISING => " with --advertising",
         remark_code::CONTRADICTED => " with --update",
         remark_code::CONTRADICTED_SHARED => " with `onceward cancel --batch NAME --to NUMBER`",

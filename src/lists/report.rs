@@ -122,9 +122,6 @@ pub(crate) struct ListReport {
     /// Changed and upcoming rows for which these lists had no room.
     #[serde(skip)]
     pub(super) unlisted: u32,
-    /// Only for a job: a cell that the text uses seems damaged.
-    #[serde(skip)]
-    pub(crate) has_damaged_text: bool,
     pub(crate) warnings: Vec<Remark>,
     /// The first new message and the longest one.
     pub(crate) samples: Vec<Sample>,

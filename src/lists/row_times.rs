@@ -5,24 +5,29 @@
 //! month first, but also needs its weekday if the column has the day first. `date_order.rs` has the
 //! exception for the region US.
 
-use jiff::civil::{DateTime, Time};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::{Span, ToSpan, ZonedDateTime};
 
 use super::ListOptions;
 use super::date_order::ColumnOrder;
 use super::schedule::{Appointment, SENDING_DAY, Timing, end_of_day, has_hours, send_time};
 use super::survey::COLUMNS_MAX;
+use super::zones::Zones;
 use crate::base::clock;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, TimeError};
 use crate::config::AgentSettings;
+use crate::model::remark_code;
 use crate::spreadsheet::list::mailing::{self, Mailing};
 use crate::spreadsheet::table::Row;
 
 /// The columns of appointments are proposed from this many rows.
 const SAMPLE_ROWS: usize = 50;
 const AMBIGUOUS_IN_KOREAN: &str = "어느 숫자가 월인지 알 수 없습니다. ‘2027-01-05 14:30’처럼 적거나, 날짜 서식의 엑셀 파일로 올려 주세요";
+
+/// A date, with its time of day if it has one.
+type Written = (Date, Option<Time>);
 
 /// `--at-column`: a time for each row.
 pub(super) struct RowTimes {
@@ -34,6 +39,7 @@ pub(super) struct RowTimes {
     /// Each message expires at the end of its sending day.
     ends_with_day: bool,
     pub(super) order: ColumnOrder,
+    zones: Zones,
     now: ZonedDateTime,
 }
 
@@ -87,6 +93,7 @@ impl RowTimes {
         let order = ColumnOrder::of(mailing.rows(), columns[0], agent.region, &now);
         let ends_with_day = options.expires.as_deref() == Some(SENDING_DAY);
         Ok(Some(Self {
+            zones: Zones::of(mailing, &columns),
             columns,
             before,
             time_of_day,
@@ -110,6 +117,7 @@ impl RowTimes {
             time_of_day: None,
             ends_with_day: false,
             order,
+            zones: Zones::default(),
             now,
         })
     }
@@ -153,6 +161,7 @@ impl RowTimes {
                 time_of_day: None,
                 ends_with_day: false,
                 order,
+                zones: Zones::default(),
                 now: now.clone(),
             };
             let found = Vec::from_iter(rows.iter().filter_map(|row| times.appointment(row)));
@@ -201,7 +210,7 @@ impl RowTimes {
             };
             // A reminder on an earlier day cannot be late.
             if appointment.ends_ms > appointment.starts_ms {
-                let time = Some(cell.time.unwrap_or(cell.text));
+                let time = Some(without_dummy_date(cell.time.unwrap_or(cell.text)));
                 return time::in_cell("2000-01-01", time, None, &self.now).is_ok()
                     && !cell.text.bytes().all(|byte| byte.is_ascii_digit());
             }
@@ -231,6 +240,92 @@ impl RowTimes {
 
     /// The row's times, or the invalid column with its problem.
     pub(super) fn of(&self, row: &Row<'_>) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
+        self.of_written(self.written(row)?)
+    }
+
+    /// Like [`Self::of`] for a row that is to be sent, whose time must also be certain.
+    pub(super) fn checked(
+        &self,
+        row: &Row<'_>,
+    ) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
+        let written = self.written(row)?;
+        let times = self.of_written(written)?;
+        self.doubt_about(row, written).map_or(Ok(times), Err)
+    }
+
+    fn of_written(
+        &self,
+        (day, time): Written,
+    ) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
+        self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
+            .map_err(|_| invalid(self.last_column(), &"is out of range"))
+    }
+
+    fn last_column(&self) -> u32 {
+        self.columns[self.columns.len() - 1]
+    }
+
+    /// Why a time that could be read may not be the one that is meant.
+    fn doubt_about(&self, row: &Row<'_>, (day, time): Written) -> Option<(u32, Remark)> {
+        // No other reading makes such a row upcoming, and a sheet keeps its old rows.
+        let at = day.to_datetime(time.unwrap_or(Time::MIN));
+        if at.saturating_add(1.day()) <= self.now.datetime() {
+            return None;
+        }
+
+        let first = row.text_in(self.columns[0]).unwrap_or_default();
+        let utc_date = time::date_of_utc_midnight(first);
+        if self.columns.len() == 1
+            && self.order.has_utc_dates
+            && utc_date.is_some_and(|date| date.parse().ok() != Some(day))
+        {
+            let remark = remark!(
+                "UTC_DATE",
+                "every value of the column is midnight in UTC, which is the day before here. Export plain dates such as 2027-01-05, or local times",
+                "이 열의 값이 모두 UTC 자정이어서 이곳에서는 전날이 됩니다. ‘2027-01-05’처럼 날짜만 적거나 현지 시각으로 적어 주세요"
+            );
+            return Some((self.columns[0], remark));
+        }
+
+        if let Some(problem) = self.zones.problem(row, at, self.now.time_zone())
+            && (self.columns.len() > 1 && utc_date.is_some() || !time::has_offset(first))
+        {
+            return Some(problem);
+        }
+
+        let last = self.last_column();
+        // With a time of day on an earlier day, the appointment's own hour decides nothing.
+        let has_own_hour = self.time_of_day.is_some();
+        let is_on_its_day = self.before.is_some_and(|before| before.is_zero());
+        let remark = match time {
+            None if has_own_hour => return None,
+            None if self.before.is_some_and(has_hours) => remark!(
+                "INVALID_TIME",
+                "the cell has no time of day, or has 00:00, which exports write for none. Add the time, or write 00:01 for midnight",
+                "시각이 없거나 00:00입니다. 예약 시각을 적어 주세요. 자정이라면 00:01로 적습니다"
+            ),
+            None => remark!(
+                remark_code::NEEDS_TIME,
+                "the cell has no time of day, so its message would go at midnight. Choose the time of day at which to send",
+                "시각이 없어 자정에 발송됩니다. 발송 시각을 ‘10:00’처럼 적어 주세요"
+            ),
+            Some(time)
+                if (1..7).contains(&time.hour())
+                    && (!has_own_hour || is_on_its_day)
+                    && row.text_in(last).is_some_and(time::has_bare_hour) =>
+            {
+                remark!(
+                    "INVALID_TIME",
+                    "the hour can mean the night or the afternoon. Write it as 14:30 or 2:30 PM, or as 02:30 for the night",
+                    "새벽인지 오후인지 알 수 없습니다. ‘14:30’이나 ‘오후 2:30’처럼 적고, 새벽이라면 ‘02:30’처럼 적어 주세요"
+                )
+            }
+            Some(_) => return None,
+        };
+        Some((last, remark))
+    }
+
+    fn written(&self, row: &Row<'_>) -> Result<Written, (u32, Remark)> {
         let cell = |column: &u32| {
             let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
             Ok(row
@@ -240,33 +335,29 @@ impl RowTimes {
         };
         let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
 
-        let invalid = |column: u32, error: &dyn std::fmt::Display| {
-            let remark = remark!(
-                "INVALID_TIME",
-                "the cell {error}",
-                "날짜나 시각을 읽을 수 없습니다. ‘2027-01-05 14:30’처럼 적고, 요일이 맞는지 확인해 주세요"
-            );
-            (column, remark)
-        };
-
         // The date is first read alone, so that an error names the right column.
         self.order
             .read(texts[0], None, &self.now)
-            .map_err(|error| {
-                let (column, mut remark) = invalid(self.columns[0], &error);
-                if error == TimeError::AmbiguousCell {
-                    remark.korean = AMBIGUOUS_IN_KOREAN.into();
-                }
-                (column, remark)
-            })?;
-        let last = self.columns[texts.len() - 1];
-        let (day, time) = self
-            .order
-            .read(texts[0], texts.get(1).copied(), &self.now)
-            .map_err(|error| invalid(last, &error))?;
+            .map_err(|error| self.invalid_date(error))?;
+        let time = texts.get(1).map(|text| without_dummy_date(text));
+        self.order
+            .read(texts[0], time, &self.now)
+            .map_err(|error| invalid(self.last_column(), &error))
+    }
 
-        self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
-            .map_err(|_| invalid(last, &"is out of range"))
+    fn invalid_date(&self, error: TimeError) -> (u32, Remark) {
+        let (column, mut remark) = invalid(self.columns[0], &error);
+        if error == TimeError::AmbiguousCell {
+            remark.korean = AMBIGUOUS_IN_KOREAN.into();
+            if let Some(row) = self.order.contradicting_row {
+                remark.text += &format!(
+                    ". Row {row} has day and month in an order that is unusual here: correct it if that is a typo"
+                );
+                remark.korean +=
+                    &format!(". {row}행은 월과 일의 순서가 다릅니다. 잘못 적은 것이면 고쳐 주세요");
+            }
+        }
+        (column, remark)
     }
 
     fn timing(
@@ -316,4 +407,28 @@ impl RowTimes {
     pub(super) fn catches_up(&self) -> bool {
         self.before.is_some()
     }
+}
+
+fn invalid(column: u32, error: &dyn std::fmt::Display) -> (u32, Remark) {
+    let remark = remark!(
+        "INVALID_TIME",
+        "the cell {error}",
+        "날짜나 시각을 읽을 수 없습니다. ‘2027-01-05 14:30’처럼 적고, 요일이 맞는지 확인해 주세요"
+    );
+    (column, remark)
+}
+
+/// The time of day in a cell of a column of times.
+fn without_dummy_date(text: &str) -> &str {
+    // Elsewhere, these two can be real dates, such as birthdays.
+    let after_epoch = || {
+        let rest = text
+            .strip_prefix("1970-01-01")
+            .or(text.strip_prefix("2000-01-01"))?;
+        rest.strip_prefix([' ', 'T'])
+    };
+    time::after_dummy_date(text)
+        .or_else(after_epoch)
+        .filter(|time| time.contains(|c: char| matches!(c, '1'..='9')))
+        .unwrap_or(text)
 }

@@ -25,7 +25,6 @@ use super::witness::Stage;
 use super::{ListError, ListOptions, ListReport, confirmation, memory, warnings};
 use crate::base::text::remark::{Remark, remark};
 use crate::base::{disk, kill};
-use crate::ingest::damage;
 use crate::model::message::{Class, Message};
 use crate::model::recipient::Region;
 use crate::operations::text::file::FileBytes;
@@ -256,7 +255,6 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
             .collect(),
     };
     report.columns = mailing.columns().map(roles).collect();
-    report.has_damaged_text = options.is_job && has_damaged_text(composer, &counted);
 
     let mut digest = plan.digest.clone();
     let common = serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]);
@@ -280,17 +278,6 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
         .then(|| confirmation::revision(given_code, batch));
     report.confirmation =
         (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
-}
-
-fn has_damaged_text(composer: &Composer<'_>, valid_rows: &BTreeSet<u32>) -> bool {
-    let columns = composer.mailing.columns();
-    let variables =
-        Vec::from_iter(columns.filter(|column| composer.roles(*column).contains(&"variable")));
-
-    let rows = composer.mailing.rows();
-    let rows = rows.filter(|row| valid_rows.contains(&row.number));
-    let mut cells = rows.flat_map(|row| row.cells);
-    cells.any(|cell| variables.contains(&cell.column) && damage::is_in_text(cell.text))
 }
 
 /// Applies a confirmed plan. Returns the number of inserted rows.

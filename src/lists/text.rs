@@ -2,6 +2,7 @@
 
 use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};
+use crate::ingest::damage;
 use crate::model::content::{Template, advertising, typed_break};
 use crate::model::remark_code;
 use crate::spreadsheet::list::mailing::Mailing;
@@ -33,8 +34,8 @@ pub(super) fn is_advertising(template: &Template) -> bool {
     content.brand.is_some() || texts.any(|text| advertising::is_marked(text))
 }
 
-/// Refuses a text with a typed `\n`, or with a heading in another tool's notation for a variable.
-/// `quoted` are the columns of its real variables.
+/// Refuses a text with a typed `\n`, with HTML, or with a heading in another tool's notation for a
+/// variable. `quoted` are the columns of its real variables.
 pub(super) fn check(
     template: &Template,
     mailing: &Mailing<'_>,
@@ -56,6 +57,14 @@ pub(super) fn check(
         is_open.then_some(column)
     };
     let words = own_words(template);
+    if let Some(markup) = damage::html_in(&words) {
+        return Err(remark!(
+            "HTML",
+            "the text has the HTML code {markup}, which customers would read as it is. Write it as plain text",
+            "내용의 HTML 코드 {markup}이(가) 글자 그대로 발송됩니다. 일반 글자로 고쳐 주세요"
+        ));
+    }
+
     for found in placeholders(words.trim_end(), |name| column(name).is_some()) {
         let Some(column) = column(found.name) else {
             continue;

@@ -46,14 +46,8 @@ pub(crate) fn explain(code: &str) -> String {
         }
         "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",
-        "EARLY_APPOINTMENT" => {
-            "some appointments are read as between 01:00 and 06:59. The query may print them in another time zone, such as UTC, or without PM"
-        }
         super::remark_code::MONTH_FIRST => {
-            "dates such as 3/4/2027 are read month first. A dry run says why, and names a row that may have a typo"
-        }
-        super::remark_code::DAY_FIRST => {
-            "dates such as 3/4/2027 are read day first, because one row has that order. A dry run names that row, which may have a typo"
+            "dates such as 3/4/2027 are read month first, because the region is US"
         }
         "NIGHT" => {
             "some messages are due at night. The query may print its times in another time zone, such as UTC"

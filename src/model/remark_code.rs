@@ -43,9 +43,11 @@ pub(crate) const NOT_ADVERTISING: &str = "NOT_ADVERTISING";
 pub(crate) const CONTRADICTED: &str = "CONTRADICTED";
 /// The same in a shared outbox, where a list cannot be updated.
 pub(crate) const CONTRADICTED_SHARED: &str = "CONTRADICTED_SHARED";
-/// Dates are read month first, only because the region is US, or although it writes the day first.
+/// Dates are read month first, only because the region is US.
 pub(crate) const MONTH_FIRST: &str = "MONTH_FIRST";
-/// Dates are read day first, although the region is US.
-pub(crate) const DAY_FIRST: &str = "DAY_FIRST";
+/// A column of zones has another zone than the agent's.
+pub(crate) const OTHER_ZONE: &str = "OTHER_ZONE";
+/// A date has no time, and the list has no time of day either.
+pub(crate) const NEEDS_TIME: &str = "NEEDS_TIME";
 /// A row is left out, because another row with its number refuses messages.
 pub(crate) const CONSENT_DIFFERS: &str = "CONSENT_DIFFERS";

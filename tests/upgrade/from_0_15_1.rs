@@ -60,3 +60,22 @@ fn its_off_site_snapshot_is_restored_in_doubt() {
 fn its_shared_outbox_is_served_and_its_agent_counts_as_old() {
     crate::from_0_4_0::serve_shared_outbox(RELEASE);
 }
+
+#[test]
+fn its_list_can_be_updated() {
+    let world = world_with_mirror(RELEASE);
+    let _agent = world.start();
+    let sheet = std::fs::read_to_string(fixture::folder(RELEASE).join("week.csv")).unwrap();
+    let counts = |csv: &str| {
+        let report = crate::reminders::upload(&world, "week", csv);
+        [
+            &report["new"],
+            &report["invalid"],
+            &report["update"]["updated"],
+        ]
+        .map(|count| count.as_u64().unwrap())
+    };
+
+    assert_eq!(counts(&sheet), [0, 0, 0]);
+    assert_eq!(counts(&sheet.replace("15:00", "16:00")), [0, 0, 1]);
+}

@@ -18,7 +18,7 @@ fn releases() -> [(World, String, &'static str); 2] {
     ]
 }
 
-fn upload(world: &World, batch: &str, csv: &str) -> Value {
+pub fn upload(world: &World, batch: &str, csv: &str) -> Value {
     world.write("week.csv", csv);
     let file = world.path("week.csv").display().to_string();
     let options = [

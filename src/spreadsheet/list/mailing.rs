@@ -16,7 +16,7 @@ pub(crate) use super::heading::{Topic, is_booked, is_refusal, is_void, is_void_u
 use super::layout::Layout;
 pub(crate) use super::objection::{Meaning, Objection};
 use super::phone_column;
-pub(crate) use super::value::{check_readable, value, without_text_mark};
+pub(crate) use super::value::{check_quotable, check_readable, value, without_text_mark};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::content::Number;
 use crate::model::recipient::{Recipient, RecipientError, Region};

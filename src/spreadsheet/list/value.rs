@@ -2,7 +2,9 @@
 
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
-use crate::ingest::damage::is_garbled;
+use crate::base::text::time;
+use crate::ingest::damage::{self, is_garbled};
+use crate::model::content::typed_break;
 use crate::model::remark_code;
 use crate::spreadsheet::table::{Cell, Flaw, Row};
 
@@ -67,11 +69,7 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
     }
 
     Err(match cell.flaw {
-        _ if text.contains(char::REPLACEMENT_CHARACTER) || is_garbled(text) => remark!(
-            "UNREADABLE_CELL",
-            "the cell has unreadable characters. Retype it, or save the file as xlsx or CSV (UTF-8)",
-            "읽을 수 없는 글자가 있습니다. 다시 입력하거나 xlsx나 CSV(UTF-8)로 저장해 주세요"
-        ),
+        _ if text.contains(char::REPLACEMENT_CHARACTER) || is_garbled(text) => unreadable(),
         Some(Flaw::Uncalculated) => remark!(
             "UNCALCULATED_FORMULA",
             "the cell is a formula that has not been calculated. Open the file in a spreadsheet, recalculate it and save it",
@@ -97,7 +95,7 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
             "the cell is formatted as a date, but has no date",
             "날짜 형식이지만 날짜가 비어 있습니다. 날짜를 적어 주세요"
         ),
-        None if text.starts_with(['#', 'E'])
+        _ if text.starts_with(['#', 'E'])
             && is_match!(
                 r"^(#(##+|N/A( .*)?|GETTING_DATA|[A-Z/0_]+[!?])|Err:\d{3})$",
                 text
@@ -109,8 +107,50 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
                 "칸에 {text} 오류가 있습니다. 수식이나 표시 형식을 고쳐 주세요"
             )
         }
-        None => return Ok(()),
+        Some(Flaw::BrokenQuotes) | None => return Ok(()),
     })
+}
+
+/// Refuses a cell that would look damaged in a message. It may still serve as a key or a time.
+pub(crate) fn check_quotable(cell: &Cell<'_>) -> Result<(), Remark> {
+    let text = cell.text;
+    Err(if text.contains(typed_break::TYPED) {
+        remark!(
+            remark_code::TYPED_LINE_BREAK,
+            "the cell has \\n, which the customer would read as two characters. For a line break, press Alt+Enter in the cell",
+            "칸의 \\n은 줄바꿈이 되지 않고 글자 그대로 발송됩니다. 줄을 바꾸려면 엑셀 칸에서 Alt+Enter를 눌러 주세요"
+        )
+    } else if cell.flaw == Some(Flaw::BrokenQuotes) {
+        remark!(
+            "BROKEN_QUOTES",
+            "the cell's quotation marks are not valid CSV. Write a mark inside quotes twice, as in \"24\"\" monitor\", or save the file as xlsx",
+            "칸의 따옴표가 CSV 형식에 맞지 않습니다. 따옴표를 지우거나 xlsx로 저장해 주세요"
+        )
+    } else if let Some(markup) = damage::html_in(text) {
+        remark!(
+            "HTML",
+            "the cell has the HTML code {markup}, which the customer would read as it is. Write it as plain text",
+            "칸의 HTML 코드 {markup}이(가) 글자 그대로 발송됩니다. 일반 글자로 고쳐 주세요"
+        )
+    } else if time::after_dummy_date(text).is_some() {
+        remark!(
+            "DUMMY_DATE",
+            "the cell has a dummy date, such as 12/30/1899, which the customer would read. Export only its time of day",
+            "칸에 1899-12-30 같은 가짜 날짜가 있어 그대로 발송됩니다. 시각만 적어 주세요"
+        )
+    } else if damage::is_in_text(text) {
+        unreadable()
+    } else {
+        return Ok(());
+    })
+}
+
+fn unreadable() -> Remark {
+    remark!(
+        "UNREADABLE_CELL",
+        "the cell has unreadable characters. Retype it, or save the file as xlsx or CSV (UTF-8)",
+        "읽을 수 없는 글자가 있습니다. 다시 입력하거나 xlsx나 CSV(UTF-8)로 저장해 주세요"
+    )
 }
 
 /// Refuses what an export leaves in place of a value: a placeholder, or a number in scientific

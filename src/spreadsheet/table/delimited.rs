@@ -4,11 +4,12 @@
 //! a line, splits it without regard to quotes, and starts again after it.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::io::{self, Read};
 
 use csv::{ReaderBuilder, StringRecord};
 
-use super::sheet::{Sheet, Usage};
+use super::sheet::{Flaw, Sheet, Shown, Usage};
 use crate::base::text::limits::{self, invalid};
 use crate::base::text::lines::{Line, LineError, Lines};
 use crate::base::text::pattern::captures;
@@ -53,7 +54,8 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
         let Some((line, after)) = rest.split_once('\n') else {
             return Ok(parser.sheet);
         };
-        parser.push_row(line.split(char::from(separator)))?;
+        let fields = line.split(char::from(separator));
+        parser.push_row(fields.map(|field| (field, field.starts_with('"'))))?;
         rest = after;
     }
 
@@ -172,6 +174,28 @@ fn quoted_length(text: &str) -> Option<usize> {
     }
 }
 
+/// The positions of a record's fields that have text after their closing quote. The library joins
+/// that text to the rest, so `"24\" monitor"` becomes `24\ monitor"`.
+fn fields_with_broken_quotes(mut raw: &str, separator: char) -> BTreeSet<usize> {
+    let mut broken = BTreeSet::new();
+    for index in 0.. {
+        if !raw.contains('"') {
+            break;
+        }
+
+        let quoted = quoted_length(raw);
+        let after_quotes = &raw[quoted.unwrap_or(0)..];
+        let (tail, rest) = after_quotes
+            .split_once(separator)
+            .unwrap_or((after_quotes, ""));
+        if quoted.is_some() && !tail.trim().is_empty() {
+            broken.insert(index);
+        }
+        raw = rest;
+    }
+    broken
+}
+
 /// Whether a record is really several rows. Two ditto marks make valid CSV: one cell that holds the
 /// rows between them. Unlike a multi-line note, such a record has a long number in the same column
 /// of its first line and of a later one.
@@ -217,7 +241,9 @@ impl Parser {
                 return Ok(&text[end - raw.len()..]);
             }
 
-            self.push_row(record.iter())?;
+            let broken = fields_with_broken_quotes(raw, char::from(self.separator));
+            let fields = record.iter().enumerate();
+            self.push_row(fields.map(|(index, field)| (field, broken.contains(&index))))?;
             if joins_rows(&record, raw, char::from(self.separator)) {
                 self.sheet.joined_rows.push(self.row);
             }
@@ -226,13 +252,25 @@ impl Parser {
         Ok("")
     }
 
-    fn push_row<'c>(&mut self, cells: impl Iterator<Item = &'c str>) -> io::Result<()> {
+    /// Each cell comes with whether its quotes are broken.
+    fn push_row<'c>(&mut self, cells: impl Iterator<Item = (&'c str, bool)>) -> io::Result<()> {
         self.row += 1;
         let mut fields = 0;
-        for (column, text) in (0..).zip(cells) {
+        for (column, (text, is_broken)) in (0..).zip(cells) {
             fields += 1;
             if text.contains(OVERLONG) || text.len() as u64 > limits::LINE.0 {
                 self.sheet.overlong_rows.push(self.row);
+                continue;
+            }
+
+            if is_broken {
+                let shown = Shown {
+                    text: text.to_owned(),
+                    flaw: Some(Flaw::BrokenQuotes),
+                    ..Shown::default()
+                };
+                self.sheet
+                    .push_shown(self.row, column, &shown, &mut self.usage)?;
                 continue;
             }
 

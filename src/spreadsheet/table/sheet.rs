@@ -55,6 +55,8 @@ pub(crate) enum Flaw {
     Covered,
     /// Day zero, which Excel shows as 0 January 1900.
     EmptyDate,
+    /// It begins with a quotation mark, and does not end with the matching one.
+    BrokenQuotes,
 }
 
 /// A cell as a reader finds it.

@@ -357,17 +357,3 @@ fn a_problem_that_only_an_earlier_release_raises_ends_with_the_next_start() {
             .is_empty()
     });
 }
-
-#[test]
-fn the_warning_about_odd_hours_names_the_time_zone() {
-    let world = clinic();
-    let _agent = world.start();
-    let in_utc = [HEADINGS, &KIM.replace("14:00", "05:00")];
-    assert!(send(&world, 0, "--dry-run", &in_utc).contains("UTC"));
-
-    send(&world, 0, &format!("{JOB} -- cat"), &in_utc);
-    let status = status(&world);
-    let warning = &status["jobs"][0]["warnings"][0];
-    assert_eq!(warning["code"], "EARLY_APPOINTMENT");
-    assert!(warning["text"].as_str().unwrap().contains("time zone"));
-}

@@ -10,6 +10,7 @@ mod desk;
 mod durability;
 mod erased_conditions;
 mod explanations;
+mod exports;
 mod formats;
 mod former;
 mod growth;

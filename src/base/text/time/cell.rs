@@ -39,12 +39,24 @@ pub(crate) fn in_cell(
     Ok((written.date(), Some(time)))
 }
 
+/// Whether a cell has its own offset from UTC.
+pub(crate) fn has_offset(text: &str) -> bool {
+    let text = normalize::for_parsing(text);
+    text.parse::<Timestamp>().is_ok() && span::without_end(&fold(&text)).is_none()
+}
+
 /// Whether a cell has an offset from UTC, and so means a different local time than it shows.
 pub(crate) fn has_other_zone(text: &str, now: &ZonedDateTime) -> bool {
-    let text = normalize::for_parsing(text);
-    text.parse::<Timestamp>().is_ok()
-        && !has_local_offset(&text, now)
-        && span::without_end(&fold(&text)).is_none()
+    has_offset(text) && !has_local_offset(&normalize::for_parsing(text), now)
+}
+
+/// Whether a cell has a time such as `2:30`, which people also write for the afternoon.
+pub(crate) fn has_bare_hour(text: &str) -> bool {
+    let text = fold(text);
+    is_match!(
+        r"(^|[^\d:])[1-6]:\d\d|(^| )[1-6]\.\d\d$|^[1-6] ?[-~]",
+        &text
+    ) && !is_match!(r"\d ?a\.?m|(^| )am ?\d|오전|새벽|아침", &text)
 }
 
 fn date_and_time(

@@ -18,6 +18,10 @@ pub(crate) enum TimeError {
         "is ambiguous. Start with the four-digit year, as in 2026-12-01, or use an Excel workbook with date cells"
     )]
     AmbiguousCell,
+    #[error(
+        "has a two-digit year that is not within two years of today. Start with the four-digit year, as in 2026-12-01"
+    )]
+    FarShortYear,
     #[error("is ambiguous. Use the 24-hour clock, as in 15:00")]
     AmbiguousHour,
     #[error(

@@ -8,10 +8,12 @@
 mod cell;
 mod date;
 mod error;
+mod export;
 mod numeric;
 mod of_day;
 mod relative;
 mod span;
+mod zone;
 
 use jiff::civil::{Date, DateTime};
 use jiff::fmt::temporal::DateTimeParser;
@@ -19,10 +21,14 @@ use jiff::tz::TimeZoneDatabase;
 use jiff::tz::{Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, ToSpan, ZonedDateTime};
 
-pub(crate) use self::cell::{has_other_zone, in_cell, lead_time, names_its_hour};
+pub(crate) use self::cell::{
+    has_bare_hour, has_offset, has_other_zone, in_cell, lead_time, names_its_hour,
+};
 pub(crate) use self::error::TimeError;
+pub(crate) use self::export::{after_dummy_date, date_of_utc_midnight, with_full_year};
 pub(crate) use self::numeric::DateOrder;
 pub(crate) use self::of_day::time_of_day;
+pub(crate) use self::zone::zone_in;
 use super::normalize;
 use super::pattern::{captures, number};
 

@@ -30,7 +30,12 @@ impl Visit<'_> {
 /// box.
 pub(super) fn objecting_columns<'a>(survey: &'a Survey, problems: &[RowRemark]) -> Vec<&'a str> {
     let is_objection = |problem: &&RowRemark| {
-        [remark_code::REFUSES, remark_code::MARKED_VOID].contains(&problem.remark.code.as_str())
+        [
+            remark_code::REFUSES,
+            remark_code::MARKED_VOID,
+            remark_code::OTHER_ZONE,
+        ]
+        .contains(&problem.remark.code.as_str())
     };
     let labels = problems.iter().filter(is_objection);
     let labels = Vec::from_iter(labels.filter_map(|problem| problem.column.as_ref()));
