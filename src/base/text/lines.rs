@@ -152,6 +152,14 @@ impl<'a> Lines<'a> {
         let (text, has_errors) = encoding.decode_without_bom_handling(bytes);
         let text = text.into_owned();
 
+        // A line that was appended in UTF-8 would be read as other syllables.
+        let is_mixed = encoding == EUC_KR
+            && str::from_utf8(bytes).is_ok_and(|utf8| utf8.contains(|c| matches!(c, '가'..='힣')));
+        if is_mixed {
+            let lossy = text.replace(|c: char| !c.is_ascii(), "\u{fffd}");
+            return Err(LineError::Encoding { lossy });
+        }
+
         // No text has a NUL, although it is valid in each encoding.
         if has_errors
             || text.contains('\0')

@@ -116,4 +116,41 @@ fn a_list_with_unreadable_headings_is_refused() {
     send(&list, 0, &["휴대폰", "1 new"]);
     let cut = [&list[..], b"\xc0,010-2000-0002,\n"].concat();
     send(&cut, 65, &["row 1 has unreadable", "CSV (UTF-8)"]);
+    send(
+        &[b"May\n", &cut[..]].concat(),
+        65,
+        &["row 2 has unreadable"],
+    );
+
+    let french = WINDOWS_1252.encode("Prénom,phone\nZoé,010-2000-0001\n").0;
+    send(&french, 0, &["1 new"]);
+}
+
+#[test]
+fn a_utf8_line_in_a_cp949_file_is_refused() {
+    let world = World::new();
+    let korean =
+        String::from_iter(["a", "b", "c"].map(|key| line(key, "주문하신 상품이 준비되었습니다")));
+    let bytes = [&EUC_KR.encode(&korean).0[..], line("d", "고객").as_bytes()].concat();
+
+    let parts = ["3 new", "line 4: ", ADVICE];
+    expect(&world, &["enqueue", &file(&world, bytes)], 65, &parts);
+}
+
+#[test]
+fn an_opt_out_file_with_both_answers_under_an_unreadable_heading_is_refused() {
+    let world = sms_world(false);
+    let korean = EUC_KR
+        .encode("이름,휴대폰,수신거부\n김민준,010-0000-2001,Y\n")
+        .0;
+    let path = file(&world, [&korean[..], b"\xc0,010-0000-2002,N\n"].concat());
+
+    expect(
+        &world,
+        &["suppress", "import", &path],
+        65,
+        &["column C", "--where"],
+    );
+    let with_condition = ["suppress", "import", &path, "--where=C=Y"];
+    expect(&world, &with_condition, 0, &["1 opt-out added"]);
 }

@@ -9,10 +9,14 @@ use crate::spreadsheet::table::{Cell, Flaw, Sheet, delimited};
 pub(super) fn read(bytes: &[u8]) -> io::Result<Sheet> {
     let mut sheet = delimited::read(bytes)?;
 
-    // Without its heading, a column that marks rows as cancelled would be ignored.
-    let is_unreadable = |cell: &Cell<'_>| cell.text.contains(char::REPLACEMENT_CHARACTER);
-    if let Some(top) = sheet.rows().next()
-        && top.cells.iter().any(is_unreadable)
+    // Without its heading, a column that marks rows as cancelled would be ignored. A heading that has
+    // only lost an accent is still recognised.
+    let is_unreadable = |cell: &Cell<'_>| cell.text.contains("\u{fffd}\u{fffd}");
+    let has_number = |cell: &Cell<'_>| is_match!(r"\d{3}[-. ]?\d{4}$", cell.text);
+    if let Some(top) = sheet
+        .rows()
+        .take_while(|row| !row.cells.iter().any(has_number))
+        .find(|row| row.cells.iter().any(is_unreadable))
     {
         return Err(invalid(format!(
             "row {} has unreadable characters. Save the file as xlsx or CSV (UTF-8)",
