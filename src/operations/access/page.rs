@@ -95,7 +95,7 @@ impl CreateLogin {
     }
 }
 
-/// The answer to [`OpenPage`] and [`CreateLogin`].
+/// The answer to [`CreateLogin`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Link {
     /// The URL to open in a browser.
@@ -141,7 +141,7 @@ impl Request for CreateLogin {
 }
 
 impl Operator {
-    /// Like [`Self::open_link`], but a form with a nonce can be repeated for as long as a link lasts.
+    /// Exchanges a link's code for a cookie. A form with a nonce can be repeated for as long as a link lasts.
     pub(crate) fn sign_in(
         &self,
         code: &str,

@@ -56,10 +56,6 @@ impl Visit<'_> {
         }
     }
 
-    pub(super) fn can_resend_some(&self, filter: &Filter) -> Result<bool, Refusal> {
-        self.can_resend_any(&filter.clone().into())
-    }
-
     pub(super) fn can_release_any(&self, mut selection: Filter) -> Result<bool, Refusal> {
         if selection.states.is_empty() {
             selection.states = Action::Release.states().to_vec();

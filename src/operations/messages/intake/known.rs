@@ -72,7 +72,10 @@ pub(super) fn correct_by_inbox(
     messages: &[Message],
     results: &mut [Inserted],
 ) {
-    let Ok(reader) = operator.read() else { return };
+    // The query also works before the inbox is migrated.
+    let Ok(reader) = operator.inbox.get() else {
+        return;
+    };
     for (message, result) in messages.iter().zip(results) {
         if let Inserted::New(id) | Inserted::Same(id) = &*result
             && let Ok(Some(first)) = inbox::known_key(&reader, OWN, &message.dedup_key)

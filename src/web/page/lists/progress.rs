@@ -182,7 +182,7 @@ impl Visit<'_> {
             former => Serde(&progress.former),
             probably_lost,
             is_from_job,
-            can_resend => progress.failed + probably_lost > 0 && self.can_resend_some(&filter)?,
+            can_resend => progress.failed + probably_lost > 0 && self.can_resend_any(&filter)?,
             can_release => progress.counts.held > 0 && self.can_continue(filter)?,
             partly => self.field("partly").is_some(),
         };
