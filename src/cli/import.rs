@@ -10,7 +10,7 @@ use super::unused::Unused;
 use crate::config::{DestinationSettings, Settings};
 use crate::lists::explain;
 use crate::model::recipient::{self, RecipientError};
-use crate::model::unused::UnusedInput;
+use crate::model::unused::{OPT_OUTS, UnusedInput};
 use crate::operations::opt_outs::{Covers, ImportOptOuts};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
@@ -62,7 +62,9 @@ pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let mut unused = Unused::new(context, args.dry_run);
     input
         .and_then(|input| import(context, input, args, &mut unused))
-        .inspect_err(|refusal| unused.add_if_first(refusal.as_unused(ORIGIN, None)))
+        .inspect_err(|refusal| {
+            unused.add_if_first(UnusedInput::new(ORIGIN, None, OPT_OUTS, &refusal.cause()))
+        })
 }
 
 fn import(
@@ -79,7 +81,7 @@ fn import(
         conditions: &args.conditions,
         ignored: &args.ignored,
     };
-    let mut note = |cause: &str| unused.add(UnusedInput::new(ORIGIN, None, "", cause));
+    let mut note = |cause: &str| unused.add(UnusedInput::new(ORIGIN, None, OPT_OUTS, cause));
     let sheets = table::read(reader).map_err(|error| {
         note("no opt-out was imported, because the file cannot be read");
         unreadable(&name, &error)

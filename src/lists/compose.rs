@@ -128,7 +128,8 @@ impl<'a> Composer<'a> {
             used.extend(&times.columns);
         }
         used.push(mailing.phone_column);
-        mailing.check_columns(&used)?;
+        let is_running = batch.revision > 0 && (options.update || options.is_job);
+        mailing.check_columns(&used, is_running)?;
 
         let expires = options.expires.as_ref().or(batch.written.expires.as_ref());
         let day_words = DayWords::find(&text::own_words(&template), options.before.is_some())
@@ -350,6 +351,13 @@ impl<'a> Composer<'a> {
             .is_some_and(|times| times.columns.contains(&column))
     }
 
+    /// Whether the list has appointments, and its text tells of them.
+    pub(super) fn reminds(&self) -> bool {
+        let mut columns = self.variables.iter().map(|(_, column)| *column);
+        self.has_appointments()
+            && (self.day_words.is_some() || columns.any(|one| self.is_time(one)))
+    }
+
     /// Whether the text quotes every cell of the row's time.
     pub(super) fn shows_time(&self) -> bool {
         let is_quoted = |column: &u32| self.variables.iter().any(|(_, quoted)| quoted == column);
@@ -506,8 +514,15 @@ impl<'a> Composer<'a> {
             }
         }
 
-        for column in self.mailing.filter.columns() {
-            if let Some(cell) = row.cell_in(column)
+        // A word in another encoding may refuse the message. A lost accent hides no such word.
+        let may_hide_objection = |cell: &Cell<'_>| {
+            cell.text.contains("\u{fffd}\u{fffd}")
+                && !self.name_columns.contains(&cell.column)
+                && self.mailing.ignored_columns().all(|one| one != cell.column)
+        };
+        for cell in &row.cells {
+            let decides = self.mailing.filter.columns().any(|one| one == cell.column);
+            if (decides || may_hide_objection(cell))
                 && let Err(remark) = mailing::check_readable(cell)
             {
                 problems.insert(cell.column, remark);

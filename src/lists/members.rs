@@ -35,6 +35,8 @@ pub(super) struct Known {
     pub(super) content: Option<u64>,
     /// See [`Self::wording`].
     wording: u64,
+    /// Its text makes it advertising. Only set with `wording`, and for one that waits or was skipped.
+    pub(super) is_marked: bool,
     pub(super) timing: Timing,
     /// Its reason, kept only if it has not arrived and will not go by itself.
     pub(super) reason: Option<Box<str>>,
@@ -108,6 +110,7 @@ impl Known {
             status,
             content: member.payload.as_deref().map(content_hash),
             wording: 0,
+            is_marked: false,
             timing: Timing {
                 not_before_ms: member.not_before_ms.unwrap_or(0),
                 expires_at_ms: member.expires_at_ms,
@@ -244,6 +247,8 @@ fn load_members(
         }
         let mut known = Known::of(&member);
         if let Some((wording, payload)) = wording.zip(member.payload.as_deref()) {
+            known.is_marked = (known.may_still_go() || known.was_skipped_for_opt_out())
+                && super::wording::is_marked(payload);
             // Most lists have one text, and most messages are in two stores.
             let earlier = members.get(&row).map(|one| (one.content, one.wording));
             known.wording = match [Some(last), earlier]

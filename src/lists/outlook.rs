@@ -51,13 +51,13 @@ pub(crate) struct Outlook {
     pub(crate) waiting: BTreeMap<u32, Waiting>,
 }
 
-/// Another list that has gone to the file's customers today.
+/// Another list that has gone to the file's customers today, or is going to.
 #[derive(Debug, Serialize)]
 pub(crate) struct EarlierList {
     pub(crate) batch: String,
     pub(crate) customers: usize,
-    /// When the first of their messages went.
-    pub(crate) time_ms: i64,
+    /// When the first of their messages went. `None` if all still wait.
+    pub(crate) time_ms: Option<i64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -99,7 +99,7 @@ impl Plan<'_> {
     }
 
     fn count_refusals(&self, operator: &Operator) -> usize {
-        if self.composer.has_appointments() && !self.composer.is_advertising {
+        if self.composer.reminds() && !self.composer.is_advertising {
             return 0;
         }
 
@@ -283,14 +283,17 @@ impl Plan<'_> {
             let may_have_arrived = known.has_gone() && known.status != Some(Status::Failed);
             (may_have_arrived && self.calendar.day(time_ms) == today).then_some(time_ms)
         };
-        if members.values().find_map(went_today_ms).is_none() {
+        let is_due = |known: &Known| {
+            known.status == Some(Status::Pending)
+                && self.calendar.day(known.timing.not_before_ms) <= today
+        };
+        if !members
+            .values()
+            .any(|known| is_due(known) || went_today_ms(known).is_some())
+        {
             return Ok(None);
         }
 
-        // A long list is still being sent, so its due messages count as shared too.
-        let is_due = |known: &Known| {
-            known.status == Some(Status::Pending) && known.timing.not_before_ms <= self.now_ms
-        };
         let secret = batch.digest_key();
         let mut times_ms = Vec::new();
         let mut shared = 0;
@@ -305,10 +308,14 @@ impl Plan<'_> {
             return Ok(None);
         }
 
-        Ok(times_ms.iter().min().map(|time_ms| EarlierList {
+        Ok(Some(EarlierList {
             batch: batch.name.clone(),
-            customers: times_ms.len(),
-            time_ms: *time_ms,
+            customers: if times_ms.is_empty() {
+                shared
+            } else {
+                times_ms.len()
+            },
+            time_ms: times_ms.into_iter().min(),
         }))
     }
 }

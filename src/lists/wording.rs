@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::members::content_hash;
 use crate::config::Settings;
+use crate::model::content::advertising;
 
 pub(super) struct Wording {
     /// The names that the marks of advertising put before a text.
@@ -63,6 +64,14 @@ impl Wording {
             body => content_hash(body),
         }
     }
+}
+
+/// Whether a payload is advertising by its marks or its channel, whatever its list's class.
+pub(super) fn is_marked(payload: &str) -> bool {
+    (payload.contains("광고") || payload.contains("brand"))
+        && serde_json::from_str::<Texts<'_>>(payload).is_ok_and(|texts| {
+            texts.brand.is_some() || texts.text.is_some_and(|text| advertising::is_marked(&text))
+        })
 }
 
 fn squeezed(text: &str) -> String {

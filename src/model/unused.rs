@@ -16,6 +16,9 @@ const TEXT_CHARS_MAX: usize = 200;
 pub(crate) const ACTION: &str = "action";
 pub(crate) const KEY: &str = "dedup_key";
 
+/// The field of an entry about opt-outs that were not stored.
+pub(crate) const OPT_OUTS: &str = "opt-outs";
+
 /// The cause of the one entry that all empty request bodies share.
 pub(crate) const EMPTY_BODY: &str = "the request's body is empty";
 

@@ -188,7 +188,7 @@ fn a_local_list_whose_name_or_column_the_database_lacks_stops_nothing() {
                 &file,
                 "--batch",
                 name,
-                "--text=Hi",
+                &format!("--text=Hi {}", name.len()),
                 "--key-column=주문",
                 "--yes",
             ],

@@ -75,6 +75,9 @@ impl Plan<'_> {
             ..Overlap::default()
         };
 
+        // One row must not keep an update or a job from cancelling other messages.
+        let is_running = !self.members.is_empty() && (self.update.is_some() || self.options.is_job);
+
         let texts = BTreeSet::from_iter(other.members.values().filter_map(Known::wording));
         let mut rows = Vec::from_iter(self.to_send().chain(self.to_change()));
         rows.retain(|row| {
@@ -120,7 +123,7 @@ impl Plan<'_> {
                 });
 
                 match verdict {
-                    Some(Match::Waits) if row.appointment.is_none() => {
+                    Some(Match::Waits) if row.appointment.is_none() && !is_running => {
                         return Err(still_waits(&batch.name, row.row));
                     }
                     Some(Match::Waits | Match::Repeats) => {
@@ -229,7 +232,7 @@ impl<'a> SendingDays<'a> {
         let batch = other.calendar.batch;
         let not_before_ms = known.timing.not_before_ms;
         if known.may_still_go() {
-            return self.of_waiting(not_before_ms, batch.is_advertising);
+            return self.of_waiting(not_before_ms, batch.is_advertising || known.is_marked);
         }
 
         let time_ms = match known.changed_at_ms {
@@ -254,7 +257,7 @@ impl<'a> SendingDays<'a> {
         let has_same_day = ours.start() <= theirs.end() && theirs.start() <= ours.end();
         // Without its class, the same advertisement would pass the opt-out on any day.
         let evades_opt_out = known.was_skipped_for_opt_out()
-            && other.calendar.batch.is_advertising
+            && (other.calendar.batch.is_advertising || known.is_marked)
             && row.class != Class::Advertising;
 
         if has_same_day && known.may_still_go() {

@@ -179,8 +179,9 @@ impl RowFilter {
         self.0.iter().filter_map(warning).collect()
     }
 
-    /// The columns that look like consent, and that are neither in a condition nor dismissed.
-    pub(super) fn unused_consent(&self, layout: &Layout<'_>) -> Vec<u32> {
+    /// The columns that look like consent, and that are neither in a condition nor dismissed. Unless
+    /// `by_values`, only their headings count.
+    pub(super) fn unused_consent(&self, layout: &Layout<'_>, by_values: bool) -> Vec<u32> {
         let is_unused =
             |column: &u32| !self.0.contains_key(column) && !layout.ignored.contains(column);
         let above = layout
@@ -200,7 +201,9 @@ impl RowFilter {
             };
             !has_numbers
                 && (column.title.into_iter().chain(group).any(is_consent)
-                    || column.title.is_some_and(is_about_contact) && has_only_flags(layout, *index))
+                    || by_values
+                        && column.title.is_some_and(is_about_contact)
+                        && has_only_flags(layout, *index))
         };
 
         layout

@@ -104,7 +104,10 @@ pub(super) fn is_about_texts(title: &str) -> bool {
         text = text.replace(&note[0], "");
     }
 
-    let is_record = is_match!("(count|sent|횟수|건수|결과|내용)$", &text);
+    let is_record = is_match!(
+        "(count|sent|read|opened|횟수|건수|결과|내용|읽음|카카오친구)$",
+        &text
+    );
     let may_mean_the_opposite =
         is_consent(title) || is_match!("제외|exclude|stop|unsub|^no(te?xt|sms)", &text);
 
@@ -174,13 +177,19 @@ pub(crate) fn says_no(text: &str) -> bool {
         ))
 }
 
-/// Whether a whole cell refuses messages, under whatever heading. Most words of [`says_no`] can
-/// answer other questions too.
+/// Whether a whole cell refuses messages, under whatever heading. A date may follow. Most words of
+/// [`says_no`] can answer other questions too.
 pub(crate) fn is_refusal(text: &str) -> bool {
-    text.len() < 40
-        && !text.contains(char::is_numeric)
-        && is_match!(
-            "^((sms|text)?(unsubscribed?|opt(ed)?out)|(donot|dont)(text|sms|contact)|(문자|sms|광고|마케팅)?수신거부)$",
+    if text.len() >= 50 || !text.contains(char::is_alphabetic) {
+        return false;
+    }
+
+    text == "STOP"
+        || is_match!(
+            concat!(
+                "^((sms|text)?(unsubscribed?|opt(ed)?out)|(donot|dont)(text|sms|contact)",
+                r"|(080|문자|sms|광고|마케팅)*(수신|문자|광고)거부(요청|함|됨|완료)?)([1-9]\d{0,7}|0[1-9]\d\d)?$"
+            ),
             &comparable(text)
         )
 }
@@ -196,11 +205,17 @@ pub(super) fn is_name(title: &str) -> bool {
 
 /// Whether a cell says that its row no longer applies.
 pub(crate) fn is_void(text: &str) -> bool {
-    text.len() < 40
-        && is_match!(
-            "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
-            &comparable(text)
-        )
+    let is_negated = || is_match!(r"(?i)\b(not|non|un|never)[ _-]*cancel|미취소", text);
+    let has_reason = || is_match!(r"(?i)^취소 ?[-(:/]|^late cancel", text);
+    if text.len() >= 40 {
+        return false;
+    }
+
+    let says_so = is_match!(
+        "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
+        &comparable(text)
+    );
+    if says_so { !is_negated() } else { has_reason() }
 }
 
 /// Like [`is_void`], and also for a yes under a heading such as `Canceled` or `취소여부`.

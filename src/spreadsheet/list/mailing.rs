@@ -150,7 +150,7 @@ impl<'a> Mailing<'a> {
 
     /// The columns that look like consent, and that are neither in a condition nor dismissed.
     pub(crate) fn consent_columns(&self) -> Vec<u32> {
-        self.filter.unused_consent(&self.layout)
+        self.filter.unused_consent(&self.layout, true)
     }
 
     /// The columns in which a no could refuse messages, unless they are dismissed.
@@ -170,7 +170,10 @@ impl<'a> Mailing<'a> {
     }
 
     /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
-    pub(crate) fn check_columns(&self, used: &[u32]) -> Result<(), Remark> {
+    ///
+    /// In a list that `is_running`, a new value must cost only its own row, or the update would cancel
+    /// nothing. So only a heading refuses such a file.
+    pub(crate) fn check_columns(&self, used: &[u32], is_running: bool) -> Result<(), Remark> {
         if let Some(column) = used
             .iter()
             .find(|column| self.layout.ignored.contains(column))
@@ -184,7 +187,8 @@ impl<'a> Mailing<'a> {
         }
 
         let Some(column) = self
-            .consent_columns()
+            .filter
+            .unused_consent(&self.layout, !is_running)
             .into_iter()
             .find(|column| !used.contains(column))
         else {
@@ -195,7 +199,7 @@ impl<'a> Mailing<'a> {
         let title = self.name_of(column);
         Err(remark!(
             "CONSENT_COLUMN",
-            "column {name} looks like a consent column. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",
+            "column {name} looks like a consent column. Select the values of {title} to send, or ignore the column",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
         ))
     }

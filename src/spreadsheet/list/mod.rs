@@ -28,7 +28,7 @@ use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
-use crate::base::text::remark::Remark;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::{self, Confidence, RecipientError};
 
 /// The reason for rejecting a row that a condition has left out.
@@ -101,7 +101,7 @@ impl<'a> List<'a> {
             })
             .collect();
         for sheet in &sheets {
-            if let Some(column) = sheet.column_with_both_answers() {
+            if let Some(column) = sheet.column_with_refusals_and(Some(true)) {
                 let name = sheet.layout.describe(column);
                 return Err(ListError::BothAnswers(
                     sheet.layout.locate(&format!("column {name}")),
@@ -123,10 +123,22 @@ impl<'a> List<'a> {
         Ok(list)
     }
 
-    /// Reasons to think that the conditions select other rows than were meant.
+    /// Reasons to think that the conditions select other rows than were meant, or that a note marks
+    /// the only customers who refuse.
     pub(crate) fn warnings(&self) -> Vec<Remark> {
-        let of_sheet = |sheet: &SelectedSheet<'_>| sheet.filter.warnings(&sheet.layout, false);
-        self.sheets.iter().flat_map(of_sheet).collect()
+        let mut warnings = Vec::new();
+        for sheet in &self.sheets {
+            warnings.extend(sheet.filter.warnings(&sheet.layout, false));
+            if let Some(column) = sheet.column_with_refusals_and(None) {
+                let name = sheet.layout.locate(&sheet.layout.describe(column));
+                warnings.push(remark!(
+                    "PARTLY_MARKED",
+                    "column {name} says of only some rows that they refuse, and every row is imported. If the others have not opted out, select rows with a condition",
+                    "{name} 열에는 일부 행만 수신 거부로 적혀 있지만 모든 행을 등록합니다. 나머지가 거부한 고객이 아니라면 조건을 적어 주세요"
+                ));
+            }
+        }
+        warnings
     }
 
     /// Whether a column that is not read may hold phone numbers.
@@ -163,8 +175,8 @@ struct SelectedSheet<'a> {
 }
 
 impl SelectedSheet<'_> {
-    /// A column in which some of the imported rows refuse messages, and others accept them.
-    fn column_with_both_answers(&self) -> Option<u32> {
+    /// A column in which some of the imported rows refuse messages, and others give this answer.
+    fn column_with_refusals_and(&self, other: Option<bool>) -> Option<u32> {
         let layout = &self.layout;
         let is_open = |column: &&u32| {
             !layout.ignored.contains(column) && !self.selection.columns.contains(column)
@@ -189,10 +201,9 @@ impl SelectedSheet<'_> {
 
             for (column, meaning, seen) in &mut columns {
                 let text = row.text_in(*column).unwrap_or_default();
-                if let Some(accepts) = meaning.answer(text)
-                    && !self.filter.asks_for(*column, text)
-                {
-                    seen[usize::from(accepts)] = true;
+                let answer = meaning.answer(text);
+                if [Some(false), other].contains(&answer) && !self.filter.asks_for(*column, text) {
+                    seen[usize::from(answer == other)] = true;
                     if *seen == [true; 2] {
                         return Some(*column);
                     }

@@ -2,7 +2,7 @@
 //! or advertising, or a word for "cancelled".
 
 use super::filter::fold;
-use super::heading::{self, Heading, is_refusal, is_void_under, says_no, says_yes};
+use super::heading::{self, Heading, Topic, is_refusal, is_void_under, says_no, says_yes};
 use super::layout::Layout;
 use crate::base::text::pattern::is_match;
 
@@ -25,8 +25,10 @@ pub(crate) struct Meaning<'a> {
     /// A yes refuses, as under `Opted out`.
     is_opposite: bool,
     pub(crate) is_about_advertising: bool,
-    /// It has only 0 and 1. Among other numbers, a 0 is a count.
+    /// It has no numbers but 0 and 1. Among other numbers, a 0 is a count.
     is_binary: bool,
+    /// An X marks a row, because the column has no O, and its heading is not Korean.
+    is_marked_by_x: bool,
     /// The text quotes the column, so its cells may be sentences, or the news of a cancellation.
     is_quoted: bool,
 }
@@ -39,21 +41,30 @@ impl<'a> Meaning<'a> {
 
         let is_opposite = heading::is_opposite(title);
         let is_consent = !has_phones && heading::is_consent(title);
-        let is_vague =
-            heading::is_about_texts(title) || is_opposite && heading::mentions_texts(title);
+        let is_unreadable = title.contains("\u{fffd}\u{fffd}");
+        let is_vague = is_unreadable
+            || heading::is_about_texts(title)
+            || is_opposite && (heading::mentions_texts(title) || heading::is_about_contact(title));
         let asks = is_consent || is_vague && !has_phones && !is_quoted;
 
-        let rows = layout.sheet.rows_from(layout.heading_row + 1);
-        let mut values = rows
-            .chain(layout.sheet.hidden_rows())
-            .filter_map(|row| row.text_in(column));
+        let values = || {
+            let rows = layout.sheet.rows_from(layout.heading_row + 1);
+            rows.chain(layout.sheet.hidden_rows())
+                .filter_map(|row| row.text_in(column))
+        };
+        let is_other_number =
+            |text: &str| text.contains(char::is_numeric) && text != title && !is_bit(text);
         Self {
             title,
             is_consent,
             asks,
             is_opposite,
             is_about_advertising: heading::is_about_advertising(title),
-            is_binary: asks && values.all(|text| text == title || is_bit(text)),
+            is_binary: asks && !values().any(is_other_number),
+            is_marked_by_x: asks
+                && is_opposite
+                && title.is_ascii()
+                && !values().any(|text| text.eq_ignore_ascii_case("o")),
             is_quoted,
         }
     }
@@ -79,7 +90,13 @@ impl<'a> Meaning<'a> {
         } else if !self.asks {
             false
         } else if self.is_opposite {
-            heading::is_plain_yes(text) || is_match!("^(거부|차단|철회|blocked|stop)$", &fold(text))
+            heading::is_plain_yes(text)
+                || is_match!(
+                    "^((거부|차단|철회)(함|됨|완료)?|blocked|stop|v)$",
+                    &fold(text)
+                )
+                || self.is_marked_by_x && text.eq_ignore_ascii_case("x")
+                || self.is_consent && is_date(text)
         } else {
             says_no(text) && (self.is_binary || !is_bit(text))
         }
@@ -96,8 +113,8 @@ impl<'a> Meaning<'a> {
         }
     }
 
-    /// Whether the cell accepts or refuses messages. `None` if it is no answer, as a date or a
-    /// reason is not.
+    /// Whether the cell accepts or refuses messages. `None` if it is no answer, as a reason or an
+    /// empty note is not.
     pub(super) fn answer(&self, text: &str) -> Option<bool> {
         if self.refuses(text) || text.is_empty() && self.withholds(text) {
             return Some(false);
@@ -105,8 +122,10 @@ impl<'a> Meaning<'a> {
 
         let accepts = if self.is_opposite && self.asks {
             self.grants(text)
+        } else if text.is_empty() {
+            self.asks || heading::topic(self.title) == Topic::Status
         } else {
-            text.is_empty() || says_yes(text) || is_match!("^(?i:active|정상)$", text)
+            says_yes(text) || is_match!("^(?i:active|member|정상|회원)$", text)
         };
         accepts.then_some(true)
     }
@@ -119,4 +138,12 @@ impl<'a> Meaning<'a> {
 
 fn is_bit(text: &str) -> bool {
     is_match!(r"^[01](\.0+)?$", text)
+}
+
+/// Whether a cell begins with a real date, and not with an export's dummy.
+fn is_date(text: &str) -> bool {
+    is_match!(
+        r"^(20\d\d[-./ 년]|20\d{6}|\d\d?[-./]\d\d?([-./](20)?\d\d)?($| ))",
+        text
+    )
 }

@@ -287,7 +287,8 @@ impl Sheet {
 
     pub(super) fn find_flaws(&mut self, flaw_of: impl Fn(&str) -> Option<Flaw>) {
         for cell in &mut self.cells {
-            cell.flaw = flaw_of(&self.text[cell.text.start as usize..cell.text.end as usize]);
+            let text = &self.text[cell.text.start as usize..cell.text.end as usize];
+            cell.flaw = flaw_of(text).or(cell.flaw);
         }
     }
 

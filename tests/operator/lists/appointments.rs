@@ -353,12 +353,12 @@ fn the_same_sheet_under_another_name_repeats_nothing() {
     let report = preview(&["--update"]);
     assert_eq!(
         codes(&report["left_out"]),
-        [2, 3, 4, 5].map(|row| format!("{row} IN_OTHER_BATCH"))
+        [2, 3, 4, 5, 7].map(|row| format!("{row} IN_OTHER_BATCH"))
     );
     let overlap = &report["overlaps"][0];
     assert_eq!(
         json!(["batch", "left_out", "rows", "cancelled_rows"].map(|field| &overlap[field])),
-        json!(["week", 4, [7], [6]])
+        json!(["week", 5, [], [6]])
     );
     assert!(codes(&report["warnings"]).ends_with(&["NO_SUCH_BATCH".to_owned()]));
     // Another text or day is a second reminder.

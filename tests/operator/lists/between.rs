@@ -224,3 +224,30 @@ fn a_rejected_message_is_repeated_only_once_it_cannot_be_resent() {
     let _ = desk.world.command(&["resend", "--batch=first", "--yes"]);
     desk.has("first", "FAILED");
 }
+
+#[test]
+fn a_text_that_is_advertising_only_by_its_mark_does_not_go_as_a_notice_either() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    let refusal = ["suppress", "add", "010-2000-0001", "--class=ADVERTISING"];
+    desk.world.exits(0, &refusal);
+    desk.write(&patients(1..3)).send("first", "(광고) Sale", "");
+    desk.has("first", "SKIPPED SENT");
+
+    let report = desk.send("second", "Sale", "--at=tomorrow 10:00");
+    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
+}
+
+#[test]
+fn a_row_that_waits_in_another_list_does_not_stop_an_update() {
+    by_command_and_job(|desk| {
+        let _agent = desk.world.start();
+        desk.write(&patients(1..2)).send("first", SALE, "--at=2h");
+        let flags = "--update|--at=2h|--cancel-most";
+        desk.write(&patients(2..4)).send("second", SALE, flags);
+
+        let report = desk.write(&patients(1..3)).send("second", SALE, flags);
+        assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
+        desk.has("second", "PENDING CANCELLED");
+    });
+}

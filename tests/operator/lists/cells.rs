@@ -58,7 +58,7 @@ fn a_cell_or_its_column_tells_the_day_from_the_month() {
             "2 INVALID_TIME",
         ),
         (
-            &["10.30", "9-13", "36/1/5 14:00"],
+            &["10.30", "9-13", "46/1/5 14:00"],
             "2 INVALID_TIME 3 INVALID_TIME 4 INVALID_TIME",
         ),
     ] {

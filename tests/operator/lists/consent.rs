@@ -128,14 +128,22 @@ fn an_import_of_opt_outs_refuses_a_column_with_both_answers() {
     let cases = [
         ("Status", status, &[][..], 0),
         ("SMS", ["수신", "수신거부"], &[], 0),
-        ("비고", ["", "수신거부"], &[], 0),
+        ("Status", ["member", "unsubscribed"], &[], 0),
+        ("Opted out", ["X", ""], &[], 0),
+        ("수신거부일", ["2026-12-01", ""], &[], 0),
+        ("비고", ["", "수신거부"], &[], 2),
         ("TxtMsgOk", ["Yes", "No"], &[], 0),
         ("SMS consent", ["Y", ""], &[], 0),
         ("Opted out", ["Y", ""], &[], 0),
         ("SMS consent", ["Yes", "N"], &["--where=SMS consent!=Y"], 0),
         ("Status", ["opted out", "unsubscribed"], &[], 2),
         ("Insured", ["Yes", "No"], &[], 2),
-        ("수신거부일시", ["2026-12-01 10:00", ""], &[], 2),
+        (
+            "수신거부일시",
+            ["2026-12-01 10:00", "2026-12-02 11:00"],
+            &[],
+            2,
+        ),
         ("Opt-out reason", ["too many", ""], &[], 2),
         ("SMS consent", ["N", "No"], &[], 2),
         ("Status", status, &["--where=Status=unsubscribed"], 1),
@@ -147,6 +155,7 @@ fn an_import_of_opt_outs_refuses_a_column_with_both_answers() {
         let said = import(&world, heading, values, flags, code);
 
         assert_eq!(said.contains("--ignore-column"), count == 0, "{said}");
+        assert_eq!(said.contains("only some rows"), heading == "비고", "{said}");
         let stored = world.ask("outbox", "SELECT count(*) FROM suppress");
         assert_eq!(stored, Some(count), "{heading}");
     });
@@ -174,13 +183,13 @@ fn an_import_names_the_refusals_that_its_condition_misses() {
 #[test]
 fn an_import_that_is_refused_off_a_terminal_raises_an_alert() {
     let world = clinic("");
-    let _agent = world.start();
+    let agent = world.start();
     import(&world, "SMS consent", ["Y", "N"], &["--dry-run"], 65);
     world.exits(0, &["status"]);
 
     import(&world, "SMS consent", ["Y", "N"], &[], 65);
-    crate::support::wait("the problem is raised", || {
-        world.rows("inbox", "SELECT kind FROM problem") == "INPUT_UNUSED"
+    world.hurry("the alert is raised", || {
+        agent.log().contains("opt-outs are missing")
     });
     let said = world.command(&["queue", "--trouble"]).unwrapped();
     assert!(said.contains("no opt-out was imported"), "{said}");

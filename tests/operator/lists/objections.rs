@@ -349,3 +349,94 @@ fn waiting_messages_do_not_stay_unmarked_when_a_later_upload_is_advertising() {
         desk.has("a", "PENDING PENDING");
     });
 }
+
+#[test]
+fn a_first_no_in_an_empty_column_costs_only_its_row() {
+    by_command_and_job(|desk| {
+        let _agent = desk.world.start();
+        let sheet = "Phone,Reminder\n010-2000-0001,\n010-2000-0002,\n010-2000-0003,\n";
+        let flags = "--update|--at=2h";
+        desk.write(sheet).send("a", "Soon", flags);
+
+        let changed = sheet
+            .replace("0001,", "0001,No")
+            .replace("010-2000-0002,\n", "");
+        assert_eq!(
+            unsent(&desk.write(&changed).send("a", "Soon", flags)),
+            "2 REFUSES"
+        );
+        desk.has("a", "HELD CANCELLED PENDING");
+    });
+}
+
+#[test]
+fn objections_are_read_as_people_and_exports_write_them() {
+    let desk = Desk::new(false);
+    let cases: [(&str, &str, &[&str], &[&str]); 6] = [
+        ("Texts", "", &["0"], &["1", "NULL", "-"]),
+        (
+            "수신거부",
+            "|--where=수신거부!=Y",
+            &["거부함", "V", "2026-12-01"],
+            &["X", "N", ""],
+        ),
+        (
+            "Opted out",
+            "|--where=Opted out!=Y",
+            &["X"],
+            &["N", "0000-00-00"],
+        ),
+        (
+            "비고",
+            "",
+            &[
+                "수신거부 요청",
+                "수신거부(12/3)",
+                "080 수신거부",
+                "광고 거부",
+                "STOP",
+                "Unsubscribed 2026-12-01",
+            ],
+            &["수신거부 해제", "수신거부 080-123-4567", "Bus stop"],
+        ),
+        (
+            "상태",
+            "",
+            &["취소(환자)", "취소 - 개인사정", "Late cancel"],
+            &["미취소", "Not cancelled"],
+        ),
+        ("Message read", "", &[], &["N", "no answer"]),
+    ];
+
+    for (index, (heading, flags, objecting, others)) in cases.into_iter().enumerate() {
+        let values = objecting.iter().chain(others).enumerate();
+        let rows = String::from_iter(
+            values.map(|(row, value)| format!("010-200{index}-000{row},{value}\n")),
+        );
+        desk.write(&format!("Phone,{heading}\n{rows}"));
+
+        let report = desk.send(
+            &format!("list-{index}"),
+            "Sale",
+            &format!("--advertising{flags}"),
+        );
+        let counts = [&report["invalid"], &report["new"]];
+        assert_eq!(
+            counts,
+            [objecting.len(), others.len()],
+            "{heading}: {}",
+            unsent(&report)
+        );
+    }
+}
+
+#[test]
+fn a_cell_in_another_encoding_may_object() {
+    let desk = Desk::new(false);
+    let refusal = encoding_rs::EUC_KR.encode("수신거부").0;
+    let csv = "Name,Phone,Note\n김민수,010-2000-0001,\nB,010-2000-0002,";
+    std::fs::write(desk.world.path("list"), [csv.as_bytes(), &refusal].concat()).unwrap();
+
+    assert_eq!(unsent(&desk.send("a", "Sale", "")), "3 UNREADABLE_CELL");
+    assert_eq!(desk.send("a", "Sale", "--ignore-column=Note")["queued"], 1);
+}

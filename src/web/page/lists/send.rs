@@ -71,15 +71,23 @@ impl Visit<'_> {
             return self.columns_form(&form, file, None, context! {});
         };
 
-        if form.before.is_none() && !form.advertising && self.field("class").is_none() {
+        let lacks_class = !form.advertising && self.field("class").is_none();
+        let ask_for_class = || {
             let error = self.words.say(
                 "Choose whether this is advertising or a notice.",
                 "광고인지 안내인지 선택해 주세요.",
             );
-            return self.form_with_error(&form, file, Kind::BadData, context! { error });
+            self.form_with_error(&form, file, Kind::BadData, context! { error })
+        };
+        if lacks_class && form.before.is_none() {
+            return ask_for_class();
         }
 
+        // A text that does not tell of the appointments may be a discount to their customers.
         let report = upload(&form)?;
+        if lacks_class && confirmation.is_none() && report.outlook.refused_advertising > 0 {
+            return ask_for_class();
+        }
         if report.is_stopped_by_rows() {
             let problems = Some((report.invalid, report.problems));
             return self.columns_form(&form, file, problems, context! { is_stopped => true });

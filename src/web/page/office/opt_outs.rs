@@ -127,6 +127,7 @@ impl Visit<'_> {
         let has_unread = list.has_unread_numbers();
         let values = context! {
             done => Serde(done),
+            blocks_all => self.field("class").is_none(),
             dry_run, rejected, problems, has_unread, excluded, doubts, fields
         };
         Ok(self.render("opt_outs_added.html", values))

@@ -272,3 +272,18 @@ fn a_file_that_is_far_too_large_gets_a_page_in_the_users_language() {
     assert!(response(&korean_owner(&page).headers).contains("나누어 올려 주세요"));
     assert!(!response("").contains("<html"));
 }
+
+#[test]
+fn a_text_that_does_not_tell_of_the_appointments_needs_its_class_if_somebody_has_refused() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    refuse_advertising(world, "010-2000-0001");
+
+    let form = upload(&browser, &visits(world)).set("text", "20% off");
+    let asked = form.next().says("Choose whether this is advertising");
+    let gist = asked.click("notice").next().gist();
+    assert!(gist.contains("Includes 1 who refused"), "{gist}");
+
+    let reminder = form.set("text", "See you tomorrow").next();
+    assert!(reminder.gist().ends_with("10:00 · Notice"));
+}

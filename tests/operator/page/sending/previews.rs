@@ -148,6 +148,21 @@ fn the_headline_names_a_list_that_went_to_these_customers_today() {
 }
 
 #[test]
+fn the_headline_names_a_list_that_still_waits_for_these_customers() {
+    let page = shop_at(22);
+    let browser = owner(&page);
+    let form = upload(&browser, MEMBERS).write("20% off!", "advertising");
+    form.next().press("confirm");
+
+    let again = upload_new(&browser, MEMBERS).write("20% off!!", "advertising");
+    let said = again.next().headline();
+    assert!(
+        said.starts_with("“members” is already waiting to go to 3"),
+        "{said}"
+    );
+}
+
+#[test]
 fn no_warning_is_folded() {
     let page = shop_at(22);
     let browser = owner(&page);
