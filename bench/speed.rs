@@ -26,6 +26,7 @@ mod producers;
 #[allow(dead_code, reason = "only PostgreSQL is needed here")]
 mod programs;
 mod queue;
+mod repeats;
 mod shared;
 mod sink;
 mod slow_vendor;
@@ -238,6 +239,7 @@ fn main() -> ExitCode {
         ("idle", idle::run),
         ("lists", lists::run),
         ("updates", updates::run),
+        ("repeats", repeats::run),
         ("jobs", jobs::run),
         ("opt-outs", opt_outs::run),
         ("shared", shared::run),

@@ -226,6 +226,7 @@ enum Command {
 
 /// Parses the arguments, runs the command, and prints any error.
 pub fn main() -> ExitCode {
+    onceward_allocator::use_one_arena();
     let code = parse_and_run();
 
     match print::check() {

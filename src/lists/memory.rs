@@ -1,6 +1,6 @@
-//! Refuses an update that needs more memory than the agent's limit. The kernel would kill the
-//! agent, and its requests in flight would become ERROR. `bench/run updates` measures the
-//! constants.
+//! Refuses an upload that needs more memory than the agent's limit, now or when it is repeated. The
+//! kernel would kill the agent, and its requests in flight would become ERROR. `bench/run updates`
+//! measures the constants.
 
 use super::compose::Composer;
 use super::identity::Batch;
@@ -12,8 +12,10 @@ use crate::spreadsheet::table::Sheet;
 const AGENT_BYTES: usize = 80 << 20;
 /// A request has the file in base64 and decoded.
 const FILE_COPIES: usize = 3;
-const APPOINTMENT_BYTES: usize = 1_000;
-const PLAIN_ROW_BYTES: usize = 400;
+const UPDATED_APPOINTMENT_BYTES: usize = 1_000;
+const APPOINTMENT_BYTES: usize = 600;
+const UPDATED_ROW_BYTES: usize = 400;
+const ROW_BYTES: usize = 200;
 const MESSAGE_BYTES: usize = 300;
 
 pub(super) fn check(
@@ -21,13 +23,16 @@ pub(super) fn check(
     batch: &Batch,
     sheets: &[Sheet],
     file: &[u8],
+    is_update: bool,
 ) -> Result<(), Remark> {
-    let row_bytes = if composer.has_appointments() {
-        APPOINTMENT_BYTES
-    } else {
-        PLAIN_ROW_BYTES
+    let row_bytes = match (composer.has_appointments(), is_update) {
+        (true, true) => UPDATED_APPOINTMENT_BYTES,
+        (true, false) => APPOINTMENT_BYTES,
+        (false, true) => UPDATED_ROW_BYTES,
+        (false, false) => ROW_BYTES,
     };
-    let of_rows = composer.mailing.rows().count() * row_bytes + batch.members.len() * MESSAGE_BYTES;
+    let rows = composer.mailing.rows().count();
+    let of_rows = rows * row_bytes + batch.members.len().max(rows) * MESSAGE_BYTES;
     let of_file = FILE_COPIES * file.len() + sheets.iter().map(Sheet::bytes).sum::<usize>();
     let Some(limit) = memory::limit() else {
         return Ok(());
@@ -43,7 +48,7 @@ pub(super) fn check(
     let limit = limit >> 20;
     Err(remark!(
         "TOO_LARGE",
-        "this update needs about {needed} MiB of memory, and the limit is {limit} MiB. Nothing was changed. \
+        "this list needs about {needed} MiB of memory, and the limit is {limit} MiB. Nothing was changed. \
          Remove past rows and unused columns, or raise MemoryMax with `systemctl edit onceward`",
         "이 명단을 반영하려면 메모리가 약 {needed}MiB 필요한데 한도는 {limit}MiB입니다. 아무것도 바꾸지 않았습니다. \
          지난 행과 쓰지 않는 열을 지우거나 서버 담당자에게 알려 주세요"

@@ -123,8 +123,8 @@ impl ListOptions {
         )?;
 
         // Make the plan.
+        memory::check(&composer, &batch, &sheets, file, self.update)?;
         let update = if self.update {
-            memory::check(&composer, &batch, &sheets, file)?;
             let becomes_advertising =
                 composer.blank.class == Class::Advertising && !batch.definition.is_advertising;
             let removes_excluded_rows = options.has_conditions_of(&batch.definition);

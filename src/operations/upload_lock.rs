@@ -1,4 +1,4 @@
-//! The locks that serialise the uploads of lists, and let other commands wait for one.
+//! The locks that serialise uploads, and let other commands wait for that of a list.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 

@@ -319,7 +319,12 @@ fn serve(shared: &Shared, stream: UnixStream, token: Option<&Token>, seat: &Seat
 
         // Closing the connection frees the buffer of a large body, or a thread for the next client.
         let keep_alive = head.keep_alive && slot.is_none() && !seat.open.is_full();
-        if connection.answer(&answer, keep_alive).is_err() || !keep_alive {
+        let is_open = connection.answer(&answer, keep_alive).is_ok() && keep_alive;
+        if is_upload {
+            drop(answer);
+            onceward_allocator::trim();
+        }
+        if !is_open {
             return;
         }
     }
@@ -355,6 +360,7 @@ fn serve_large_run(shared: &Shared, mut connection: Connection<UnixStream>, head
 
     // The buffer is freed before the next one is filled.
     drop(connection);
+    onceward_allocator::trim();
     drop(alone);
 }
 

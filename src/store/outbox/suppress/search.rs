@@ -17,7 +17,8 @@ use crate::store::inbox::opt_outs::{Change, Entry, Identity, OptOutRow};
 /// The opt-outs that match the searched keys. A key is a normalized form of a recipient; see
 /// [`recipient::keys`].
 pub(crate) struct Matches {
-    by_key: HashMap<String, BTreeMap<Identity, Entry>>,
+    /// Nearly every key has one entry or none, so a map for each would mostly be empty space.
+    by_key: HashMap<String, Vec<Entry>>,
     salts: Salts,
     region: Region,
     regions: Vec<Region>,
@@ -61,7 +62,7 @@ impl Matches {
     ) -> rusqlite::Result<Self> {
         let salts = Salts::in_suppress(outbox)?;
         let keys = salts.expand(keys.into_iter().collect());
-        let by_key = keys.into_iter().map(|key| (key, BTreeMap::new())).collect();
+        let by_key = keys.into_iter().map(|key| (key, Vec::new())).collect();
         let mut matches = Self {
             by_key,
             salts,
@@ -95,9 +96,8 @@ impl Matches {
         let has_log = log::is_installed(&outbox)?;
 
         for (key, entries) in &mut self.by_key {
-            for entry in index::with_key(&inbox, key)? {
-                entries.insert(entry.row.identity.clone(), entry);
-            }
+            *entries = index::with_key(&inbox, key)?;
+            entries.shrink_to_fit();
         }
 
         while has_log && let Some(position) = cursor {
@@ -124,14 +124,22 @@ impl Matches {
 
     fn insert(&mut self, entry: &Entry) {
         for key in &entry.keys {
-            if let Some(entries) = self.by_key.get_mut(key) {
-                let known = entries
-                    .entry(entry.row.identity.clone())
-                    .or_insert_with(|| entry.clone());
-                known.row = OptOutRow {
-                    at_ms: known.row.at_ms.max(entry.row.at_ms),
-                    ..entry.row.clone()
-                };
+            let Some(entries) = self.by_key.get_mut(key) else {
+                continue;
+            };
+
+            let identity = &entry.row.identity;
+            match entries.iter_mut().find(|one| one.row.identity == *identity) {
+                Some(known) => {
+                    known.row = OptOutRow {
+                        at_ms: known.row.at_ms.max(entry.row.at_ms),
+                        ..entry.row.clone()
+                    }
+                }
+                None => {
+                    entries.reserve_exact(1);
+                    entries.push(entry.clone());
+                }
             }
         }
     }
@@ -140,7 +148,7 @@ impl Matches {
         let Entry { row, keys, .. } = Entry::new(row, &self.regions);
         for key in keys {
             if let Some(entries) = self.by_key.get_mut(&key) {
-                entries.remove(&row.identity);
+                entries.retain(|entry| entry.row.identity != row.identity);
             }
         }
     }
@@ -151,8 +159,8 @@ impl Matches {
             .expand(keys.to_vec())
             .iter()
             .filter_map(|key| self.by_key.get(key))
-            .flat_map(BTreeMap::keys)
-            .map(Identity::scope)
+            .flatten()
+            .map(|entry| entry.row.identity.scope())
             .collect()
     }
 
@@ -161,9 +169,9 @@ impl Matches {
         self.by_key
             .values()
             .flatten()
+            .map(|entry| (&entry.row.identity, &entry.row))
             .collect::<BTreeMap<_, _>>()
             .into_values()
-            .map(|entry| &entry.row)
     }
 
     /// The opt-outs of exactly this recipient and scope, in any spelling. Excludes rows that may
@@ -184,6 +192,7 @@ impl Matches {
             .iter()
             .filter_map(|key| self.by_key.get(key))
             .flatten()
+            .map(|entry| (&entry.row.identity, entry))
             .collect();
         let is_exact =
             |entry: &&Entry| entry.row.identity.scope().is_same(scope) && is_same_recipient(entry);

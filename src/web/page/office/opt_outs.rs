@@ -1,5 +1,7 @@
 //! Finding, adding and importing opt-outs.
 
+use std::sync::PoisonError;
+
 use minijinja::context;
 use minijinja::value::Serde;
 use onceward_wire::Answer;
@@ -8,6 +10,7 @@ use super::ROWS_SHOWN;
 use crate::base::text::pattern::captures;
 use crate::model::recipient::{Recipient, strict};
 use crate::operations::opt_outs::Covers;
+use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal};
 use crate::spreadsheet::list::{Entry, Finding, List, ListError, OTHER_SPELLING, Options};
 use crate::web::page::Visit;
@@ -64,6 +67,7 @@ impl Visit<'_> {
     pub(in crate::web::page) fn import_opt_outs(&self) -> Result<Answer, Refusal> {
         let file = self.upload()?;
         let dry_run = !self.is_confirmed();
+        let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let sheets = self.sheets(&file)?;
 
         let columns: Vec<String> = self

@@ -21,6 +21,8 @@ mod matching;
 mod summary;
 mod times;
 
+use std::sync::PoisonError;
+
 use serde::{Deserialize, Serialize};
 
 use self::columns::{Columns, Role, Verdict};
@@ -28,6 +30,7 @@ use self::matching::{Basis, Evidence, Found, Matcher};
 use crate::model::lifecycle::Status;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
+use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::spreadsheet::table::{Cell, Sheet};
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
@@ -166,6 +169,7 @@ impl Request for SettleFromList {
     type Answer = Settlements;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Settlements, Refusal> {
+        let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let sheets = self.file.sheets()?;
         let layouts: Vec<_> = sheets
             .iter()
