@@ -3,11 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use rusqlite::ErrorCode;
+use rustix::io::Errno;
 
 use super::damage::DAMAGED;
 use super::{holder, is_writable};
 use crate::base::storage::{self, READ_ONLY_REMEDY};
 use crate::model::reason::ReasonCode;
+
+/// With fewer free descriptors, their lack is the likely cause of a file that does not open.
+const SPARE_DESCRIPTORS: usize = 16;
 
 /// A database error, classified by how an operator fixes it.
 #[derive(Debug, thiserror::Error)]
@@ -49,6 +53,12 @@ impl DbError {
     /// Classifies a SQLite error and adds the path.
     pub fn new(path: &Path, source: rusqlite::Error) -> Self {
         let path = path.to_owned();
+        if source.sqlite_error_code() == Some(ErrorCode::CannotOpen)
+            && let Some(error) = Self::if_out_of_descriptors(&path)
+        {
+            return error;
+        }
+
         match source.sqlite_error_code() {
             Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => {
                 let holder = holder::in_words(&path);
@@ -65,6 +75,28 @@ impl DbError {
             }
             _ => Self::Sqlite { path, source },
         }
+    }
+
+    /// The error for a file that could not be opened, if this process has hardly any descriptors
+    /// left. SQLite does not give that cause, and has closed a few files since.
+    pub(super) fn if_out_of_descriptors(path: &Path) -> Option<Self> {
+        let spare: std::io::Result<Vec<_>> = (0..SPARE_DESCRIPTORS)
+            .map(|_| std::fs::File::open("/dev/null"))
+            .collect();
+        let cause = Errno::from_io_error(&spare.err()?)?;
+
+        [Errno::MFILE, Errno::NFILE].contains(&cause).then(|| {
+            let text = "too many open files: the agent has run out of file descriptors. Raise LimitNOFILE with `systemctl edit onceward`, or `ulimit -n`";
+            Self::Sqlite {
+                path: path.to_owned(),
+                source: super::other(text.to_owned()),
+            }
+        })
+    }
+
+    /// The error for a side file, such as a WAL, that SQLite could not open.
+    pub(super) fn of_side_file(path: PathBuf) -> Self {
+        Self::if_out_of_descriptors(&path).unwrap_or(Self::NotPermitted(path))
     }
 
     /// Formats this error as the reason (`CODE: detail`) that `onceward status` shows for a source.

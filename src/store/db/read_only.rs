@@ -154,7 +154,7 @@ fn side_file<'a>(
     let side = beside(path, suffix);
     match side.symlink_metadata() {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        _ => Err(Failure::Transient(DbError::NotPermitted(side))),
+        _ => Err(Failure::Transient(DbError::of_side_file(side))),
     }
 }
 
@@ -184,6 +184,9 @@ fn explain_no_access(path: &Path, error: &rusqlite::Error, extended_code: i32) -
         }
     }
 
+    if let Some(error) = DbError::if_out_of_descriptors(path) {
+        return error;
+    }
     if extended_code == ffi::SQLITE_READONLY_ROLLBACK {
         return DbError::unusable(path, HOT_JOURNAL);
     }
@@ -223,7 +226,7 @@ pub(crate) fn sync(path: &Path) -> Result<(), DbError> {
         match opened {
             Ok(Some(mut side)) => side.sync().map_err(failed),
             Ok(None) => Ok(()),
-            Err(_) => Err(DbError::NotPermitted(beside(path, suffix))),
+            Err(_) => Err(DbError::of_side_file(beside(path, suffix))),
         }
     };
 

@@ -2,6 +2,7 @@
 //! mirror.
 
 mod columns;
+mod descriptors;
 mod field;
 mod files;
 mod histories;
