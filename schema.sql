@@ -757,7 +757,7 @@ CREATE TABLE unused_input (
 -- The watched jobs of `enqueue --job` and `send --job`. Read them through v_job.
 CREATE TABLE job (
   name            TEXT PRIMARY KEY,
-  command         TEXT NOT NULL,              -- enqueue or send
+  command         TEXT NOT NULL,              -- enqueue, send, or suppress for a job of opt-outs
   overdue_ms      INTEGER NOT NULL,
   is_new          INTEGER NOT NULL,           -- 1: `enqueue` holds its messages
   failure         TEXT,                       -- why the last run failed
@@ -777,7 +777,7 @@ CREATE TABLE job (
   has_printed     INTEGER NOT NULL DEFAULT 0, -- 1: some run had a line, or a row below its headings
   warnings        TEXT NOT NULL DEFAULT '{}', -- JSON: for each code, the last success that had this warning
   time_zone       TEXT,                       -- of the database session in which `onceward job` last selected messages
-  has_strict_quoting INTEGER NOT NULL DEFAULT 0  -- 1: its query has run in sqlite3 without strings in double quotes
+  has_strict_quoting INTEGER NOT NULL DEFAULT 0  -- read only by releases before 0.16.0
 ) STRICT;
 
 -- ==== 10. Metadata ===============================================================================================================

@@ -11,9 +11,9 @@ time_zone = "UTC" # the columns that end in _gmt are in UTC, wherever the shop i
 */
 
 SELECT JSON_OBJECT(
-  -- A restored shop uses its ids again, so the key has the order's date. IF STAFF EDIT THAT DATE within three days of the order's
-  -- completion, the customer gets the text again. Do not change the key: that would repeat three days of orders.
-  'dedup_key', CONCAT('COMPLETED:', orders.id, ':', DATE_FORMAT(orders.date_created_gmt, '%Y%m%d%H%i%s')),
+  -- A restored shop uses its ids again, so the key also has a digest of the order's random key, which staff cannot edit.
+  -- The digest keeps that key secret, because it opens the order to a guest.
+  'dedup_key', CONCAT('COMPLETED:', orders.id, ':', LEFT(SHA2(COALESCE(operations.order_key, ''), 256), 12)),
   'kind', 'COMPLETED',
   'recipient', address.phone,
   'payload', JSON_OBJECT('text', CONCAT(COALESCE(address.first_name, 'Hello'), ', your order ', orders.id, ' is on its way.')))

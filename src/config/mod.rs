@@ -277,11 +277,8 @@ fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
     for error in errors {
         let at = error.span().map_or(0, |span| span.start);
         let lines_before = text.bytes().take(at).filter(|byte| *byte == b'\n').count();
-        let line = text.lines().nth(lines_before);
-        let hint = line
-            .and_then(invisible::character)
-            .map(|stray| format!(". The line has {stray}"));
-        let message = format!("{}{}", error.message(), hint.unwrap_or_default());
+        let hint = invisible::in_line(text, lines_before);
+        let message = format!("{}{hint}", error.message());
         notes.syntax_error(at, &message);
     }
 

@@ -33,7 +33,8 @@ fn is_read_as_western(text: &str) -> bool {
 pub(crate) fn is_in_text(text: &str) -> bool {
     has_escaped_control(text)
         || is_lost_name(text)
-        || text.contains([char::REPLACEMENT_CHARACTER, '\u{1b}'])
+        || text.contains(char::REPLACEMENT_CHARACTER)
+        || text.contains(|c: char| c.is_control() && !c.is_whitespace())
         || text.contains("\\n")
         || text.contains("base64:") && is_match!(r"base64:type\d+:", text)
         || text.contains('?') && has_lost_letters(text)

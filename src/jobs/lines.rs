@@ -2,7 +2,9 @@
 //!
 //! A job's query selects the same events run after run, and only their keys keep them from being
 //! sent again. So the messages of a *new* job are held. A job also counts as new if its keys may no
-//! longer be recognised: its time zone has changed, or retention may have deleted them.
+//! longer be recognised: its time zone has changed, or retention may have deleted them. After a
+//! change of its query or of sqlite3, only the next successful run counts as new, because that run
+//! shows whether old events have other keys.
 //!
 //! # Invariants
 //!
@@ -11,8 +13,6 @@
 //!   after an interrupted first run, the next one holds its messages too.
 //! - **A new message whose key the run cancels commits as CANCELLED,** so no kill can let it go.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::cancellations::{Cancellations, CancellationsReport};
@@ -20,10 +20,8 @@ use super::review::{InvalidLine, Review};
 use super::run::{Run, digest_of};
 use super::{JobRun, Session, Succeeded};
 use crate::base::text::limits;
-use crate::base::text::lines::Lines;
 use crate::base::{clock, disk, kill};
 use crate::config::Settings;
-use crate::ingest::job_line::{self, Parsed};
 use crate::ingest::{render, route};
 use crate::model::job_warning;
 use crate::model::message::Message;
@@ -34,7 +32,7 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::jobs::lines::{self, JobLine};
-use crate::store::inbox::jobs::{self, Job};
+use crate::store::inbox::jobs::{self, Job, Setup};
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{self, OWN};
 use crate::store::outbox::Source;
@@ -42,7 +40,6 @@ use crate::store::outbox::sqlite::{adopt, own_path, put};
 
 /// Maximum number of texts, and of invalid lines, in a report.
 const SHOWN_MAX: usize = 1_000;
-const DAMAGED_SHOWN_MAX: usize = 20;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct EnqueueJob(pub(crate) JobRun);
@@ -68,19 +65,22 @@ pub(crate) struct LinesReport {
     pub(crate) cancellations: CancellationsReport,
     /// The new messages are held, because the job is new.
     pub(crate) is_new_job: bool,
+    /// It counts as new only for this run, because its query or its sqlite3 has changed.
+    pub(crate) has_changed: bool,
     /// The new messages are held, because a period is missing.
     pub(crate) is_in_doubt: bool,
     /// The invalid lines. A run omits those that it has reported before.
     pub(crate) errors: Vec<Refusal>,
-    /// The numbers of the first lines whose text seems damaged.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) damaged_lines: Vec<u64>,
-    /// In a dry run: the keys of those lines, by their numbers.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) damaged_keys: BTreeMap<u64, String>,
     /// In a dry run: the messages that a run would store.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) previews: Vec<LinePreview>,
+}
+
+impl LinesReport {
+    fn note_change(&mut self, session: &Session, setup: &Setup) {
+        self.has_changed = !self.is_new_job && self.new > 0 && session.has_other_setup_than(setup);
+        self.is_new_job |= self.has_changed;
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -141,6 +141,7 @@ pub(super) fn preview(
     let cancelled = cancellations.preview(operator, &new_keys)?;
 
     let mut report = report(operator, &review, cancelled, is_new_job, |_| true)?;
+    report.note_change(session, &jobs::setup(&*operator.read()?, name)?);
     // Only a dry run shows keys. A run's output goes to a journal, and a key may contain a phone
     // number.
     for (error, line) in report.errors.iter_mut().zip(&review.invalid_lines) {
@@ -148,10 +149,9 @@ pub(super) fn preview(
             error.text += &format!(" (key {key})");
         }
     }
-    report.damaged_keys = keys_of_lines(output, &report.damaged_lines);
     report.previews = previews(&review, settings, output)?;
 
-    Ok(findings.preview(job.as_ref(), session, report))
+    Ok(findings.preview(job.as_ref(), report))
 }
 
 /// The first messages that a run would store. They are never more than an upload could have.
@@ -196,23 +196,6 @@ impl LinePreview {
     }
 }
 
-/// The keys of the output's lines with these numbers.
-fn keys_of_lines(output: &[u8], numbers: &[u64]) -> BTreeMap<u64, String> {
-    let mut keys = BTreeMap::new();
-    let Ok(lines) = Lines::new(output, limits::JOB_OUTPUT) else {
-        return keys;
-    };
-
-    for line in lines.map_while(Result::ok) {
-        if numbers.contains(&line.number)
-            && let Some(Parsed::Message(Ok(message))) = job_line::parse(&line)
-        {
-            keys.insert(line.number, message.dedup_key);
-        }
-    }
-    keys
-}
-
 pub(super) fn enqueue(
     run: &mut Run<'_>,
     output: &[u8],
@@ -248,9 +231,11 @@ fn enqueue_messages(
         has_other_zone || review.has_expiring_key || may_have_lost_keys(&run.job, operator)?;
     review.require_period()?;
 
-    let report = report(operator, &review, cancelled, run.job.is_new, |line| {
+    let mut report = report(operator, &review, cancelled, run.job.is_new, |line| {
         !run.reported.contains(&line.digest)
     })?;
+    report.note_change(session, &run.setup);
+    let holds = report.is_new_job;
     if report.is_in_doubt {
         doubt_invalid_keys(run, &review)?;
     }
@@ -259,19 +244,21 @@ fn enqueue_messages(
     for numbers in [&review.cancelled, &review.new] {
         review.for_each_chunk(settings, output, numbers, |messages| {
             run.job.last_new_ms = Some(clock::wall_ms());
-            insert(run, messages, cancellations)?;
+            insert(run, messages, cancellations, holds)?;
             let _ = kill::point("job-after-chunk");
             OwnOutbox::open(operator)?.run(|outbox| put::put_ingested(outbox, messages))?;
             Ok(())
         })?;
     }
     review.for_each_chunk(settings, output, &review.conflicts, |messages| {
-        insert(run, messages, cancellations)
+        insert(run, messages, cancellations, holds)
     })?;
     review.record_printed(run)?;
 
     // `Run::watch` stores this in the run's last turn.
     run.job.is_new &= review.new.is_empty();
+    run.setup.query.clone_from(&session.query);
+    run.setup.fraction.clone_from(&session.fraction);
     run.job.oldest_key_ms = review.oldest_key_ms;
     run.findings = review.findings();
     run.findings
@@ -323,13 +310,7 @@ fn report(
         is_new_job,
         is_in_doubt: MissingPeriod::read(&*operator.read()?)?.is_some(),
         errors: shown_lines.take(SHOWN_MAX).map(error).collect(),
-        damaged_lines: review
-            .damaged
-            .iter()
-            .take(DAMAGED_SHOWN_MAX)
-            .copied()
-            .collect(),
-        damaged_keys: BTreeMap::new(),
+        has_changed: false,
         previews: Vec::new(),
     })
 }
@@ -340,6 +321,7 @@ fn insert(
     run: &Run<'_>,
     messages: &[Message],
     cancellations: &Cancellations,
+    holds: bool,
 ) -> Result<(), Refusal> {
     check_can_queue(run.operator)?;
 
@@ -357,10 +339,10 @@ fn insert(
         let doubted = jobs::doubted(turn, &job.name)?;
         for (line, is_cancelled) in &lines {
             let key = &line.message.dedup_key;
-            let needs_review = job.is_new && !is_cancelled;
+            let needs_review = holds && !is_cancelled;
             let is_doubted = doubted.contains(&digest_of(key));
 
-            turn.take_job_line(line, needs_review.then_some(&job.name), is_doubted)?;
+            turn.take_job_line(line, &job.name, needs_review, is_doubted)?;
             if *is_cancelled {
                 turn.cancel_for_job(&job.name, key)?;
             }

@@ -19,6 +19,7 @@ use crate::model::remark_code;
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::table::{Cell, Row, Sheet};
 use crate::store::inbox::jobs::{self, Digest};
+use crate::store::inbox::lists::batches;
 use crate::store::inbox::problems::unused;
 use crate::store::inbox::recovery::missing;
 use crate::store::outbox::OWN;
@@ -73,7 +74,7 @@ impl Request for PreviewListJob {
         let PreviewList { file, options } = &self.list;
         let report = self.list.answer(operator, who)?;
         let findings = findings(operator, options, &file.0, &report)?;
-        Ok(findings.preview(job.as_ref(), &self.session, Some(report)))
+        Ok(findings.preview(job.as_ref(), Some(report)))
     }
 }
 
@@ -107,6 +108,11 @@ impl SendJob {
             run.job.last_new_ms = Some(clock::wall_ms());
         }
 
+        run.setup.batch = self
+            .options
+            .key()
+            .strip_prefix(batches::PREFIX)
+            .map(Into::into);
         run.findings = findings(run.operator, &self.options, file, &report)?;
         run.findings
             .warnings

@@ -2,13 +2,14 @@
 //!
 //! The command runs the program (`src/cli/job/`), and passes its whole output to the agent in one
 //! request. `lines.rs` queues the messages of `enqueue --job`, after `cancellations.rs` has applied
-//! its cancellations. `list.rs` uploads the list of `send --job`, and `run.rs` keeps the job's
-//! record for both. `large.rs` takes an output of lines that is too large for an ordinary request.
+//! its cancellations. `list.rs` uploads the list of `send --job`, `opt_outs.rs` adds the numbers of
+//! a job with `[opt_outs]`, and `run.rs` keeps the job's record for all three. `large.rs` takes an output of lines that is too large for an ordinary request.
 
 mod cancellations;
 mod large;
 mod lines;
 mod list;
+mod opt_outs;
 mod output;
 mod review;
 mod run;
@@ -22,11 +23,13 @@ pub(crate) use self::cancellations::CancellationsReport;
 pub(crate) use self::large::{LargeRun, WAY_OUT, is_large};
 pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
 pub(crate) use self::list::{PreviewListJob, SendJob};
+pub(crate) use self::opt_outs::{OptOutJob, OptOutsReport};
 use self::run::Run;
+pub(crate) use self::run::digest_of;
 use crate::operations::messages::actions::held::unknown_job;
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::{By, Did};
+use crate::store::inbox::{By, Did, jobs};
 
 /// A run, as the command reports it to the agent.
 #[derive(Serialize, Deserialize)]
@@ -52,18 +55,10 @@ pub(crate) struct Session {
     /// The query's time zone. Only set for the messages of a job's file, whose keys may contain a
     /// local time.
     pub(crate) time_zone: Option<String>,
-    /// Only set for a job's file on SQLite.
-    pub(crate) quoting: Option<Quoting>,
-}
-
-/// How sqlite3 has read an unknown name in double quotes.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Quoting {
-    /// As an error.
-    Strict,
-    /// As a string.
-    Loose,
+    /// A digest of the query. Like `time_zone`, only set for the messages of a job's file.
+    pub(crate) query: Option<String>,
+    /// How sqlite3 prints a number with a fraction, which a key may contain.
+    pub(crate) fraction: Option<String>,
 }
 
 /// The response to a run or a dry run that has succeeded.
@@ -90,6 +85,7 @@ impl Request for RemoveJob {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let _no_run = Run::exclude_others();
+        let job = jobs::named(&*operator.read()?, &self.name)?;
         let name = self.name.clone();
         let by = By::new(who, Did::RemoveJob, None);
         let is_removed = operator.write(move |turn| {
@@ -102,6 +98,12 @@ impl Request for RemoveJob {
 
         if !is_removed {
             return Err(unknown_job(&self.name));
+        }
+        if job.is_some_and(|job| job.command == jobs::SUPPRESS) {
+            return Ok(format!(
+                "Removed the job {}. Its opt-outs are kept.",
+                self.name
+            ));
         }
         Ok(format!(
             "Removed the job {}. Its messages and keys are kept, and queued messages will still be sent. If it runs again, it is treated as a new job.",

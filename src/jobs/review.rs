@@ -26,7 +26,7 @@ use crate::config::Settings;
 use crate::ingest::damage;
 use crate::ingest::job_line::{self, Parsed};
 use crate::ingest::json::Invalid;
-use crate::ingest::new_message::NewMessage;
+use crate::ingest::new_message::{Accepted, NewMessage};
 use crate::ingest::validate::FieldError;
 use crate::model::message::Message;
 use crate::model::{fingerprint, first, job_warning, unused};
@@ -64,8 +64,6 @@ pub(super) struct Review {
     pub(super) oldest_key_ms: Option<i64>,
     /// A selected key is in the last tenth of its retention.
     pub(super) has_expiring_key: bool,
-    /// The numbers of the lines whose text seems damaged.
-    pub(super) damaged: Vec<u64>,
     /// The warnings about new messages.
     warnings: BTreeSet<&'static str>,
     has_json: bool,
@@ -170,7 +168,6 @@ impl Review {
             has_lines: self.has_lines(),
             ..Findings::default()
         };
-        findings.warn_if(!self.damaged.is_empty(), job_warning::DAMAGED_TEXT);
         findings
             .warnings
             .extend(self.warnings.iter().map(ToString::to_string));
@@ -235,12 +232,6 @@ impl Reviewer<'_> {
         let is_cancelled = key
             .as_ref()
             .is_some_and(|key| self.cancellations.has_key(key));
-        if let Ok(message) = &parsed
-            && !is_cancelled
-            && damage::is_in_payload(message.payload.get())
-        {
-            self.review.damaged.push(line.number);
-        }
 
         let known = match &key {
             Some(key) => self.look_up(key)?,
@@ -253,7 +244,7 @@ impl Reviewer<'_> {
                 None => self.repeat(&message)?,
             },
             (Err(_), Some(_)) => self.review.known += 1,
-            (Ok(message), None) => match message.accept(self.settings, self.review.now_ms) {
+            (Ok(message), None) => match self.accept(&message, self.review.now_ms) {
                 Ok(accepted) => {
                     if !is_cancelled {
                         let warnings = accepted.job_warnings(self.settings);
@@ -262,12 +253,36 @@ impl Reviewer<'_> {
                     self.new_key(line, accepted.message);
                 }
                 Err(_) if is_cancelled => self.review.known += 1,
-                Err(error) => self.invalid(line, key, error),
+                Err(error) => {
+                    let error = self.fault_before_deadline(&message).unwrap_or(error);
+                    self.invalid(line, key, error)
+                }
             },
             (Err(_), None) if is_cancelled => self.review.known += 1,
             (Err(invalid), None) => self.invalid(line, key, invalid.error),
         }
         Ok(())
+    }
+
+    /// Checks a message, and refuses a text that was damaged on its way out of the database. A raw
+    /// record for an HTTP destination may have any content.
+    fn accept(&self, line: &NewMessage, now_ms: i64) -> Result<Accepted, FieldError> {
+        let accepted = line.accept(self.settings, now_ms)?;
+        let destination = accepted.outgoing.destination.as_str();
+        let has_texts = self.settings.neutral_destination(destination).is_some();
+
+        if has_texts && damage::is_in_payload(line.payload.get()) {
+            let problem = "has damaged text, such as question marks in place of letters, a typed \\n or a control character. Correct the data, the query or the client's character set";
+            return Err(FieldError::new("payload", problem));
+        }
+        Ok(accepted)
+    }
+
+    /// The fault that a line had before its deadline passed. It remains the line's fault, so that a
+    /// line that was dismissed is not reported again.
+    fn fault_before_deadline(&self, line: &NewMessage) -> Option<FieldError> {
+        let deadline_ms = line.expires_at_ms.filter(|ms| *ms <= self.review.now_ms)?;
+        self.accept(line, deadline_ms.saturating_sub(1)).err()
     }
 
     /// Looks up a key in the inbox, and notes how close it is to the end of its retention.
@@ -297,7 +312,7 @@ impl Reviewer<'_> {
         }
 
         // The stored number has the destination's spelling.
-        let Ok(accepted) = line.accept(self.settings, self.review.now_ms) else {
+        let Ok(accepted) = self.accept(line, self.review.now_ms) else {
             return Ok(None);
         };
         let message = accepted.message;

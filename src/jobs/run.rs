@@ -5,13 +5,13 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ring::digest::{SHA256, digest};
 
-use super::{JobRun, Quoting, Session, Succeeded};
+use super::{JobRun, Succeeded};
 use crate::base::{clock, kill};
 use crate::model::job_warning;
 use crate::model::unused::UnusedInput;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::service::problems::shows_gap;
-use crate::store::inbox::jobs::{self, Digest, Job};
+use crate::store::inbox::jobs::{self, Digest, Job, Setup};
 use crate::store::inbox::{self, OWN};
 
 /// One run at a time, so that each sees the record that the one before it has left.
@@ -32,15 +32,9 @@ impl Findings {
     }
 
     /// The response to a dry run.
-    pub(super) fn preview<T>(
-        mut self,
-        job: Option<&Job>,
-        session: &Session,
-        report: T,
-    ) -> Succeeded<T> {
+    pub(super) fn preview<T>(mut self, job: Option<&Job>, report: T) -> Succeeded<T> {
         let has_printed = self.has_lines || job.is_some_and(|job| job.has_printed);
         self.warn_if(!has_printed, job_warning::NEVER_PRINTED);
-        self.warn_if(session.has_loose_quoting(), job_warning::LOOSE_QUOTING);
         Succeeded {
             report,
             gap_ms: None,
@@ -52,6 +46,8 @@ impl Findings {
 pub(super) struct Run<'a> {
     pub(super) operator: &'a Operator,
     pub(super) job: Job,
+    /// Stored only by a success.
+    pub(super) setup: Setup,
     /// The invalid lines of the last success.
     pub(super) reported: BTreeSet<Digest>,
     /// The invalid lines of this run.
@@ -76,20 +72,23 @@ impl<'a> Run<'a> {
         let _only_run = Self::exclude_others();
         let mut run = Self::begin(operator, request, command)?;
 
-        let session = &request.session;
         let outcome = match &request.output {
-            Ok(output) => session.check(&run.job).and_then(|()| {
-                run.job.has_strict_quoting |= session.quoting == Some(Quoting::Strict);
-                work(&mut run, &output.0)
-            }),
+            // An opt-out is right whatever the clock says.
+            Ok(output) if command == jobs::SUPPRESS => work(&mut run, &output.0),
+            Ok(output) => request
+                .session
+                .check(&run.job)
+                .and_then(|()| work(&mut run, &output.0)),
+            Err(why) if command == jobs::SUPPRESS => Err(Refusal::new(
+                Kind::No,
+                format!("{why}. No opt-out was added"),
+            )),
             Err(why) => Err(Refusal::new(Kind::No, format!("{why}. Nothing was queued"))),
         };
         match outcome {
             Ok(report) => {
                 run.findings
                     .warn_if(request.has_error_output, job_warning::ERROR_OUTPUT);
-                run.findings
-                    .warn_if(session.has_loose_quoting(), job_warning::LOOSE_QUOTING);
                 run.succeed(report)
             }
             Err(refusal) => {
@@ -103,7 +102,9 @@ impl<'a> Run<'a> {
 
     fn begin(operator: &'a Operator, request: &JobRun, command: &str) -> Result<Self, Refusal> {
         let reader = operator.read()?;
-        if let Some(why) = inbox::needs_adopt(&reader)? {
+        if command != jobs::SUPPRESS
+            && let Some(why) = inbox::needs_adopt(&reader)?
+        {
             return Err(Refusal::new(
                 Kind::Conflict,
                 format!("{why}. Nothing was queued. Run `onceward adopt` first"),
@@ -123,6 +124,7 @@ impl<'a> Run<'a> {
         Ok(Self {
             operator,
             job,
+            setup: jobs::setup(&reader, &request.name)?,
             reported,
             invalid: BTreeMap::new(),
             findings: Findings::default(),
@@ -145,6 +147,7 @@ impl<'a> Run<'a> {
         let Self {
             operator,
             mut job,
+            setup,
             reported,
             invalid,
             mut findings,
@@ -162,6 +165,7 @@ impl<'a> Run<'a> {
             });
         }
 
+        let was_awaited = !job.is_current_at(operator.running()?.started);
         let gap_ms = end_gap(&mut job);
         job.failure = None;
         job.agent = Some(inbox::agent_id(&*operator.read()?)?);
@@ -179,6 +183,10 @@ impl<'a> Run<'a> {
         let _ = kill::point("job-before-record");
         operator.write(move |turn| {
             turn.store_job(&job)?;
+            turn.store_setup(&job.name, &setup)?;
+            if was_awaited {
+                turn.end_wait_for_job(&job.name)?;
+            }
             turn.store_reported(&job.name, &digests)?;
             turn.note_unused(OWN, &unreported)?;
             turn.keep_only_unused(&origin, &invalid)
@@ -205,7 +213,7 @@ fn end_gap(job: &mut Job) -> Option<i64> {
     Some(gap_ms)
 }
 
-pub(super) fn digest_of(text: &str) -> Digest {
+pub(crate) fn digest_of(text: &str) -> Digest {
     *digest(&SHA256, text.as_bytes())
         .as_ref()
         .first_chunk()

@@ -1,14 +1,13 @@
-//! Notices a clock, a time zone or a quoting rule under which a query selects old events as if they
-//! were new.
+//! Notices a clock, a time zone, a query or a sqlite3 under which old events look new.
 //!
 //! A clock that is far behind the last success is accepted only if the kernel or another host
 //! confirms it. Running steadily for ten minutes is not enough.
 
-use super::{Quoting, Session};
+use super::Session;
 use crate::base::clock;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
-use crate::store::inbox::jobs::Job;
+use crate::store::inbox::jobs::{Job, Setup};
 
 /// How far the clock may be behind the last success. Beyond it, a query selects a period from long
 /// ago.
@@ -17,34 +16,9 @@ const BEHIND_MAX_MS: i64 = 86_400_000;
 const RUN_MAX_MS: i64 = 3_600_000;
 
 impl Session {
-    /// Refuses a run whose query may have selected the wrong events.
-    pub(super) fn check(&self, job: &Job) -> Result<(), Refusal> {
-        self.check_clock(job)?;
-        self.check_quoting(job)
-    }
-
-    /// Refuses loose quoting in a job that did not need it before, because a column is then
-    /// probably gone.
-    fn check_quoting(&self, job: &Job) -> Result<(), Refusal> {
-        if !(job.has_strict_quoting && self.has_loose_quoting()) {
-            return Ok(());
-        }
-
-        let text = format!(
-            "sqlite3 would read an unknown name in double quotes as text, so the query may select wrong rows. Nothing was queued. \
-             Correct the column's name, or put a text in single quotes. To allow it anyway, run `onceward source remove --job {}`",
-            job.name
-        );
-        Err(Refusal::new(Kind::No, text))
-    }
-
-    pub(super) fn has_loose_quoting(&self) -> bool {
-        self.quoting == Some(Quoting::Loose)
-    }
-
     /// Refuses a run under a clock that is far behind, when a query for recent events selects all
     /// old ones.
-    fn check_clock(&self, job: &Job) -> Result<(), Refusal> {
+    pub(super) fn check(&self, job: &Job) -> Result<(), Refusal> {
         let Some(success_ms) = job.last_success_ms() else {
             return Ok(());
         };
@@ -67,6 +41,14 @@ impl Session {
             job.name
         );
         Err(Refusal::new(Kind::Conflict, text))
+    }
+
+    /// Whether the query or its sqlite3 has changed, so that the job's events may have new keys.
+    pub(super) fn has_other_setup_than(&self, setup: &Setup) -> bool {
+        let differs = |new: &Option<String>, old: &Option<String>| {
+            new.is_some() && old.is_some() && new != old
+        };
+        differs(&self.query, &setup.query) || differs(&self.fraction, &setup.fraction)
     }
 
     /// Whether the time zone has changed, so that the job's events may all have new keys.

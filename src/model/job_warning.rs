@@ -1,8 +1,6 @@
 //! What a job's run can warn of, although it succeeds. A list's own warnings keep their codes.
 
-pub(crate) const DAMAGED_TEXT: &str = "DAMAGED_TEXT";
 pub(crate) const MISREAD_ROWS: &str = "MISREAD_ROWS";
-pub(crate) const LOOSE_QUOTING: &str = "LOOSE_QUOTING";
 pub(crate) const NEVER_PRINTED: &str = "NEVER_PRINTED";
 pub(crate) const INVALID_INPUT: &str = "INVALID_INPUT";
 pub(crate) const ERROR_OUTPUT: &str = "ERROR_OUTPUT";
@@ -11,27 +9,17 @@ pub(crate) const PARTIAL_AUDIENCE: &str = "PARTIAL_AUDIENCE";
 pub(crate) const ROWS_LEFT_OUT: &str = "ROWS_LEFT_OUT";
 pub(crate) const ZONE_CHANGED: &str = "ZONE_CHANGED";
 
-/// The warnings that raise `JOB_OUTPUT_DAMAGED`. Customers get a wrong text or none, and no other
-/// alert reports that.
-pub(crate) const ALARMING: [&str; 2] = [DAMAGED_TEXT, MISREAD_ROWS];
-
 /// Explains a warning in one clause. It quotes none of the program's output, so it is safe for logs
 /// and alerts.
 pub(crate) fn explain(code: &str) -> String {
     let text = match code {
-        DAMAGED_TEXT => {
-            "a text looks damaged (question marks in place of letters, a literal \\n, base64 or colour codes). It is sent as is"
-        }
         MISREAD_ROWS => {
             "a quotation mark or a carriage return has merged or split rows, so texts may be missing or cut short. Use `onceward job`, which reads them correctly"
-        }
-        LOOSE_QUOTING => {
-            "sqlite3 reads an unknown name in double quotes as text, so a renamed column could select wrong rows. Put the query's texts in single quotes, and use sqlite3 3.29 or later"
         }
         NEVER_PRINTED => {
             "this job has never printed a line. If there are events, check its query's conditions and its account's permissions"
         }
-        INVALID_INPUT => "some lines or rows are invalid, and are not sent",
+        INVALID_INPUT => "some lines or rows are invalid, and are not used",
         ERROR_OUTPUT => "the program wrote to standard error",
         DOUBTFUL_TEXT => "a text has characters or parts that may not arrive as intended",
         PARTIAL_AUDIENCE => {

@@ -6,7 +6,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::erase::Erase;
-use crate::jobs::{EnqueueJob, LargeRun, PreviewJob, PreviewListJob, RemoveJob, SendJob};
+use crate::jobs::{
+    EnqueueJob, LargeRun, OptOutJob, PreviewJob, PreviewListJob, RemoveJob, SendJob,
+};
 use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::actions::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
@@ -56,7 +58,7 @@ requests! {
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused Replace WhyStopped FindInOtherSources LookAtNames
-    EnqueueJob PreviewJob SendJob PreviewListJob RemoveJob ChangeNewJob
+    EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ChangeNewJob
 }
 
 impl Operator {

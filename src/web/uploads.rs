@@ -29,6 +29,7 @@ const UPLOAD_PATHS: &[&str] = &[
     "/v1/ask/preview_job",
     "/v1/ask/send_job",
     "/v1/ask/preview_list_job",
+    "/v1/ask/opt_out_job",
     "/v1/settlements",
     "/v1/ask/settle_from_list",
 ];

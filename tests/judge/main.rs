@@ -34,6 +34,7 @@ mod support;
 mod templates;
 mod trials;
 mod verdict;
+mod withdrawals;
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

@@ -15,6 +15,13 @@ pub(crate) fn character(text: &str) -> Option<String> {
         .map(|found| format!("the invisible character U+{:04X}", u32::from(found)))
 }
 
+/// The sentence that follows a syntax error, if that line has an invisible character. `index` counts
+/// from 0.
+pub(crate) fn in_line(text: &str, index: usize) -> String {
+    let stray = text.lines().nth(index).and_then(character);
+    stray.map_or(String::new(), |stray| format!(". The line has {stray}"))
+}
+
 /// Like [`character`], but also finds a blank at either end. It never quotes the value.
 pub(crate) fn in_value(text: &str) -> Option<String> {
     let blank = |found: Option<char>, place: &str| match found? {

@@ -11,7 +11,7 @@ use jiff::tz::{Offset, TimeZone};
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::file::{DatabaseKind, JobFile};
-use crate::jobs::Quoting;
+use super::program::Prints;
 use crate::operations::{Kind, Refusal};
 use crate::spreadsheet::table::exact::Format;
 
@@ -43,7 +43,7 @@ impl Collation {
     }
 }
 
-/// Gives the query to a client, which then prints a line for each message, or a table of reminders
+/// Gives the query to a client, which then prints a line for each message, or a table
 /// in its [`format`]. MySQL 9 has no `source` command, so the query is the standard input.
 fn with_query(mut command: Command, file: &JobFile) -> Result<Command, Refusal> {
     let input = in_memory(&file.sql).map_err(|error| {
@@ -99,7 +99,7 @@ pub(super) fn mysql(file: &JobFile, collation: Collation) -> Result<Command, Ref
         collation.assignments(),
         zone_of(file)
     ));
-    if file.reminders.is_none() {
+    if file.prints() == Prints::Lines {
         // Without --quick, the client holds the whole result, and can exceed the job's memory.
         command.args(["--raw", "--skip-column-names", "--quick"]);
     }
@@ -135,7 +135,7 @@ pub(super) fn psql(file: &JobFile) -> Result<Command, Refusal> {
         "--set=ON_ERROR_STOP=1",
         "--file=-",
     ]);
-    if file.reminders.is_none() {
+    if file.prints() == Prints::Lines {
         command.args(["--no-align", "--tuples-only", "--pset=null=NULL"]);
     } else {
         command.arg("--csv");
@@ -162,7 +162,8 @@ pub(super) fn psql(file: &JobFile) -> Result<Command, Refusal> {
     with_query(command, file)
 }
 
-pub(super) fn sqlite3(file: &JobFile, quoting: Quoting) -> Result<Command, Refusal> {
+/// sqlite3 without a database or a query. If it `is_strict`, a name in double quotes is never a text.
+pub(super) fn bare_sqlite3(is_strict: bool) -> Result<Command, Refusal> {
     let mut command = Command::new(find(&["sqlite3"])?);
     command.args([
         "-init",
@@ -173,13 +174,18 @@ pub(super) fn sqlite3(file: &JobFile, quoting: Quoting) -> Result<Command, Refus
         "-cmd",
         ".timeout 5000",
     ]);
-    if quoting == Quoting::Strict {
+    if is_strict {
         // `.dbconfig` prints the new value, which must not be part of the output.
         for line in [".output /dev/null", ".dbconfig dqs_dml off", ".output"] {
             command.args(["-cmd", line]);
         }
     }
-    if file.reminders.is_none() {
+    Ok(command)
+}
+
+pub(super) fn sqlite3(file: &JobFile, is_strict: bool) -> Result<Command, Refusal> {
+    let mut command = bare_sqlite3(is_strict)?;
+    if file.prints() == Prints::Lines {
         command.args(["-list", "-noheader", "-nullvalue", "NULL"]);
     } else {
         command.args(["-csv", "-header"]);

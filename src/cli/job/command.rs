@@ -3,10 +3,10 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
-use super::file::{DEFAULT_OVERDUE, DatabaseKind, JobFile};
-use super::{Job, begin_run, charset, client, name, quoting, run_command, unit};
+use super::file::{DEFAULT_OVERDUE, DatabaseKind, JobFile, Selects};
+use super::{Job, begin_run, charset, client, name, run_command, sqlite, unit};
 use crate::cli::print::errln;
-use crate::jobs::JobRun;
+use crate::jobs::{JobRun, digest_of};
 use crate::lists::ListOptions;
 use crate::operations::Refusal;
 
@@ -77,15 +77,22 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
         errln!("{hint}");
     }
 
-    let Some(options) = &file.reminders else {
-        run.session.time_zone = Some(client::zone_of(&file));
-        return job.enqueue(run);
-    };
-    let options = ListOptions {
-        format: Some(client::format(file.database.kind)),
-        ..options.clone()
-    };
-    job.send(run, &options)
+    let format = client::format(file.database.kind);
+    match file.selects {
+        Selects::Messages => {
+            run.session.time_zone = Some(client::zone_of(&file));
+            run.session.query = Some(hex::encode(digest_of(file.sql.trim())));
+            job.enqueue(run)
+        }
+        Selects::Reminders(options) => {
+            let options = ListOptions {
+                format: Some(format),
+                ..*options
+            };
+            job.send(run, &options)
+        }
+        Selects::OptOuts(options) => job.add_opt_outs(run, &options, format),
+    }
 }
 
 fn run_query(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
@@ -97,7 +104,7 @@ fn run_query(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
             client::psql(file)?,
             file.prints(),
         )),
-        DatabaseKind::Sqlite => quoting::run(name, file),
+        DatabaseKind::Sqlite => sqlite::run(name, file),
     }
 }
 

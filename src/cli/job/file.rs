@@ -11,11 +11,13 @@ use toml::{Table, Value};
 
 use super::program::Prints;
 use crate::base::clock;
+use crate::base::text::invisible;
 use crate::base::text::lines::read_file;
 use crate::base::text::pattern::captures;
 use crate::base::user;
 use crate::config::{JOBS_FOLDER, Secret, Settings};
 use crate::lists::ListOptions;
+use crate::operations::opt_outs::Covers;
 use crate::operations::{Kind, Refusal};
 use crate::settings::secret::{Reading, Secrets};
 
@@ -27,10 +29,40 @@ pub(super) struct JobFile {
     /// The time zone of the database session.
     pub(super) time_zone: TimeZone,
     pub(super) overdue: Duration,
-    /// The options in `[reminders]`. With them, the query selects a list instead of messages.
-    pub(super) reminders: Option<ListOptions>,
+    pub(super) selects: Selects,
     /// The query, padded so that its lines have the same numbers as in the file.
     pub(super) sql: String,
+}
+
+/// What the rows of a job's query are.
+pub(super) enum Selects {
+    Messages,
+    /// A list, with the options in `[reminders]`.
+    Reminders(Box<ListOptions>),
+    OptOuts(OptOuts),
+}
+
+/// `[opt_outs]`: the scope and the note of `suppress import`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct OptOuts {
+    /// Required, because leaving it out by mistake would block order messages too.
+    class: Option<String>,
+    #[serde(default)]
+    channel: String,
+    #[serde(default)]
+    dest: String,
+    pub(super) note: Option<String>,
+}
+
+impl OptOuts {
+    pub(super) fn covers(&self) -> Covers {
+        Covers {
+            destination: self.dest.clone(),
+            channel: self.channel.clone(),
+            class: self.class.clone().unwrap_or_default(),
+        }
+    }
 }
 
 pub(super) struct Database {
@@ -68,14 +100,14 @@ struct Header {
     time_zone: Option<String>,
     overdue: Option<String>,
     reminders: Option<Table>,
+    opt_outs: Option<OptOuts>,
 }
 
 impl JobFile {
     pub(super) fn prints(&self) -> Prints {
-        if self.reminders.is_some() {
-            Prints::List
-        } else {
-            Prints::Lines
+        match self.selects {
+            Selects::Messages => Prints::Lines,
+            Selects::Reminders(_) | Selects::OptOuts(_) => Prints::List,
         }
     }
 
@@ -90,24 +122,30 @@ impl JobFile {
     }
 
     fn parse(text: &str, name: &str, folder: &Path, agent_zone: TimeZone) -> Result<Self, String> {
-        let (header, sql) = split(text)?;
-        let reminders = header
-            .reminders
-            .as_ref()
-            .map(|table| list_options(table, name))
-            .transpose()?;
+        let (mut header, sql) = split(text)?;
+        let selects = match (&header.reminders, header.opt_outs.take()) {
+            (None, None) => Selects::Messages,
+            (Some(table), None) => Selects::Reminders(list_options(table, name)?.into()),
+            (None, Some(options)) if options.class.is_some() => Selects::OptOuts(options),
+            (None, Some(_)) => {
+                return Err("[opt_outs] needs a class. Write class = \"ADVERTISING\", or class = \"\" to block all messages".into());
+            }
+            (Some(_), Some(_)) => {
+                return Err("has both [reminders] and [opt_outs]. Give each its own job".into());
+            }
+        };
 
         // A list's times are read in the agent's zone. A key must not follow that setting.
-        let time_zone = match (&header.time_zone, &reminders) {
-            (Some(text), None) => time_zone(text)?,
-            (None, Some(_)) => agent_zone,
-            (None, None) => {
+        let time_zone = match (&header.time_zone, &selects) {
+            (Some(text), Selects::Messages | Selects::OptOuts(_)) => time_zone(text)?,
+            (None, Selects::Reminders(_) | Selects::OptOuts(_)) => agent_zone,
+            (None, Selects::Messages) => {
                 return Err(
                     "time_zone is missing. Name the zone of the database's times, such as \"Asia/Seoul\""
                         .into(),
                 );
             }
-            (Some(_), Some(_)) => {
+            (Some(_), Selects::Reminders(_)) => {
                 return Err("remove time_zone, because reminders use the agent's timezone".into());
             }
         };
@@ -122,7 +160,7 @@ impl JobFile {
             database: header.into_database(folder)?,
             time_zone,
             overdue,
-            reminders,
+            selects,
             sql,
         })
     }
@@ -141,7 +179,9 @@ fn split(text: &str) -> Result<(Header, String), String> {
 
     let header = toml::from_str(comment.as_str()).map_err(|error| {
         let at = comment.start() + error.span().map_or(0, |span| span.start);
-        format!("line {}: {}", line_breaks_before(at) + 1, error.message())
+        let index = line_breaks_before(at);
+        let hint = invisible::in_line(text, index);
+        format!("line {}: {}{hint}", index + 1, error.message())
     })?;
 
     let query = &text[comment.end() + "*/".len()..];
@@ -308,10 +348,10 @@ mod tests {
     fn reminders_follow_their_query_under_the_jobs_name() {
         let table =
             "[reminders]\ntext = '-#{Name}'\nat_column = ['Day', 'Time']\ncancel-most = false";
-        let options = parse(&GOOD.replace("time_zone = '+09:00'", table))
-            .expect("valid")
-            .reminders
-            .expect("some");
+        let file = parse(&GOOD.replace("time_zone = '+09:00'", table)).expect("valid");
+        let Selects::Reminders(options) = file.selects else {
+            panic!("it selects reminders");
+        };
 
         assert_eq!(
             (options.batch.as_str(), options.update, options.cancel_most),

@@ -18,7 +18,7 @@ pub(super) mod command;
 mod file;
 mod large;
 mod program;
-mod quoting;
+mod sqlite;
 mod unit;
 
 use std::collections::BTreeSet;
@@ -27,6 +27,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use self::file::OptOuts;
 use self::program::Ended;
 pub(super) use self::program::Prints;
 use super::print::{self, errln, outln};
@@ -35,14 +36,15 @@ use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
 use crate::jobs::{
-    CancellationsReport, EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob,
-    Session, Succeeded,
+    CancellationsReport, EnqueueJob, JobRun, LinesReport, OptOutJob, OptOutsReport, PreviewJob,
+    PreviewListJob, SendJob, Session, Succeeded,
 };
 use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
+use crate::spreadsheet::table::exact::Format;
 
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 const OVERDUE_MAX: Duration = Duration::from_secs(400 * 86_400);
@@ -239,6 +241,25 @@ impl Job<'_> {
         Ok(())
     }
 
+    fn add_opt_outs(&self, run: JobRun, options: &OptOuts, format: Format) -> Result<(), Refusal> {
+        let context = Context::load(self.settings)?;
+        let succeeded = context.ask(&OptOutJob {
+            run,
+            format,
+            covers: options.covers(),
+            note: options.note.clone(),
+            dry_run: self.dry_run,
+        })?;
+
+        if self.json {
+            print::json(&succeeded.report)?;
+        } else {
+            print_opt_outs(&succeeded.report, self.dry_run);
+        }
+        print_warnings(&succeeded.warnings);
+        Ok(())
+    }
+
     fn explain_holds(&self, name: &str, report: &LinesReport) {
         if self.dry_run {
             let holds = report.new > 0 && (report.is_new_job || report.is_in_doubt);
@@ -262,9 +283,13 @@ impl Job<'_> {
                 "The job {name} is new, so its first messages will be held for review."
             ));
         } else if report.is_new_job {
-            say(&format!(
-                "The job {name} is new, so {held} HELD. Later runs need no review."
-            ));
+            say(&if report.has_changed {
+                format!(
+                    "The query or the sqlite3 of the job {name} has changed, so old events may look new, and {held} HELD. They can include new events."
+                )
+            } else {
+                format!("The job {name} is new, so {held} HELD. Later runs need no review.")
+            });
             say(&format!("  To send them:   onceward release --job {name}"));
             say(&format!("  To cancel them: onceward cancel --job {name}"));
         }
@@ -313,12 +338,6 @@ fn print_lines(report: &LinesReport) {
     for error in &report.errors {
         errln!("{error}");
     }
-    for number in &report.damaged_lines {
-        match report.damaged_keys.get(number) {
-            Some(key) => errln!("line {number}: the text looks damaged (key {key})"),
-            None => errln!("line {number}: the text looks damaged"),
-        }
-    }
 
     let summary = enqueue::summary(
         report.new as usize,
@@ -347,6 +366,23 @@ fn print_cancellations(report: &CancellationsReport) {
     for key in &report.too_late_keys {
         outln!("  {key}: too late, but would never be resent");
     }
+}
+
+fn print_opt_outs(report: &OptOutsReport, is_dry_run: bool) {
+    for line in report.errors.iter().chain(&report.warnings) {
+        errln!("{line}");
+    }
+    outln!(
+        "{} {}, {} already known, {} rejected.",
+        words::count(report.new, "opt-out", "opt-outs"),
+        if is_dry_run {
+            "would be added"
+        } else {
+            "added"
+        },
+        report.known,
+        report.invalid
+    );
 }
 
 fn print_list(report: &ListReport) {

@@ -25,7 +25,7 @@ const POLL: Timespec = Timespec {
 const ERROR_BYTES_MAX: usize = 64 << 10;
 
 /// What a program's output is meant to be, which decides its limit.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(in crate::cli) enum Prints {
     Lines,
     List,

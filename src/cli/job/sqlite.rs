@@ -1,49 +1,62 @@
-//! Runs a query in sqlite3 so that a renamed column fails it.
+//! Runs a query in sqlite3 so that its result does not depend on the client's version.
 //!
 //! Before 3.41, and in some later builds, sqlite3 reads an unknown name in double quotes as a
-//! string. After a rename, `"done_at" > datetime(...)` is then true of every row. So each run first
-//! tries strict quoting. Only if that fails for an unknown name, or is unavailable, does it try the
-//! client's default. The agent refuses that output if the job has ever run strictly
-//! (`src/jobs/session.rs`).
+//! string. After a rename, `"done_at" > datetime(...)` is then true of every row. So that is turned
+//! off. A client before 3.29 lacks the option, and runs only queries without double quotes.
+//!
+//! Since 3.53, sqlite3 prints more digits of a fraction, which can change keys. A run tells the agent
+//! how its client prints one.
+
+use std::process::Stdio;
 
 use super::file::JobFile;
-use super::program::{self, Ended};
+use super::program;
 use super::{TIMEOUT_MAX, begin_run, client, end_run};
-use crate::cli::print::errln;
-use crate::jobs::{JobRun, Quoting};
-use crate::operations::Refusal;
+use crate::jobs::JobRun;
+use crate::operations::{Kind, Refusal};
+
+const FRACTION_QUERY: &str = "SELECT '' || 1799030599.4787252";
 
 pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
-    let timeout = file.overdue.min(TIMEOUT_MAX);
-    let attempt = |quoting| -> Result<Ended, Refusal> {
-        Ok(program::run(
-            client::sqlite3(file, quoting)?,
-            file.prints(),
-            timeout,
-        ))
-    };
-
     let mut run = begin_run(name, file.overdue);
-    let strict = attempt(Quoting::Strict)?;
+    let (can_be_strict, fraction) = probe()?;
+    run.session.fraction = fraction;
 
-    // sqlite3 before 3.29 reports the option as unknown, and continues.
-    let lacks_option = strict.errors.contains("unknown dbconfig");
-    let has_unknown_name = strict.output.is_err() && strict.errors.contains("no such column");
-    if lacks_option || has_unknown_name {
-        let loose = attempt(Quoting::Loose)?;
-        if lacks_option || loose.output.is_ok() {
-            if has_unknown_name {
-                errln!("With strict quoting, the query fails:");
-                strict.print_errors();
-            }
-
-            // A query without double quotes is safe in an old client too.
-            let is_exposed = !lacks_option || file.sql.contains('"');
-            run.session.quoting = is_exposed.then_some(Quoting::Loose);
-            return Ok(end_run(run, loose));
-        }
+    let has_double_quotes = file.sql.contains('"');
+    if has_double_quotes && !can_be_strict {
+        let why = "the query has double quotes, in which sqlite3 before 3.29 may take a misspelt name for a text, so remove them from names, and put texts in single quotes";
+        run.output = Err(why.into());
+        return Ok(run);
     }
 
-    run.session.quoting = Some(Quoting::Strict);
-    Ok(end_run(run, strict))
+    let command = client::sqlite3(file, can_be_strict)?;
+    let ended = program::run(command, file.prints(), file.overdue.min(TIMEOUT_MAX));
+    let has_unknown_name = ended.errors.contains("no such column");
+
+    let mut run = end_run(run, ended);
+    if has_double_quotes
+        && has_unknown_name
+        && let Err(why) = &mut run.output
+    {
+        *why = "the query names an unknown column, so correct that name, or put a text in single quotes".into();
+    }
+    Ok(run)
+}
+
+/// Whether the client has the option for strict quoting, and how it prints a fraction.
+fn probe() -> Result<(bool, Option<String>), Refusal> {
+    let mut command = client::bare_sqlite3(true)?;
+    command.args([":memory:", FRACTION_QUERY]);
+    let output = command
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| Refusal::new(Kind::Io, format!("cannot run sqlite3: {error}")))?;
+
+    // An old client reports the option as unknown, and continues.
+    let lacks_option = String::from_utf8_lossy(&output.stderr).contains("unknown dbconfig");
+    let fraction = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+    Ok((
+        !lacks_option,
+        Some(fraction).filter(|text| text.parse::<f64>().is_ok()),
+    ))
 }

@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 
 use super::failover::Placement;
 use super::plan::{Claim, Planner};
-use crate::base::clock;
+use crate::base::clock::{self, Now};
 use crate::engine::destination::Destination;
 use crate::ingest::render;
 use crate::model::lifecycle::Status;
@@ -34,12 +34,13 @@ use crate::model::reason::ReasonCode;
 use crate::policy::{Stage, Verdict, wait_for_clock};
 use crate::store::inbox::actions::age;
 use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::jobs::first_run;
 use crate::store::inbox::recovery::adopt;
 use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against
 /// the limits, so it must stay last.
-const GATES: [Gate; 12] = [
+const GATES: [Gate; 13] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
@@ -51,6 +52,7 @@ const GATES: [Gate; 12] = [
     not_opted_out,
     policy_allows_it_now,
     age_is_known,
+    its_job_has_run,
     within_limits,
 ];
 
@@ -388,6 +390,59 @@ fn policy_allows_it_now(
         Verdict::Skip(reason) => Ok(Decision::End(Status::Skipped, reason)),
         Verdict::Expire(reason) => Ok(Decision::End(Status::Expired, reason)),
     }
+}
+
+/// After a start, postpones a message that a job's first run may still stop. A message with a
+/// deadline waits for at most half of the time in which it can go.
+fn its_job_has_run(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    let Planner {
+        turn,
+        started,
+        mono,
+        now,
+        ..
+    } = *planner;
+    let running = mono.saturating_duration_since(started);
+    if running >= first_run::WAIT_MAX {
+        return Ok(Decision::Pass);
+    }
+
+    let message = &candidate.waiting.message;
+    let Some((job, end)) = first_run::awaited(turn, message, started, mono, now.ms)? else {
+        return Ok(Decision::Pass);
+    };
+
+    let mut until_ms = now.ms + clock::ms(end - mono);
+    let age_from_ms = age::start_ms(turn, message)?;
+    let verdict_at = |ms| {
+        let policy = &planner.rules.policy;
+        policy.judge_aged(message, age_from_ms, Stage::Claim, Now::sure(ms))
+    };
+    if let Some(deadline_ms) = message.expires_at_ms {
+        // The hours for advertising may end before the deadline.
+        let last_ms = match verdict_at(now.ms) {
+            Verdict::Go(Some(last_ms)) => last_ms.min(deadline_ms),
+            _ => deadline_ms,
+        };
+        let first_ms = message.not_before_ms.max(now.ms - clock::ms(running));
+        until_ms = until_ms.min(first_ms.midpoint(last_ms));
+    }
+
+    let would_be_lost = match verdict_at(until_ms) {
+        Verdict::Go(_) => false,
+        Verdict::Wait { until_ms, .. } => message.expires_at_ms.is_some_and(|ms| ms <= until_ms),
+        Verdict::Expire(_) | Verdict::Skip(_) => true,
+    };
+    if until_ms <= now.ms || would_be_lost {
+        return Ok(Decision::Pass);
+    }
+    Ok(Decision::Postpone {
+        until_ms,
+        reason: first_run::reason(&job),
+    })
 }
 
 /// Postpones a message whose age matters until the clock is trusted. After a reboot, a clock that

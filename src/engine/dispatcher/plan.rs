@@ -64,6 +64,8 @@ pub(super) struct Planner<'a> {
     pub(super) region: Region,
     pub(super) now: Now,
     pub(super) mono: Instant,
+    /// When the agent started.
+    pub(super) started: Instant,
 }
 
 impl Planner<'_> {

@@ -141,6 +141,7 @@ impl Dispatcher {
             region: self.handle.opt_outs.region,
             now,
             mono,
+            started: self.handle.started,
         };
         if has_new_settings {
             planner.restore_accounts(plan)?;

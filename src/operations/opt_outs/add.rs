@@ -217,6 +217,7 @@ impl ImportOptOuts {
                         continue;
                     }
 
+                    rows::take_over_from_job(tx, row)?;
                     if is_replicated {
                         // An earlier removal on another server may not have arrived yet.
                         rows::set_time(tx, &row.identity, at_ms)?;

@@ -6,6 +6,7 @@
 
 mod add;
 mod list;
+mod of_jobs;
 mod remove;
 mod replicate;
 mod scope;
@@ -18,6 +19,7 @@ pub use self::add::AddOptOuts;
 pub(crate) use self::add::ImportOptOuts;
 pub use self::list::ListOptOuts;
 pub(crate) use self::list::OptOutPage;
+pub(crate) use self::of_jobs::{note_of_job, without_known};
 pub use self::remove::RemoveOptOuts;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};

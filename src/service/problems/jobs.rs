@@ -15,8 +15,14 @@ use crate::store::inbox::jobs::{self, Job};
 /// would never end on a server that is off each night.
 const CATCH_UP_MAX_MS: i64 = 3_600_000;
 
-/// Nothing waits for a job, whose next success may bring a cancellation.
-const STILL_GO: &str = "Its queued messages still go, even if they were cancelled meanwhile";
+/// What follows while a job does not succeed.
+fn consequence(job: &Job) -> &'static str {
+    if job.command == jobs::SUPPRESS {
+        "Customers who have withdrawn their consent since then still get messages"
+    } else {
+        "Its queued messages still go, even if they were cancelled meanwhile"
+    }
+}
 
 /// Whether a job has recently had a gap of over a day. A night without power does not count.
 pub(crate) fn shows_gap(job: &Job, now_ms: i64) -> bool {
@@ -65,6 +71,7 @@ impl Survey<'_> {
 
     fn last_run(&mut self, job: &Job) -> rusqlite::Result<()> {
         let name = &job.name;
+        let consequence = consequence(job);
         let retire = format!("If the job is retired, run `onceward source remove --job {name}`");
 
         if let Some(why) = &job.failure {
@@ -75,13 +82,13 @@ impl Survey<'_> {
                 "the job's command again with --dry-run".to_owned()
             };
             self.add(JobFailed, Warning, name, headline)
-                .because(format!("{}. {STILL_GO}", why.trim_end_matches('.')))
+                .because(format!("{}. {consequence}", why.trim_end_matches('.')))
                 .advise(format!("To see the error, run {how}. {retire}"));
         } else if self.is_overdue(job)? {
             let last = self.date_and_time(job.since_ms);
             let headline = format!("Job {name:?} is overdue");
             self.add(JobOverdue, Warning, name, headline)
-                .because(format!("it last succeeded at {last}. {STILL_GO}"))
+                .because(format!("it last succeeded at {last}. {consequence}"))
                 .since(Some(job.since_ms + job.overdue_ms))
                 .advise(format!("Check its timer. {retire}"));
         }
@@ -89,10 +96,11 @@ impl Survey<'_> {
     }
 
     fn damaged_output(&mut self, job: &Job) {
-        let is_current = |code: &&str| warned_in_last_success(job, code);
-        let Some(code) = job_warning::ALARMING.into_iter().find(is_current) else {
+        // Customers get a wrong text or none, and no other alert reports that.
+        let code = job_warning::MISREAD_ROWS;
+        if !warned_in_last_success(job, code) {
             return;
-        };
+        }
 
         let name = &job.name;
         let headline = format!("The output of job {name:?} seems damaged");

@@ -29,7 +29,7 @@ pub(crate) use self::select::{ListError, Options};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
 use crate::base::text::remark::{Remark, remark};
-use crate::model::recipient::{self, Confidence, RecipientError};
+use crate::model::recipient::{self, Confidence, RecipientError, Region};
 
 /// The reason for rejecting a row that a condition has left out.
 pub(crate) const OTHER_SPELLING: &str =
@@ -356,20 +356,7 @@ impl SelectedSheet<'_> {
 
     fn read_recipients(&self, text: &str, content: Content) -> Vec<Finding> {
         match content {
-            Content::Phones {
-                numbers,
-                has_leftover,
-                ..
-            } => {
-                let mut findings = Vec::from_iter(numbers.into_iter().map(Finding::Recipient));
-                if has_leftover {
-                    findings.push(rejected(
-                        "also has digits that are not a complete phone number",
-                    ));
-                }
-                findings
-            }
-            Content::Broken(error) => vec![rejected(error)],
+            Content::Phones { .. } | Content::Broken(_) => numbers_of(content),
             _ if text.contains(char::REPLACEMENT_CHARACTER) => {
                 vec![rejected("has an unknown encoding; save the file as UTF-8")]
             }
@@ -406,6 +393,31 @@ impl SelectedSheet<'_> {
         Some(rejected(
             "has a phone number outside the phone column. Choose the columns to read with --column",
         ))
+    }
+}
+
+/// The phone numbers in one cell, and what is wrong with it.
+pub(crate) fn numbers_in(text: &str, region: Region) -> Vec<Finding> {
+    numbers_of(Content::of(text, region))
+}
+
+fn numbers_of(content: Content) -> Vec<Finding> {
+    match content {
+        Content::Phones {
+            numbers,
+            has_leftover,
+            ..
+        } => {
+            let mut findings = Vec::from_iter(numbers.into_iter().map(Finding::Recipient));
+            if has_leftover {
+                findings.push(rejected(
+                    "also has digits that are not a complete phone number",
+                ));
+            }
+            findings
+        }
+        Content::Broken(error) => vec![rejected(error)],
+        _ => vec![rejected(RecipientError::NotAPhoneNumber)],
     }
 }
 

@@ -85,6 +85,8 @@ keys! {
     SharedReports = "reports of " => Backup,
     SharedPauses = "pauses of " => Newer,
     Batch = "batch:" => Merged,
+    /// What a job's last success has worked with: see `jobs::Setup`.
+    JobSetup = "setup of job " => Union,
 
     // Destinations.
     DestinationNames = "destination names" => Merged,

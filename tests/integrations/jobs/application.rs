@@ -242,6 +242,7 @@ fn a_job_without_the_class_gets_it_by_the_upgrade_note() {
     assert!(file.contains(field));
     let former = file.replace(field, "'priority', NULL");
     shop.world.write("jobs/messages.sql", &former);
+    shop.job(0, &["messages"]);
     database.sql("ALTER TABLE onceward_message DROP class");
     database.sql(blocks("sql")[1]);
     shop.job(0, &["messages"]);

@@ -18,13 +18,14 @@ UPDATE g5_shop_order SET od_tel = '010-2000-0009' WHERE od_id = 1;
 INSERT INTO g5_shop_order VALUES (7, '박구름', '', '배송', '', '', NOW(), NOW(), '010-2000-0007');
 
 CREATE TABLE wp_wc_orders (id BIGINT, type TEXT, status TEXT, date_created_gmt DATETIME);
-CREATE TABLE wp_wc_order_operational_data (order_id BIGINT, date_completed_gmt DATETIME);
+CREATE TABLE wp_wc_order_operational_data (order_id BIGINT, date_completed_gmt DATETIME, order_key TEXT);
 CREATE TABLE wp_wc_order_addresses (order_id BIGINT, address_type TEXT, first_name TEXT, phone TEXT);
 INSERT INTO wp_wc_orders VALUES
   (1, 'shop_order', 'wc-completed', '2026-01-01'), (2, 'shop_order_refund', 'wc-completed', '2026-01-01'),
   (3, 'shop_order', 'wc-refunded', '2026-01-01'), (4, 'shop_order', 'wc-completed', '2026-01-01');
-INSERT INTO wp_wc_order_operational_data VALUES
+INSERT INTO wp_wc_order_operational_data (order_id, date_completed_gmt) VALUES
   (1, UTC_TIMESTAMP() - INTERVAL 71 HOUR), (2, UTC_TIMESTAMP()), (3, UTC_TIMESTAMP()), (4, UTC_TIMESTAMP() - INTERVAL 73 HOUR);
+UPDATE wp_wc_order_operational_data SET order_key = CONCAT('wc_order_', order_id);
 INSERT INTO wp_wc_order_addresses VALUES
   (1, 'shipping', 'Gift', '010-2000-0009'), (1, 'billing', 'Ann', '010-2000-0001'),
   (2, 'billing', 'Refund', '010-2000-0003'), (3, 'billing', 'Refunded', '010-2000-0004'), (4, 'billing', 'Old', '010-2000-0005');

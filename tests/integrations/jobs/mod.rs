@@ -6,6 +6,7 @@ mod clients;
 mod examples;
 mod fractions;
 mod mysql;
+mod opt_outs;
 mod quoting;
 mod shop;
 

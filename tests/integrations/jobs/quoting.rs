@@ -1,4 +1,5 @@
-//! Names in double quotes, which sqlite3 before 3.41 reads as strings if no column has them.
+//! Names in double quotes, which sqlite3 before 3.41 reads as strings if no column has them, and
+//! changes of a query or of sqlite3.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -15,7 +16,7 @@ const READY: &str = r#"
     SELECT json_object('dedup_key', 'READY:' || "id", 'kind', 'READY', 'recipient', "phone", 'payload', json_object('text', 'Ready'))
       FROM "orders" WHERE "doneAt" > datetime('now', '-3 days');"#;
 const RENAME: &str = "ALTER TABLE orders RENAME doneAt TO readyAt";
-const REFUSAL: &str = "source remove --job ready";
+const REFUSAL: &str = "single quotes";
 
 /// A shop whose sqlite3 allows strings in double quotes by default, whatever its version.
 fn shop() -> (Shop, Connection) {
@@ -56,7 +57,7 @@ fn status(shop: &Shop) -> String {
 
 #[test]
 #[ignore = "needs sqlite3"]
-fn a_renamed_column_fails_the_run_until_the_job_is_removed() {
+fn a_renamed_column_fails_the_run() {
     let (mut shop, database) = shop();
     write_job(&shop, READY);
     assert!(!shop.job(0, &["ready"]).contains("Warning"));
@@ -76,42 +77,98 @@ fn a_renamed_column_fails_the_run_until_the_job_is_removed() {
         let said = shop.job(1, arguments);
         assert!(said.contains("doneAt") && said.contains(REFUSAL), "{said}");
     }
-    shop.alerts("Job \"ready\" failed: sqlite3 would read an unknown name");
+    shop.alerts("Job \"ready\" failed: the query names an unknown column");
     assert_eq!(shop.world.rows("inbox", "SELECT count(*) FROM inbox"), "1");
 
     shop.world.exits(0, &["source", "remove", "--job", "ready"]);
-    assert!(shop.job(0, &["ready"]).contains("2 messages are HELD"));
+    assert!(shop.job(1, &["ready"]).contains(REFUSAL));
     assert_eq!(shop.texts(), ["Ready"]);
 }
 
 #[test]
 #[ignore = "needs sqlite3"]
-fn a_job_that_has_always_needed_double_quotes_continues_with_a_warning() {
+fn a_text_in_double_quotes_fails_even_the_first_run() {
     let (shop, _database) = shop();
-    // The strict attempt prints the first statement's line before it fails.
-    let second = READY
-        .replace("READY:", "PAID:")
-        .replace("'Ready'", r#""Paid""#);
-    write_job(&shop, &format!("{READY}{second}"));
-
-    for (arguments, summary) in [
-        (&["ready", "--dry-run"][..], "2 new, 0 already known"),
-        (&["ready"], "2 new, 0 already known"),
-        (&["ready"], "0 new, 2 already known"),
-    ] {
-        let said = shop.job(0, arguments);
-        assert!(
-            said.contains(summary) && said.contains("single quotes"),
-            "{said}"
-        );
-    }
-    assert!(status(&shop).contains("LOOSE_QUOTING"));
-    assert!(!status(&shop).contains("ERROR_OUTPUT"));
+    write_job(&shop, &READY.replace("'Ready'", r#""Ready""#));
+    assert!(shop.job(1, &["ready"]).contains(REFUSAL));
 
     write_job(&shop, READY);
+    assert!(shop.job(0, &["ready"]).contains("1 new"));
+}
+
+/// A shop whose job has sent order 1.
+fn established() -> (Shop, Connection) {
+    let (shop, database) = shop();
+    write_job(&shop, READY);
     shop.job(0, &["ready"]);
-    write_job(&shop, &second);
-    assert!(shop.job(1, &["ready"]).contains(REFUSAL));
+    shop.world.exits(0, &["release", "--job", "ready"]);
+    wait("it is sent", || shop.world.count("SENT") == 1);
+    (shop, database)
+}
+
+fn finish_order(shop: &Shop, database: &Connection, id: u32) -> String {
+    let sql = format!("UPDATE orders SET doneAt = datetime() WHERE id = {id}");
+    database.execute_batch(&sql).unwrap();
+    shop.job(0, &["ready"])
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn the_first_success_after_an_edit_holds_its_new_messages() {
+    let (shop, database) = established();
+    write_job(&shop, "SELECT missing FROM orders");
+    shop.job(1, &["ready"]);
+
+    write_job(&shop, &READY.replace("READY:", "DONE:"));
+    let preview = shop.job(0, &["ready", "--dry-run"]);
+    assert!(preview.contains("on hold"), "{preview}");
+    assert!(shop.job(0, &["ready"]).contains("1 message is HELD"));
+
+    finish_order(&shop, &database, 2);
+    wait("the next order is sent", || shop.world.count("SENT") == 2);
+    shop.world.exits(0, &["cancel", "--job", "ready"]);
+    assert_eq!(shop.messages("CANCELLED"), "0001|Ready");
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn an_edit_without_new_messages_and_an_upgrade_hold_nothing() {
+    let (mut shop, database) = established();
+    write_job(&shop, &READY.replace("-3 days", "-4 days"));
+    shop.job(0, &["ready"]);
+    assert!(!finish_order(&shop, &database, 2).contains("HELD"));
+    wait("it is sent", || shop.world.count("SENT") == 2);
+
+    // As 0.15.1 has left it.
+    shop.agent.stop();
+    let forget = "DELETE FROM meta WHERE key = 'setup of job ready'";
+    assert_eq!(shop.world.open("inbox").execute(forget, []), Ok(1));
+    shop.agent = shop.world.start();
+    assert!(!finish_order(&shop, &database, 3).contains("HELD"));
+    wait("it is sent", || shop.world.count("SENT") == 3);
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn a_sqlite3_that_prints_fractions_differently_holds_one_run() {
+    let (shop, database) = established();
+    install_client(
+        &shop,
+        r#"case "$*" in *:memory:*) echo 1799030599.479; exit; esac"#,
+    );
+
+    assert!(finish_order(&shop, &database, 2).contains("1 message is HELD"));
+    assert!(!finish_order(&shop, &database, 3).contains("HELD"));
+}
+
+#[test]
+fn a_no_break_space_in_the_file_is_named() {
+    let shop = Shop::new("/bin/true".as_ref());
+    let file = "/*\ntype =\u{a0}'sqlite'\n*/ SELECT 1";
+    shop.world.write("jobs/ready.sql", file);
+
+    let said = shop.job(78, &["ready", "--dry-run"]);
+    assert!(said.contains("line 2") && said.contains("U+00A0"), "{said}");
 }
 
 #[test]
@@ -133,7 +190,7 @@ fn a_renamed_column_cancels_no_reminder() {
 
 #[test]
 #[ignore = "needs sqlite3"]
-fn a_client_without_strict_quoting_gets_the_warning() {
+fn a_client_without_strict_quoting_runs_only_queries_without_double_quotes() {
     let (shop, _database) = shop();
     let as_before_3_29 =
         r#"case "$*" in *dqs_dml*) echo 'Error: unknown dbconfig "dqs_dml"' >&2; esac"#;
@@ -141,10 +198,8 @@ fn a_client_without_strict_quoting_gets_the_warning() {
 
     write_job(&shop, &READY.replace('"', ""));
     assert!(shop.job(0, &["ready"]).contains("1 new"));
-    assert!(!status(&shop).contains("LOOSE_QUOTING"));
+    assert!(!status(&shop).contains("ERROR_OUTPUT"));
 
     write_job(&shop, READY);
-    shop.job(0, &["ready"]);
-    assert!(status(&shop).contains("LOOSE_QUOTING"));
-    assert!(!status(&shop).contains("ERROR_OUTPUT"));
+    assert!(shop.job(1, &["ready"]).contains(REFUSAL));
 }

@@ -256,7 +256,7 @@ fn a_run_of_known_lines_causes_no_upload() {
 
 #[test]
 fn only_a_dry_run_names_the_key_of_a_damaged_line() {
-    let world = World::new();
+    let world = World::with(super::output::NEUTRAL);
     let _agent = established(&world);
     let payload = serde_json::json!({"text": "Shipped.\\nTracking: 1"});
     let lines = [line("a"), line_with("ORDER:7", "payload", payload)];
@@ -266,7 +266,7 @@ fn only_a_dry_run_names_the_key_of_a_damaged_line() {
     let dry_run = ["enqueue", "--job", "shipped", "--dry-run", "--", "cat"];
     let said = world.exits(0, &[&dry_run[..], &[&file]].concat());
     assert!(
-        said.contains("line 2: the text looks damaged (key ORDER:7)"),
+        said.contains("line 2: payload: has damaged text") && said.contains("(key ORDER:7)"),
         "{said}"
     );
 }

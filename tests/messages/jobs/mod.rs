@@ -2,6 +2,7 @@
 
 mod cancellations;
 mod clocks;
+mod first_run;
 mod large;
 mod lines;
 mod lists;

@@ -2,8 +2,12 @@
 
 use serde_json::json;
 
-use super::{HOUR, JOB, established, has, line, line_with, output, problems, run, status};
+use super::{HOUR, JOB, established, has, line, line_with, problems, run, status};
 use crate::support::World;
+
+pub const NEUTRAL: &str = r#"payload = 'neutral'
+body = '{"to": {{ recipient }}, "text": {{ text }}}'
+accepted = { status = [200] }"#;
 
 /// The codes of the only job's warnings.
 pub fn warnings(world: &World) -> String {
@@ -66,46 +70,74 @@ fn a_clients_error_fails_the_run_however_much_follows_it() {
 }
 
 #[test]
-fn damaged_text_is_sent_with_a_warning_that_reaches_status() {
-    let world = World::new();
+fn a_line_with_damaged_text_is_invalid() {
+    let world = World::with(NEUTRAL);
     let _agent = established(&world);
-    let question = line_with("b", "payload", json!({"text": "Are you coming???"}));
-    let lost_name = line_with(
-        "c",
-        "payload",
-        json!({"text": "#{name}님", "variables": {"name": "???"}}),
-    );
-    let escaped = line_with("d", "payload", json!({"text": "Shipped.\\nTracking: 1"}));
+    let with_text = |key, text| line_with(key, "payload", json!({"text": text}));
+    let lost_name = json!({"text": "#{name}님", "variables": {"name": "???"}});
+    let mut lines = vec![
+        with_text("b", "Are you coming???"),
+        line_with("c", "payload", lost_name),
+        with_text("d", "Shipped.\\nTracking: 1"),
+        with_text("e", "Dear ZoÃ«"),
+        with_text("f", "Dear \u{1b}[1mAnn"),
+    ];
 
-    assert!(!run(&world, 0, std::slice::from_ref(&question)).contains("damaged"));
-    let lines = [question, lost_name, escaped];
-    let preview = world.exits(
-        0,
-        &[
-            "enqueue",
-            "--job",
-            "shipped",
-            "--dry-run",
-            "--",
-            "cat",
-            &output(&world, &lines),
-        ],
+    let said = run(&world, 0, &lines);
+    assert!(
+        said.contains("1 new, 0 already known, 4 rejected"),
+        "{said}"
     );
-    for said in [preview, run(&world, 0, &lines)] {
-        assert!(
-            said.contains("line 2: the text looks damaged") && said.contains("line 3:"),
-            "{said}"
-        );
-    }
-    has(&world, "a=SENT b=SENT c=SENT d=SENT");
-    assert_eq!(problems(&world), "JOB_OUTPUT_DAMAGED");
+    has(&world, "a=SENT b=SENT");
+    assert_eq!(problems(&world), "INPUT_UNUSED");
+
+    lines[3] = with_text("e", "Dear Zoe");
+    run(&world, 0, &lines);
+    has(&world, "a=SENT b=SENT e=SENT");
 
     world.skip(HOUR / 12);
     run(&world, 0, &[]);
-    assert_eq!([problems(&world), warnings(&world)], ["", "DAMAGED_TEXT"]);
+    assert_eq!([problems(&world), warnings(&world)], ["", "INVALID_INPUT"]);
     world.skip(24 * HOUR);
     run(&world, 0, &[]);
     assert_eq!(warnings(&world), "");
+}
+
+#[test]
+fn a_raw_record_may_have_any_text() {
+    let world = World::new();
+    let _agent = established(&world);
+    run(
+        &world,
+        0,
+        &[line_with("b", "payload", json!({"name": "???"}))],
+    );
+    has(&world, "a=SENT b=SENT");
+}
+
+#[test]
+fn a_dismissed_line_stays_dismissed_after_its_deadline() {
+    let world = World::with(NEUTRAL);
+    let _agent = established(&world);
+    let mut invalid = line_with("b", "recipient", "12");
+    invalid["expires_at_ms"] = (world.now_ms() + 60_000).into();
+    let lines = [invalid];
+
+    run(&world, 0, &lines);
+    assert_eq!(problems(&world), "INPUT_UNUSED");
+    world.exits(0, &["handled", "b"]);
+
+    world.skip(HOUR / 12);
+    run(&world, 0, &lines);
+    assert_eq!(problems(&world), "");
+
+    // A line that is only too late is news.
+    run(
+        &world,
+        0,
+        &[line_with("c", "expires_at_ms", world.now_ms() - 1)],
+    );
+    assert_eq!(problems(&world), "INPUT_UNUSED");
 }
 
 #[test]

@@ -37,7 +37,10 @@ fn system(agent_zone: &str, settings: &str) -> World {
     fs::write(world.path("zones/America/Vancouver"), vancouver()).unwrap();
 
     for (client, script) in [
-        ("bin/sqlite3", "echo \"$TZ\" >> sessions; /bin/cat output"),
+        (
+            "bin/sqlite3",
+            "[ -z \"$TZ\" ] || echo \"$TZ\" >> sessions; /bin/cat output",
+        ),
         ("bin/mariadb", "exit 1"),
     ] {
         world.write(client, &format!("#!/bin/sh\n{script}"));

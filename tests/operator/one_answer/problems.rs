@@ -277,9 +277,9 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             }
         }
         JobOutputDamaged => {
-            let line = r#"{"dedup_key": "a", "kind": "ORDER", "recipient": "01020000001", "payload": {"text": "Shipped.\\nTracking: 1"}}"#;
-            let job = "enqueue --job shipped --overdue 15m -- printf %s";
-            start("").after(&Vec::from_iter(job.split(' ').chain([line])))
+            let list = "phone\tnote\n010-2000-0001\t\"a\n010-2000-0002\tb\"\n010-2000-0003\tc\n";
+            let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --yes -- printf";
+            start(SOLAPI).after(&Vec::from_iter(job.split(' ').chain([list])))
         }
         JobCancelledMost => {
             let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --update --cancel-most --yes -- printf";

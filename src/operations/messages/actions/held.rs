@@ -131,6 +131,7 @@ impl ChangeNewJob {
             Some(job) if job.command == jobs::SEND => {
                 " This job keeps a list, whose first run is not held. Use --batch with the list's name instead.".into()
             }
+            Some(job) if job.command == jobs::SUPPRESS => " This job adds opt-outs, and has no messages.".into(),
             _ if has_untraced => format!(" Other job messages stay on hold because of a restore. {FIND_THEM} if you meant those too."),
             Some(job) if finds_none && job.is_new => " The job has no held messages yet. Its first messages will be held.".into(),
             _ => String::new(),

@@ -40,6 +40,8 @@ crate::base::named::named_enum! {
         NamedDestination = "NAMED_DESTINATION",
         /// The job in the value has held it, because that job was new.
         HeldByJob = "HELD_BY_JOB",
+        /// The job in the value has queued it for a later time.
+        ScheduledByJob = "SCHEDULED_BY_JOB",
         /// The job in the value has printed this key conflict.
         Printed = "PRINTED",
         /// A job that had printed this key conflict has since printed its key with other content.

@@ -18,6 +18,8 @@ use crate::store::inbox::privacy::days::{Day, Days};
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, meta};
 
+const ID_PREFIX: &str = "ow-j";
+
 /// A key that has a message.
 pub(crate) struct KnownKey {
     id: i64,
@@ -164,7 +166,11 @@ pub(crate) fn may_have_forgotten(
 /// the agent has lost its record.
 pub(crate) fn message_id(message: &Message) -> MessageId {
     let text = format!("{} {}", fingerprint::of(message), message.dedup_key);
-    derived_id("ow-j", &text)
+    derived_id(ID_PREFIX, &text)
+}
+
+pub(super) fn is_line_id(id: &MessageId) -> bool {
+    id.as_str().starts_with(ID_PREFIX)
 }
 
 /// A valid line of a job's output.
@@ -176,16 +182,17 @@ pub(crate) struct JobLine {
 }
 
 impl Turn<'_> {
-    /// Ingests a line with its holds. `new_job` is the name of the job, if it holds its messages. A
-    /// key conflict has a hold of its own instead.
+    /// Ingests a job's line with its holds. If it `needs_review`, it is held as a new job's. A key
+    /// conflict has a hold of its own instead.
     pub(crate) fn take_job_line(
         &self,
         line: &JobLine,
-        new_job: Option<&str>,
+        job: &str,
+        needs_review: bool,
         is_doubted: bool,
     ) -> Result<()> {
         let is_known = has_key(self, OWN, &line.message.dedup_key)?;
-        let new_job = if is_known { None } else { new_job };
+        let new_job = (needs_review && !is_known).then_some(job);
         let review = new_job.map(jobs::new_job_hold);
 
         let mut doubt = None;
@@ -214,6 +221,9 @@ impl Turn<'_> {
 
         if let Some(name) = new_job {
             self.establish(Fact::HeldByJob, message_id.as_str(), name)?;
+        }
+        if line.message.not_before_ms > line.message.created_at_ms {
+            self.establish(Fact::ScheduledByJob, message_id.as_str(), job)?;
         }
         if let Some(name) = &line.named_destination {
             self.note_named_destination(&message_id, name)?;

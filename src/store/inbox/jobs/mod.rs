@@ -2,24 +2,27 @@
 //!
 //! `cancel --job` fails if a restore has lost the record of which job queued the messages.
 
+pub(crate) mod first_run;
 pub(crate) mod lines;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
+use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::{Fact, Turn, agent_id};
+use crate::store::inbox::{Fact, Meta, Turn, agent_id, meta, remove_meta, set_meta};
 
 /// The values of `job.command`.
 pub(crate) const ENQUEUE: &str = "enqueue";
 pub(crate) const SEND: &str = "send";
+pub(crate) const SUPPRESS: &str = "suppress";
 
 const COLUMNS: &str = "name, command, overdue_ms, is_new, failure, since_ms, boot_id, uptime_ms, agent, last_new_ms, oldest_key_ms,
-                       gap_from_ms, gap_until_ms, cancelled_at_ms, started_boot_id, started_uptime_ms, has_printed, warnings, time_zone,
-                       has_strict_quoting";
+                       gap_from_ms, gap_until_ms, cancelled_at_ms, started_boot_id, started_uptime_ms, has_printed, warnings, time_zone";
 
 const WARNINGS_KEPT_MS: i64 = 86_400_000;
 
@@ -48,7 +51,23 @@ pub(crate) struct Job {
     pub(crate) has_printed: bool,
     warnings: String,
     pub(crate) time_zone: Option<String>,
-    pub(crate) has_strict_quoting: bool,
+}
+
+/// What a job's last success has worked with. A release before 0.16.0 has recorded none of it.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Setup {
+    /// A digest of the query that selects its messages.
+    pub(crate) query: Option<String>,
+    /// How its sqlite3 prints one number with a fraction. That has changed with 3.53.
+    pub(crate) fraction: Option<String>,
+    /// The name of its list.
+    pub(crate) batch: Option<String>,
+}
+
+pub(crate) fn setup(inbox: &Connection, name: &str) -> Result<Setup> {
+    let json = meta(inbox, Meta::JobSetup.of(name))?.unwrap_or_default();
+    Ok(serde_json::from_str(&json).unwrap_or_default())
 }
 
 impl Job {
@@ -116,6 +135,11 @@ impl Job {
         self.boot_id == clock::boot_id()
     }
 
+    /// Whether the job has succeeded, or has first run, since this moment of this boot.
+    pub(crate) fn is_current_at(&self, moment: Instant) -> bool {
+        self.is_from_this_boot() && self.uptime_ms >= clock::uptime_ms(moment)
+    }
+
     pub(crate) fn last_success_ms(&self) -> Option<i64> {
         self.agent.is_some().then_some(self.since_ms)
     }
@@ -133,7 +157,7 @@ pub(crate) fn all(inbox: &Connection) -> Result<Vec<Job>> {
             from_row!(row => Job {
                 name, command, overdue_ms, is_new, failure, since_ms, boot_id, uptime_ms, agent, last_new_ms, oldest_key_ms,
                 gap_from_ms, gap_until_ms, cancelled_at_ms, started_boot_id, started_uptime_ms, has_printed, warnings,
-                time_zone, has_strict_quoting
+                time_zone
             })
         })?
         .collect()
@@ -143,12 +167,13 @@ pub(crate) fn named(inbox: &Connection, name: &str) -> Result<Option<Job>> {
     Ok(all(inbox)?.into_iter().find(|job| job.name == name))
 }
 
-/// The names of the jobs that have not succeeded under this agent's id, which a restore changes.
+/// The names of the jobs with messages that have not succeeded under this agent's id, which a
+/// restore changes.
 pub(crate) fn not_run_since_restore(inbox: &Connection) -> Result<Vec<String>> {
     let agent = agent_id(inbox)?;
     let waiting = all(inbox)?
         .into_iter()
-        .filter(|job| job.agent.as_ref() != Some(&agent));
+        .filter(|job| job.command != SUPPRESS && job.agent.as_ref() != Some(&agent));
     Ok(waiting.map(|job| job.name).collect())
 }
 
@@ -204,7 +229,8 @@ pub(crate) fn held_without_job(inbox: &Connection) -> Result<u32> {
 
 impl Turn<'_> {
     pub(crate) fn store_job(&self, job: &Job) -> Result<()> {
-        const VALUES: &str = "?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20";
+        const VALUES: &str =
+            "?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19";
         self.prepare_cached(&format!(
             "INSERT INTO job ({COLUMNS}) VALUES ({VALUES})
              ON CONFLICT DO UPDATE SET ({COLUMNS}) = ({VALUES})"
@@ -229,9 +255,16 @@ impl Turn<'_> {
             job.has_printed,
             job.warnings,
             job.time_zone,
-            job.has_strict_quoting,
         ])
         .map(drop)
+    }
+
+    pub(crate) fn store_setup(&self, name: &str, new: &Setup) -> Result<()> {
+        if setup(self, name)? == *new {
+            return Ok(());
+        }
+        let json = serde_json::to_string(new).expect("it consists of strings");
+        set_meta(self, Meta::JobSetup.of(name), &json)
     }
 
     pub(crate) fn store_reported(&self, name: &str, digests: &[Digest]) -> Result<()> {
@@ -252,6 +285,8 @@ impl Turn<'_> {
 
     /// Deletes a job's record. False if the job is unknown.
     pub(crate) fn remove_job(&self, name: &str) -> Result<bool> {
+        remove_meta(self, Meta::JobSetup.of(name))?;
+        self.end_wait_for_job(name)?;
         Ok(self.execute("DELETE FROM job WHERE name = ?1", [name])? == 1)
     }
 }

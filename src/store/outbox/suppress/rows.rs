@@ -8,6 +8,9 @@ use crate::store::db::{Lossy, dropped_sync};
 use crate::store::inbox::opt_outs as index;
 use crate::store::inbox::opt_outs::{Identity, OptOutRow};
 
+/// How the note of a job's opt-out begins. The job's name follows.
+pub(crate) const JOB_NOTE: &str = "job:";
+
 /// Inserts an opt-out. Returns false if it already exists.
 pub(crate) fn insert(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<bool> {
     let mut insert = outbox.prepare_cached(
@@ -56,6 +59,17 @@ pub(crate) fn set_time(
     outbox
         .prepare_cached(sql)?
         .execute(identity.params(&[&at_ms]))
+        .map(drop)
+}
+
+/// Gives a row that a job has added the note of a later request for it. The row then stays when that
+/// job's opt-outs are lifted.
+pub(crate) fn take_over_from_job(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<()> {
+    let sql = "UPDATE suppress SET note = ?5 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)
+                  AND note GLOB ?6 || '*' AND ifnull(?5, '') NOT GLOB ?6 || '*'";
+    outbox
+        .prepare_cached(sql)?
+        .execute(row.identity.params(params![row.note, JOB_NOTE]))
         .map(drop)
 }
 

@@ -1,0 +1,13 @@
+/*
+# Stops the advertising to each member who has withdrawn her consent. The account needs SELECT on the table below.
+# Copy this file to /etc/onceward/jobs/withdrawals.sql, and enter your database, table and columns. See docs/administrators/other-software.md.
+type = "mysql"
+port = 3306
+database = "shop"
+password = "file:shop.password"
+
+[opt_outs]
+class = "ADVERTISING" # "" blocks all messages
+*/
+
+SELECT phone AS Phone FROM members WHERE sms_consent = 'N';

@@ -1,0 +1,90 @@
+//! Which messages wait for a job's first successful run after the agent's start. While the agent
+//! was stopped, a booking may have been cancelled, or a customer may have withdrawn her consent.
+
+use std::time::{Duration, Instant};
+
+use rusqlite::{Connection, Result};
+
+use super::{ENQUEUE, Job, SEND, SUPPRESS, lines};
+use crate::model::message::{Class, Message};
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::lists::batches;
+use crate::store::inbox::{Fact, Turn};
+
+/// The longest wait. After it, a failing job would cost every other customer her message.
+pub(crate) const WAIT_MAX: Duration = Duration::from_secs(15 * 60);
+
+const DETAIL: &str = "waiting for the first run since the agent's start of the job ";
+
+/// The reason of a message that waits for this job.
+pub(crate) fn reason(job: &str) -> String {
+    ReasonCode::Outbox.with(format_args!("{DETAIL}{job}"))
+}
+
+/// The job for which a message with this reason waits.
+pub(crate) fn awaited_in(reason: &str) -> Option<&str> {
+    reason.strip_prefix(&self::reason(""))
+}
+
+/// A job for which a due message must wait, and the end of that wait.
+pub(crate) fn awaited(
+    inbox: &Connection,
+    message: &Message,
+    started: Instant,
+    now: Instant,
+    now_ms: i64,
+) -> Result<Option<(String, Instant)>> {
+    // One that a person sends early is not due by its own time.
+    let is_scheduled =
+        message.created_at_ms < message.not_before_ms && message.not_before_ms <= now_ms;
+    let is_line = is_scheduled && lines::is_line_id(&message.message_id);
+    let is_row = is_scheduled && message.dedup_key.starts_with(batches::PREFIX);
+    let is_advertising = message.class == Class::Advertising;
+    if !(is_line || is_row || is_advertising) {
+        return Ok(None);
+    }
+
+    for job in super::all(inbox)? {
+        let overdue = Duration::from_millis(job.overdue_ms.unsigned_abs());
+        let end = started + overdue.min(WAIT_MAX);
+        if end <= now || job.is_current_at(started) {
+            continue;
+        }
+
+        let is_awaited = match job.command.as_str() {
+            SUPPRESS => is_advertising,
+            ENQUEUE => is_line && has_line(inbox, &job, message)?,
+            SEND => is_row && has_row(inbox, &job, message)?,
+            _ => false,
+        };
+        if is_awaited {
+            return Ok(Some((job.name, end)));
+        }
+    }
+    Ok(None)
+}
+
+/// A message from a release before 0.16.0 may be that of any job.
+fn has_line(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
+    let names = Fact::ScheduledByJob.values(inbox, message.message_id.as_str())?;
+    Ok(names.is_empty() || names.contains(&job.name))
+}
+
+fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
+    let batch = super::setup(inbox, &job.name)?.batch;
+    let name = batch.as_ref().unwrap_or(&job.name);
+    let prefix = format!("{}{name}:", batches::PREFIX);
+    Ok(message.dedup_key.starts_with(&prefix))
+}
+
+impl Turn<'_> {
+    /// Makes the messages that wait for this job due again. It reads all queued messages.
+    pub(crate) fn end_wait_for_job(&self, name: &str) -> Result<()> {
+        self.execute(
+            "UPDATE inbox INDEXED BY inbox_due SET due_ms = not_before_ms, reason = NULL
+              WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND reason = ?1",
+            [reason(name)],
+        )
+        .map(drop)
+    }
+}

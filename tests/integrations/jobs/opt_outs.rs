@@ -1,0 +1,252 @@
+//! Jobs with `[opt_outs]`.
+
+use std::time::Duration;
+
+use rusqlite::Connection;
+
+use super::mysql::Flavour;
+use super::shop::{Shop, account, excerpt};
+use crate::postgres::Server;
+use crate::support::{programs, wait};
+
+const EXAMPLE: &str = include_str!("../../../examples/queries/withdrawals.sql");
+const MEMBERS: &str = "CREATE TABLE members (id INT, phone VARCHAR(40), sms_consent CHAR(1));
+    INSERT INTO members VALUES (1, '010-2000-0001', 'N'), (2, '010-2000-0002', 'Y'), (3, '01020000003', 'Y'),
+                               (4, '', 'N'), (5, NULL, 'N'), (6, '+82 10-2000-0001', 'N')";
+const JOB: [&str; 1] = ["withdrawals"];
+
+/// The example, for another database.
+fn write_job(shop: &Shop, login: &str) {
+    let (_, rest) = EXAMPLE.split_once("[opt_outs]").unwrap();
+    let file = format!("/*\n{login}\n[opt_outs]{rest}");
+    shop.world.write("jobs/withdrawals.sql", &file);
+}
+
+fn on_sqlite() -> (Shop, Connection) {
+    let shop = Shop::new(&programs::find("sqlite3"));
+    let path = shop.world.path("shop.db");
+    let database = Connection::open(&path).unwrap();
+    database.execute_batch(MEMBERS).unwrap();
+    write_job(
+        &shop,
+        &format!("type = 'sqlite'\ndatabase = '{}'", path.display()),
+    );
+    (shop, database)
+}
+
+fn opt_outs(shop: &Shop) -> String {
+    let sql = "SELECT substr(recipient, -4), class, note FROM suppress ORDER BY 1, 2";
+    shop.world.rows("outbox", sql).replace('\n', " ")
+}
+
+fn withdraw(id: u32) -> String {
+    format!("UPDATE members SET sms_consent = 'N' WHERE id = {id}")
+}
+
+#[track_caller]
+fn reads_the_members(shop: &Shop) {
+    let said = shop.job(0, &["withdrawals", "--dry-run"]);
+    assert!(
+        said.contains("1 opt-out would be added, 1 already known, 0 rejected"),
+        "{said}"
+    );
+    assert_eq!(opt_outs(shop), "");
+
+    shop.job(0, &JOB);
+    assert_eq!(opt_outs(shop), "0001|ADVERTISING|job:withdrawals");
+}
+
+#[test]
+#[ignore = "needs MariaDB"]
+fn a_member_who_withdraws_gets_no_coupon_even_after_a_stop() {
+    let (mut shop, database) = Shop::on(Flavour::MariaDb);
+    database.sql(MEMBERS);
+    database.sql(account("Opt-outs"));
+    shop.add_job("withdrawals", super::job_file("Opt-outs"), &database);
+    shop.world.set_time_of_day(18);
+    reads_the_members(&shop);
+
+    database.sql("INSERT INTO members VALUES (7, '010-2000-0007', 'Y')");
+    let enqueue = |shop: &Shop, key: &str, id: u32, flags: &[&str]| {
+        let fields = [
+            format!("--key={key}{id}"),
+            format!("--text={key} {id}"),
+            format!("--to=0102000000{id}"),
+        ];
+        let mut arguments = vec!["enqueue", "--kind=K"];
+        arguments.extend(
+            fields
+                .iter()
+                .map(String::as_str)
+                .chain(flags.iter().copied()),
+        );
+        shop.world.exits(0, &arguments);
+    };
+    for id in [2, 3, 7] {
+        enqueue(
+            &shop,
+            "coupon",
+            id,
+            &["--class=ADVERTISING", "--at=tomorrow 10:00"],
+        );
+    }
+
+    database.sql(&withdraw(2));
+    shop.job(0, &JOB);
+    shop.agent.stop();
+    database.sql(&withdraw(3));
+    shop.world.skip(Duration::from_secs(17 * 3_600));
+    shop.agent = shop.world.start();
+
+    enqueue(&shop, "order", 3, &[]);
+    let waiting =
+        "SELECT count(*) FROM inbox WHERE status = 'PENDING' AND reason GLOB '*first run*'";
+    shop.world.hurry("only the order has gone", || {
+        shop.texts() == ["order 3"] && shop.world.ask("inbox", waiting) == Some(2)
+    });
+
+    shop.job(0, &JOB);
+    wait("all have ended", || {
+        shop.world.count("SENT") == 2 && shop.world.count("SKIPPED") == 2
+    });
+    assert!(shop.texts()[0].contains("coupon 7"));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn it_works_on_postgresql() {
+    let shop = Shop::new(&programs::postgres("psql"));
+    let server = Server::start();
+    server.sql(MEMBERS);
+    server.sql("CREATE ROLE onceward_job LOGIN; GRANT SELECT ON members TO onceward_job");
+
+    let name = server.sql("SELECT current_database()");
+    write_job(
+        &shop,
+        &format!(
+            "type = 'postgresql'\ndatabase = '{name}'\nport = {}",
+            server.port
+        ),
+    );
+    reads_the_members(&shop);
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn a_run_without_news_writes_nothing_and_a_lifted_opt_out_returns() {
+    let (shop, database) = on_sqlite();
+    reads_the_members(&shop);
+    let writes = || {
+        let changes = "SELECT value FROM outbox_meta WHERE key = 'opt_outs'";
+        (
+            shop.world.rows("outbox", changes),
+            shop.world.rows("inbox", "SELECT count(*) FROM audit"),
+        )
+    };
+
+    let before = writes();
+    shop.job(0, &JOB);
+    assert_eq!(writes(), before);
+
+    shop.world.exits(
+        0,
+        &["suppress", "remove", "01020000001", "--class=ADVERTISING"],
+    );
+    shop.job(0, &JOB);
+    database.execute_batch("DELETE FROM members").unwrap();
+    shop.job(0, &JOB);
+    shop.world
+        .exits(0, &["source", "remove", "--job", "withdrawals"]);
+    assert_eq!(opt_outs(&shop), "0001|ADVERTISING|job:withdrawals");
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn an_invalid_number_stops_no_other_and_is_reported_once() {
+    let (shop, database) = on_sqlite();
+    let odd =
+        "INSERT INTO members VALUES (7, '010-12', 'N'), (8, '010-2000-0008 / 010-2000-0009', 'N')";
+    database.execute_batch(odd).unwrap();
+
+    let said = shop.job(0, &JOB);
+    assert!(
+        said.contains("3 opt-outs added, 1 already known, 1 rejected"),
+        "{said}"
+    );
+    shop.alerts("opt-outs are missing");
+    assert_eq!(shop.job(0, &JOB).lines().count(), 1);
+    assert_eq!(
+        shop.world
+            .rows("inbox", "SELECT count(*) FROM unused_input"),
+        "1"
+    );
+
+    database
+        .execute_batch("DELETE FROM members WHERE id = 7")
+        .unwrap();
+    shop.job(0, &JOB);
+    assert_eq!(
+        shop.world
+            .rows("inbox", "SELECT count(*) FROM unused_input"),
+        "0"
+    );
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn it_needs_a_class_and_one_column() {
+    let (shop, _database) = on_sqlite();
+    let file = std::fs::read_to_string(shop.world.path("jobs/withdrawals.sql")).unwrap();
+    let edit = |old, new| {
+        shop.world
+            .write("jobs/withdrawals.sql", &file.replace(old, new))
+    };
+
+    edit("class =", "# class =");
+    assert!(
+        shop.job(78, &["withdrawals", "--dry-run"])
+            .contains("needs a class")
+    );
+    edit("SELECT phone", "SELECT id, phone");
+    assert!(shop.job(1, &JOB).contains("one column"));
+    shop.alerts("Job \"withdrawals\" failed");
+
+    edit("\"ADVERTISING\"", "\"\"\nnote = 'my page'");
+    shop.job(0, &JOB);
+    assert_eq!(opt_outs(&shop), "0001||job:withdrawals my page");
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn the_manual_lifts_exactly_what_only_the_job_has_added() {
+    let (shop, database) = on_sqlite();
+    let add = |number| {
+        shop.world.exits(
+            0,
+            &[
+                "suppress",
+                "add",
+                number,
+                "--class=ADVERTISING",
+                "--note=phone",
+            ],
+        )
+    };
+    add("010-2000-0002");
+    database
+        .execute_batch("UPDATE members SET sms_consent = 'N'")
+        .unwrap();
+    shop.job(0, &JOB);
+    add("010-2000-0003");
+
+    let sql = excerpt("Opt-outs", "outbox.db \"", "\"");
+    let numbers = shop.world.rows("outbox", sql);
+    let mut remove = vec!["suppress", "remove", "--class", "ADVERTISING"];
+    remove.extend(numbers.lines());
+    shop.world.exits(0, &remove);
+
+    assert_eq!(
+        opt_outs(&shop),
+        "0002|ADVERTISING|phone 0003|ADVERTISING|phone"
+    );
+}
