@@ -98,6 +98,7 @@ pub(crate) struct ListOptions {
     /// Column that distinguishes rows with the same number (not needed for appointments); can
     /// be repeated
     #[arg(long = "key-column", value_name = "COLUMN")]
+    #[serde(rename = "key_column")] // as the page's field, which a preview writes from this
     pub(crate) key_columns: Vec<String>,
     /// Phone column, if it is not detected: a heading, a letter or a position
     #[arg(long)]
