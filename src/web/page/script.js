@@ -206,6 +206,11 @@ if (step && location.search === RESUME && history.state?.fields) {
   });
 }
 
+// A box that confirms something is empty after Back, also in a browser that shows the page as it was left.
+addEventListener("pageshow", ({ persisted }) => {
+  if (persisted) for (const box of document.querySelectorAll("[type=checkbox][autocomplete=off]")) box.checked = false;
+});
+
 // Whoever goes to the last search wants to write another one. A tap first puts the cursor somewhere.
 find("#q")?.addEventListener("focus", ({ target }) => setTimeout(() => {
   if (document.activeElement === target && target.value === target.defaultValue) target.select();
