@@ -20,7 +20,6 @@ mod host;
 mod idle;
 mod later;
 mod litestream;
-mod memory;
 mod open_readers;
 mod passing_errors;
 mod pool;

@@ -15,6 +15,7 @@ mod jobs;
 mod keep_first;
 mod keys;
 mod limits;
+mod memory;
 mod opt_outs;
 mod overtaken;
 mod reasons;

@@ -15,7 +15,7 @@ use super::{TIMEOUT_MAX, begin_run, client, end_run};
 use crate::jobs::JobRun;
 use crate::operations::{Kind, Refusal};
 
-const FRACTION_QUERY: &str = "SELECT '' || 1799030599.4787252";
+const FRACTION_QUERY: &str = "VALUES ('' || 1799030599.4787252)";
 
 pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     let mut run = begin_run(name, file.overdue);
