@@ -239,6 +239,8 @@ impl Folder {
             .arg("--config")
             .arg(self.dir.path().join("onceward.toml"))
             .arg("run")
+            // Only a temporary state may be in memory, or in a container's layer.
+            .env("TMPDIR", self.dir.path().canonicalize().expect("exists"))
             .env("RUST_LOG", "info")
             .stdin(Stdio::null())
             .stdout(Stdio::null())

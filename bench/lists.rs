@@ -11,8 +11,7 @@ use crate::goal;
 use crate::sink::sink;
 
 const PROBE_EVERY: Duration = Duration::from_millis(50);
-pub const NEUTRAL: &str =
-    "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\n[[route]]";
+pub const NEUTRAL: &str = "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'\naccepted = { status = [200] }\n[[route]]";
 
 pub fn run() {
     let rows: usize =

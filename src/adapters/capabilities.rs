@@ -47,9 +47,8 @@ pub(crate) struct Capabilities {
     /// A probe authenticates. Denied requests are then retried more slowly, because failed logins
     /// can lock an account.
     pub probe_logs_in: bool,
-    /// Acceptance is judged by the status alone, without the administrator having said so. An HTML
-    /// document is then suspect.
-    pub distrusts_html: bool,
+    /// Why nothing may be sent until the settings change.
+    pub must_stay_closed: Option<&'static str>,
     /// The settings define the request and read the response, so `check --reveal` shows both.
     pub reveals_exchange: bool,
     pub idempotency: Option<Idempotency>,

@@ -88,6 +88,11 @@ pub(crate) struct AdapterType {
 pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
     fn capabilities(&self) -> Capabilities;
 
+    /// These settings without polls, if polling removes the account's reports at the vendor.
+    fn without_consuming_polls(&self) -> Option<Arc<dyn Adapter>> {
+        None
+    }
+
     /// Names the account at the destination's URL. Contains no secret. Stored cursors are dropped
     /// when it changes.
     fn account(&self) -> String;

@@ -1,14 +1,17 @@
 //! The settings of a `[[destination]]`.
 
 use std::any::Any;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use toml::de::DeValue;
+use ureq::http::Uri;
 
 use super::{Capabilities, destination_type};
 use crate::adapters::contract::Adapter;
+use crate::adapters::http::presets::PRESETS;
 use crate::adapters::http::{self, HttpSettings};
 use crate::model::recipient::Region;
 use crate::net::client::date::server_of;
@@ -17,6 +20,7 @@ use crate::settings::content::ContentSettings;
 use crate::settings::proxy;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
+use crate::settings::sections::AgentSettings;
 use crate::settings::values::{
     Rate, duration, path, rate, safe_url, text, unless_empty, whole, yes_or_no,
 };
@@ -76,7 +80,7 @@ impl DestinationSettings {
     pub(crate) fn read(
         section: Section<'_>,
         threads: u32,
-        region: Region,
+        agent: &AgentSettings,
         secrets: Secrets<'_>,
         above: &[Self],
         names: &[String],
@@ -153,13 +157,13 @@ impl DestinationSettings {
         let Some((kind, adapter)) = kind.zip(adapter) else {
             return (name, None);
         };
-        let destination = Self {
+        let mut destination = Self {
             name: name.clone(),
             type_name: kind.name,
             adapter: AdapterSettings(adapter),
             content,
             url,
-            region,
+            region: agent.region,
             timeout,
             connect_timeout: connect_timeout.unwrap_or(third),
             default_connect_timeout: connect_timeout.is_none().then_some(third),
@@ -173,6 +177,17 @@ impl DestinationSettings {
             proxy,
             proxy_password,
         };
+
+        // A copy of production must not take that account's reports. A vendor on loopback is taken
+        // for the mock.
+        if !agent.is_production()
+            && !destination.is_on_loopback()
+            && !section.has_nested("reports", "poll")
+            && let Some(adapter) = destination.adapter().without_consuming_polls()
+        {
+            destination.adapter = AdapterSettings(adapter);
+        }
+
         destination.check_capabilities(&section, above);
         (name, Some(destination))
     }
@@ -210,6 +225,25 @@ impl DestinationSettings {
         self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
             || self.url.starts_with("http://127.0.0.1:7790/sandbox/")
             || sandbox_mark::is_on(self.origin())
+    }
+
+    pub(crate) fn is_on_loopback(&self) -> bool {
+        let Ok(uri) = self.origin().parse::<Uri>() else {
+            return false;
+        };
+        let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+        host == "localhost"
+            || host
+                .parse::<IpAddr>()
+                .is_ok_and(|address| address.is_loopback())
+    }
+
+    /// Whether the vendor is known to be Korean, as those of all presets are.
+    pub(crate) fn is_korean(&self) -> bool {
+        matches!(self.type_name, "bizppurio" | "solapi" | "nhn")
+            || PRESETS.iter().any(|preset| {
+                self.origin() == http::origin(preset.url) || self.url.ends_with(preset.sandbox_path)
+            })
     }
 
     /// The scheme, host and port of `url`, which are literal even in a template.

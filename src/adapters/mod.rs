@@ -225,6 +225,10 @@ fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outco
                         },
                     ..
                 } => Some(*wait),
+                // Here `Retry-After` says when to ask for the result of this one message.
+                Outcome::Accepted { .. } if (200..300).contains(&answer.status) => {
+                    pace::quota_pause(&answer)
+                }
                 _ => pace::pause(&answer),
             };
             Reply {

@@ -66,7 +66,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
-    let settings = Settings::load(path)?;
+    let settings = Settings::load_strictly(path)?;
     let count = settings.destinations.len();
     let file = settings.file.clone();
     // Before root becomes the state's owner, because systemd does not answer a uid without an account.

@@ -84,7 +84,14 @@ pub(super) fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     print_file(&inbox::path(state_dir), made.inbox);
     print_place(&settings, writes_settings && Preset::lacks_system_zone());
 
-    for warning in volumes::warnings(&settings) {
+    let errors = [
+        Settings::load_strictly(&config).err(),
+        volumes::state_error(&settings),
+    ];
+    for error in errors.into_iter().flatten() {
+        errln!("\nThe agent will not start until you correct this:\n{error}.");
+    }
+    if let Some(warning) = volumes::witness_warning(&settings) {
         errln!("\nWarning: {warning}.");
     }
     if let Some(obstacle) = &initialised.obstacle {

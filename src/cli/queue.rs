@@ -140,7 +140,6 @@ fn print_other_trouble(overview: &Overview) {
     for problem in &overview.problems {
         match problem.kind {
             ProblemKind::ToCall => errln!("Needs a call: {}.", problem.what()),
-            ProblemKind::HtmlResponses => errln!("Needs attention: {}", problem.text()),
             ProblemKind::InputUnused => print_unused(problem, &overview.unused_input),
             _ => {}
         }

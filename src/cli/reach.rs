@@ -9,6 +9,8 @@
 //!
 //! - An action writes `inbox.db` through a dispatcher, even while the agent is stopped.
 //! - The temporary agent has no workers, so it sends nothing.
+//! - With settings that forbid sending, it ingests nothing either, because a message would keep
+//!   its wrong route or country.
 
 use std::io::ErrorKind;
 use std::os::unix::net::UnixStream;
@@ -25,11 +27,20 @@ use crate::base::{clock, user};
 use crate::config::{Settings, SettingsError};
 use crate::operations::access::who;
 use crate::operations::sources::status;
-use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::operations::{
+    AddOptOuts, ImportOptOuts, Kind, Operator, Pause, Refusal, Request, SwitchAllServers,
+};
 use crate::service::agent::Agent;
 
 const INGEST_STALL_TIMEOUT: Duration = Duration::from_secs(2);
 const RESTART: &str = ". The running agent is older than this command, so restart it";
+/// The actions that work without an agent, although the settings forbid sending.
+const EMERGENCY_ACTIONS: [&str; 4] = [
+    Pause::NAME,
+    SwitchAllServers::NAME,
+    AddOptOuts::NAME,
+    ImportOptOuts::NAME,
+];
 
 /// The settings that a command runs with.
 pub(crate) struct Context {
@@ -93,7 +104,9 @@ impl Context {
             let operator = Operator::new(self.settings.clone(), None);
             return request.answer(&operator, &who::this_user());
         }
-        if let Some(mistakes) = &self.mistakes {
+        if let Some(mistakes) = &self.mistakes
+            && !(mistakes.only_forbids_sending() && EMERGENCY_ACTIONS.contains(&R::NAME))
+        {
             return Err(Refusal::new(
                 Kind::Settings,
                 format!("{mistakes}\nFix the settings first."),
@@ -132,6 +145,10 @@ pub(super) fn load_despite_mistakes(
 
 /// Waits until the outboxes are ingested, so that an action finds their messages.
 fn wait_for_relays(operator: &Operator) -> Result<(), Refusal> {
+    if operator.settings.forbids_sending {
+        return Ok(());
+    }
+
     let mut least = u32::MAX;
     let mut last_progress = clock::mono();
 

@@ -11,7 +11,7 @@ use crate::operations::{Refusal, Reload};
 pub(super) fn run(path: &Path) -> Result<(), Refusal> {
     // The agent validates the file, and records an error as a problem. Only its socket is needed
     // here.
-    let mistakes = match Settings::load(path) {
+    let mistakes = match Settings::load_strictly(path) {
         Ok(_) => None,
         Err(mistakes @ SettingsError::Wrong(..)) => Some(mistakes),
         Err(error) => return Err(error.into()),

@@ -72,10 +72,10 @@ pub(super) fn run(path: &Path) -> Result<(), Refusal> {
 fn start(settings: Settings) -> Result<Embedded, Refusal> {
     let _ = logging::ZONE.set(settings.agent.timezone.clone());
     user::become_owner_of(&settings.agent.state_dir)?;
-    for warning in volumes::warnings(&settings) {
-        log::warn!("{warning}");
+    if let Some(error) = volumes::state_error(&settings) {
+        return Err(error.into());
     }
-    if let Some(warning) = settings.region_warning() {
+    if let Some(warning) = volumes::witness_warning(&settings) {
         log::warn!("{warning}");
     }
 

@@ -4,9 +4,13 @@
 //! Reading always produces complete settings and a list of problems, with stand-ins for invalid
 //! values (`src/settings/reader.rs`). The ways to load differ in which secrets they read, and in
 //! which problems they tolerate.
+//!
+//! Some errors only forbid sending: every value is understood, but messages would reach the wrong
+//! people. No agent starts or ingests with them, but the commands for an emergency still work.
 
 mod abroad;
 mod intact;
+mod lines;
 mod references;
 mod reread;
 mod route;
@@ -91,6 +95,8 @@ pub struct Settings {
     pub retention: RetentionSettings,
     /// Whether the secrets were read. Without them nothing can be sent.
     pub with_secrets: bool,
+    /// Whether they were loaded despite an error that forbids sending.
+    pub(crate) forbids_sending: bool,
 }
 
 /// Why the settings could not be loaded.
@@ -110,6 +116,11 @@ pub enum SettingsError {
 }
 
 impl SettingsError {
+    /// Whether all values are usable, though not for sending.
+    pub(crate) fn only_forbids_sending(&self) -> bool {
+        matches!(self, Self::Wrong(_, problems) if problems.iter().all(|one| one.only_forbids_sending))
+    }
+
     /// Whether another attempt may succeed with the same settings. A problem has only the text of its
     /// error.
     pub(crate) fn may_pass(&self) -> bool {
@@ -135,7 +146,9 @@ impl SettingsError {
 }
 
 fn in_lines(path: &Path, problems: &[Problem]) -> String {
-    let line = |Problem { line, place, what }: &Problem| {
+    let line = |Problem {
+                    line, place, what, ..
+                }: &Problem| {
         let text = format!("{place} {what}");
         format!("{}:{line}: {}", path.display(), text.trim_start())
     };
@@ -151,8 +164,13 @@ pub(crate) fn find(cli: Option<&Path>, env: Option<&str>) -> PathBuf {
 impl Settings {
     /// Loads the settings without secrets: every [`Secret`] is empty, and only the syntax of its
     /// reference is checked. For all commands but `run`, because only the service can read a
-    /// systemd credential.
+    /// systemd credential. It tolerates the errors that only forbid sending.
     pub fn load(path: &Path) -> Result<Self, SettingsError> {
+        require_usable(path, read(path, &text(path)?, Reading::Nothing))
+    }
+
+    /// Like [`Settings::load`], but tolerates no error.
+    pub(crate) fn load_strictly(path: &Path) -> Result<Self, SettingsError> {
         require_valid(path, read(path, &text(path)?, Reading::Nothing))
     }
 
@@ -183,9 +201,10 @@ impl Settings {
         }
 
         let is_vital = |problem: &Problem| {
-            ["[agent]", "[listen]"]
-                .iter()
-                .any(|section| problem.place.starts_with(section))
+            !problem.only_forbids_sending
+                && ["[agent]", "[listen]"]
+                    .iter()
+                    .any(|section| problem.place.starts_with(section))
         };
         let mistakes = SettingsError::Wrong(path.to_owned(), problems);
         match read_intact(path, &text, Reading::Nothing) {
@@ -215,12 +234,12 @@ impl Settings {
     }
 }
 
-/// Settings from text, without secrets.
+/// Settings from text, as [`Settings::load`] reads them.
 impl FromStr for Settings {
     type Err = SettingsError;
     fn from_str(text: &str) -> Result<Self, SettingsError> {
         let path = Path::new("onceward.toml");
-        require_valid(path, read(path, text, Reading::Nothing))
+        require_usable(path, read(path, text, Reading::Nothing))
     }
 }
 
@@ -242,6 +261,17 @@ fn require_valid(
     }
 }
 
+fn require_usable(
+    path: &Path,
+    (settings, problems): (Settings, Vec<Problem>),
+) -> Result<Settings, SettingsError> {
+    if problems.iter().all(|one| one.only_forbids_sending) {
+        Ok(settings)
+    } else {
+        Err(SettingsError::Wrong(path.to_owned(), problems))
+    }
+}
+
 /// Reads `text` as the content of the file `path`.
 fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem>) {
     let secrets = Secrets::new(reading, path.parent().unwrap_or(Path::new("")));
@@ -253,6 +283,7 @@ fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem
         file,
         file_as_named: path.to_owned(),
         text: SourceText::new(text),
+        forbids_sending: problems.iter().any(|one| one.only_forbids_sending),
         ..settings
     };
     (settings, problems)
@@ -289,7 +320,8 @@ fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
 
 /// Reads every section. The fields that describe the file itself are left empty.
 fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
-    let agent = AgentSettings::read(root.table("agent"), secrets);
+    let agent_section = root.table("agent");
+    let agent = AgentSettings::read(&agent_section, secrets);
     let state_dir = agent.state_dir.clone();
     let secrets = Secrets {
         state_dir: Some(&state_dir),
@@ -308,14 +340,8 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let mut destinations: Vec<DestinationSettings> = Vec::new();
     let mut names = Vec::new();
     for section in sections {
-        let (name, destination) = DestinationSettings::read(
-            section,
-            threads,
-            agent.region,
-            secrets,
-            &destinations,
-            &names,
-        );
+        let (name, destination) =
+            DestinationSettings::read(section, threads, &agent, secrets, &destinations, &names);
         names.push(name);
         destinations.extend(destination);
     }
@@ -335,7 +361,7 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     }
 
     let retention = RetentionSettings::read(root.table("retention"));
-    Settings {
+    let settings = Settings {
         file: PathBuf::new(),
         file_as_named: PathBuf::new(),
         text: SourceText::default(),
@@ -354,7 +380,10 @@ fn read_sections(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         events: EventSettings::read(root.table("events"), secrets),
         retention,
         with_secrets: secrets.read == Reading::All,
-    }
+        forbids_sending: false,
+    };
+    settings.check_place(&agent_section);
+    settings
 }
 
 /// Every key with its default: what `docs/reference/settings.md` has to list.

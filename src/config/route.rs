@@ -5,6 +5,7 @@ use std::time::Duration;
 use toml::de::DeValue;
 
 use super::DestinationSettings;
+use crate::base::text::pattern::matches_stars;
 use crate::settings::reader::{Section, nearest, wrong};
 use crate::settings::sections::some_text;
 use crate::settings::values::{duration, text, unless_empty, yes_or_no};
@@ -61,18 +62,20 @@ impl Route {
         let must_be_first = ["fallback", "max_age", "on_conflict"]
             .into_iter()
             .any(|key| section.has(key));
-        if self.hides_text && !must_be_first {
-            return;
-        }
 
-        let earlier = above
-            .iter()
-            .find(|route| route.kind == "*" || route.kind == self.kind);
-        if let Some(first) = earlier {
-            section.problem(
+        let takes_all_kinds = |earlier: &&Self| match (self.hides_text, must_be_first) {
+            // A pattern that matches this one's text, with its stars, matches all of its kinds.
+            (false, _) => matches_stars(&earlier.kind, &self.kind),
+            (true, true) => earlier.kind == "*" || earlier.kind == self.kind,
+            (true, false) => false,
+        };
+        if section.are_sound(&["kind"])
+            && let Some(first) = above.iter().find(takes_all_kinds)
+        {
+            section.forbid_sending(
                 "kind",
                 format!(
-                    "is unreachable: the earlier route {:?} matches first",
+                    "is unreachable: the earlier route {:?} matches first. Move this route above that one, or delete it",
                     first.kind
                 ),
             );

@@ -446,3 +446,30 @@ fn the_documents_have_every_key_with_its_default() {
     );
     assert_eq!(documented(), known.collect());
 }
+
+#[test]
+fn outside_production_a_real_bizppurio_account_is_polled_only_if_that_is_written() {
+    let bizppurio = "type = 'bizppurio'\naccount = 'a'\npassword = 'env:P'";
+    let solapi = "type = 'solapi'\napi_key = 'KEY'\napi_secret = 'env:P'";
+    let staging = "environment = 'staging'\nallowed_recipients = ['01012345678']";
+
+    for (agent, vendor, more, has_reports) in [
+        (staging, bizppurio, "", false),
+        (staging, bizppurio, "reports = {}", false),
+        (staging, bizppurio, "reports = 'off'", false),
+        (staging, bizppurio, "reports.poll = '30s'", true),
+        (staging, bizppurio, "reports.webhook_secret = 'env:W'", true),
+        (staging, bizppurio, "url = 'http://127.0.0.1:7790'", true),
+        (staging, solapi, "", true),
+        ("", bizppurio, "", true),
+    ] {
+        let text = format!(
+            "[agent]\n{agent}\n[[destination]]\nname = 'd'\nfrom = '0212345678'\n{vendor}\n{more}"
+        );
+        let settings: Settings = text.parse().unwrap();
+
+        let can = settings.destinations[0].capabilities();
+        let gets_reports = can.poll_reports.is_some() || can.follow_up.is_some() || can.webhook;
+        assert_eq!(gets_reports, has_reports, "{text}");
+    }
+}

@@ -33,9 +33,6 @@ named_enum! {
         AccountTrouble = "ACCOUNT_TROUBLE",
         /// A destination is unreachable, or its requests have unknown outcomes.
         DestinationDown = "DESTINATION_DOWN",
-        /// An HTTP destination without an `accepted` rule has responded with HTML documents, as a
-        /// captive portal does.
-        HtmlResponses = "HTML_RESPONSES",
         /// The vendor has asked the agent to slow down.
         Throttled = "THROTTLED",
         /// Messages of some kinds wait, because their requests had unknown outcomes.
@@ -214,7 +211,6 @@ impl Problem {
             Paused
                 | AccountTrouble
                 | DestinationDown
-                | HtmlResponses
                 | Throttled
                 | KindsWait
                 | FailingOver

@@ -47,10 +47,11 @@ fn retry_after(answer: &Answer) -> Option<Duration> {
 /// The pause that any response asks for, by `Retry-After` or an exhausted quota. A reset time alone
 /// is routine and asks for none.
 pub(crate) fn pause(answer: &Answer) -> Option<Duration> {
-    if let Some(wait) = retry_after(answer) {
-        return Some(wait);
-    }
+    retry_after(answer).or_else(|| quota_pause(answer))
+}
 
+/// The pause until every exhausted quota has been reset.
+pub(crate) fn quota_pause(answer: &Answer) -> Option<Duration> {
     quotas(answer)
         .into_iter()
         .filter(|quota| quota.used_up)

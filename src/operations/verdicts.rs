@@ -66,9 +66,6 @@ impl Verdicts {
             | CertificateExpiring | SettingsInvalid => {
                 return;
             }
-            HtmlResponses if problem.severity == Severity::Critical => {
-                (Grade::Bad, format!("destination {subject}"), whole)
-            }
             OffsiteFailing if subject == Damage::SUBJECT => (Grade::Bad, "backup".into(), whole),
             OffsiteFailing if problem.severity == Severity::Critical => {
                 (Grade::Bad, "off-site copy".into(), whole)
@@ -96,7 +93,7 @@ impl Verdicts {
                 format!("sending has stopped: {explanation}"),
             ),
             Paused | Throttled | KindsWait | FailingOver | Late | ReportsFailing | NoResult
-            | VendorOptOutsFailing | SandboxVendor | HtmlResponses => {
+            | VendorOptOutsFailing | SandboxVendor => {
                 (Grade::Warning, format!("destination {subject}"), whole)
             }
             SourceUnusable | SourceWarning | RowsMissed => {

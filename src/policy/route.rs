@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::base::text::pattern::matches_stars;
 use crate::config::{Fallback, Route, Settings};
 use crate::model::message::Message;
 
@@ -18,7 +19,7 @@ pub(crate) fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str
 }
 
 pub(crate) fn first_match<'a>(routes: &'a [Route], kind: &str) -> Option<&'a Route> {
-    routes.iter().find(|route| matches(&route.kind, kind))
+    routes.iter().find(|route| matches_stars(&route.kind, kind))
 }
 
 pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
@@ -44,7 +45,7 @@ pub(crate) fn keeps_first(settings: &Settings, kind: &str) -> bool {
 
 /// Whether any route with `hide_text` matches a kind, even one that is not the first.
 pub(crate) fn hides_text(settings: &Settings, kind: &str) -> bool {
-    let hides = |route: &Route| route.hides_text && matches(&route.kind, kind);
+    let hides = |route: &Route| route.hides_text && matches_stars(&route.kind, kind);
     settings.routes.iter().any(hides)
 }
 
@@ -62,26 +63,6 @@ pub(crate) fn possible_destinations<'a>(
         names.extend([fallback.route.destination.as_str(), &fallback.destination]);
     }
     names
-}
-
-fn matches(pattern: &str, text: &str) -> bool {
-    let mut parts = pattern.split('*');
-    let Some(mut rest) = text.strip_prefix(parts.next().unwrap_or_default()) else {
-        return false;
-    };
-
-    let mut parts: Vec<&str> = parts.collect();
-    let Some(last) = parts.pop() else {
-        return rest.is_empty(); // no star at all
-    };
-
-    for part in parts {
-        match rest.find(part) {
-            Some(at) => rest = &rest[at + part.len()..],
-            None => return false,
-        }
-    }
-    rest.ends_with(last)
 }
 
 #[cfg(test)]
@@ -103,7 +84,11 @@ mod tests {
             ("EXACT", "EXACT", true),
             ("EXACT", "EXACTLY", false),
         ] {
-            assert_eq!(matches(pattern, text), expected, "{pattern} on {text}");
+            assert_eq!(
+                matches_stars(pattern, text),
+                expected,
+                "{pattern} on {text}"
+            );
         }
     }
 }

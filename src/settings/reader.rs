@@ -35,6 +35,8 @@ pub struct Problem {
     pub place: String,
     /// What is wrong, and what was expected.
     pub what: String,
+    /// Every value is understood, but sending with them would be wrong.
+    pub(crate) only_forbids_sending: bool,
 }
 
 /// A key that settings can have.
@@ -81,6 +83,7 @@ impl Notes {
             line,
             place,
             what: what.into(),
+            only_forbids_sending: false,
         });
     }
 
@@ -335,6 +338,12 @@ impl<'a> Section<'a> {
         self.table.is_some_and(|table| table.contains_key(key))
     }
 
+    /// Whether the nested table `key` has the key `inner`.
+    pub(crate) fn has_nested(&self, key: &str, inner: &str) -> bool {
+        let value = self.table.and_then(|table| table.get(key));
+        value.is_some_and(|value| value.get_ref().get(inner).is_some())
+    }
+
     /// The string under a key that other code reads. The key does not become a known one.
     pub(crate) fn peek(&self, key: &str) -> Option<&'a str> {
         self.table?.get(key)?.get_ref().as_str()
@@ -378,6 +387,14 @@ impl<'a> Section<'a> {
         let what = invisible::explain(what, key);
 
         self.notes.problem(at, self.place(key), what);
+    }
+
+    /// Reports an error that keeps the agent from starting, but leaves all values usable.
+    pub(crate) fn forbid_sending(&self, key: &str, what: impl Into<String>) {
+        self.problem(key, what);
+        if let Some(problem) = self.notes.problems.borrow_mut().last_mut() {
+            problem.only_forbids_sending = true;
+        }
     }
 
     /// Notes a missing key, unless the key may be on a line with a syntax error.

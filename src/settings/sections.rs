@@ -45,7 +45,11 @@ impl AgentSettings {
         self.timezone.iana_name().unwrap_or("UTC")
     }
 
-    pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
+    pub(crate) fn is_production(&self) -> bool {
+        self.environment == "production"
+    }
+
+    pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
         const ZONE: &str = "'Asia/Seoul'";
         // Errors must not quote phone numbers.
         let recipient = |entry: &DeValue<'_>| match entry.as_str() {
@@ -85,21 +89,29 @@ impl AgentSettings {
             quiet_hours: section.get("quiet_hours", "[]", period),
         };
 
-        if section.are_sound(&["environment", "allowed_recipients"])
-            && agent.environment != "production"
-            && agent.allowed_recipients.is_empty()
-        {
-            section.problem(
+        if section.are_sound(&["environment", "allowed_recipients"]) {
+            agent.check_environment(section);
+        }
+        agent
+    }
+
+    fn check_environment(&self, section: &Section<'_>) {
+        match (self.is_production(), self.allowed_recipients.is_empty()) {
+            (false, true) => section.problem(
                 "environment",
                 format!(
                     "is {:?}, which is a test environment, but allowed_recipients is empty, so nothing would be sent. List the \
                      test recipients, or use \"production\"",
-                    agent.environment
+                    self.environment
                 ),
-            );
+            ),
+            (true, false) => section.forbid_sending(
+                "allowed_recipients",
+                "is set, but environment is \"production\", which sends to anyone. On a live server, delete this list, because \
+                 another environment would skip real orders. Only on a test system, write environment = \"test\"",
+            ),
+            _ => {}
         }
-
-        agent
     }
 }
 

@@ -415,11 +415,6 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
                 "이 발송 업체의 메시지는 고객에게 전달되지 않습니다."
             ),
         ),
-        HtmlResponses => ask_admin(say!(
-            language,
-            "Messages for {name} may not be reaching the vendor: a web page answered instead",
-            "발송 업체 대신 웹 페이지가 응답해, {name}의 메시지가 전달되지 않았을 수 있습니다"
-        )),
         SettingsInvalid => ask_admin(say!(
             language,
             "The server's settings file has an error",

@@ -45,6 +45,7 @@ pub fn run(script: &str) {
         .current_dir(&folder)
         .env_clear()
         .env("PATH", std::env::var_os("PATH").unwrap())
+        .env("ONCEWARD_TRIAL_STATE", "1")
         .env("PROGRAM", programs::onceward())
         .env("VENDOR", vendor.address().to_string())
         .output()

@@ -9,8 +9,8 @@ const TWILIO: &str = "[[destination]]\nname = 'tw'\ntype = 'twilio'\nurl = 'http
 fn move_to(world: &World, region: &str) {
     world.configure(TWILIO);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-    let agent = format!("[agent]\nregion = '{region}'");
-    world.write("onceward.toml", &settings.replace("[agent]", &agent));
+    let agent = format!("region = '{region}'\ntimezone = 'UTC'");
+    world.write("onceward.toml", &settings.replace("region = 'KR'", &agent));
 }
 
 #[test]

@@ -46,7 +46,7 @@ fn a_mapped_number_keeps_its_country_and_a_wrong_date_never_goes() {
         world.write("onceward.toml", &settings.replace(old, new));
     };
     edit(&world.vendor.address().to_string(), &address);
-    edit("[agent]", "[agent]\nregion = 'US'");
+    edit("[agent]", "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'");
 
     // Both the US and Germany have these numbers.
     let insert = |key: &str, at: i64, status: &str| {

@@ -14,6 +14,7 @@ const FALLBACK: &str = "destination = 'biz'
     name = 'second'
     type = 'http'
     url = 'http://VENDOR/second'
+    accepted = { status = [200] }
     payload = 'neutral'
     body = '{\"text\": {{ text }}}'";
 

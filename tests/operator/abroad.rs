@@ -1,4 +1,4 @@
-//! A branch outside Korea is told when it still has Korean settings, and its input is not misread.
+//! A branch outside Korea does not send while it has Korean settings, and its input is not misread.
 
 use std::fs;
 
@@ -11,11 +11,11 @@ const TWILIO: &str = "[[destination]]\nname = 'tw'\ntype = 'twilio'\nurl = 'http
     account_sid = 'AC11111111111111111111111111111111'\nauth_token = 'file:password'\nfrom = '+13125550100'";
 const CHICAGO: &str = "timezone = 'America/Chicago'";
 const IN_THE_US: &str = "timezone = 'America/Chicago'\nregion = 'US'";
-const READ_AS_KOREAN: &str = "is read as Korean";
 
 fn set_place(world: &World, place: &str, more: &str) {
     world.configure(&format!("{TEXTS}\n{more}"));
     let settings = fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let settings = settings.replace("region = 'KR'\n", "");
     let agent = format!("[agent]\n{place}");
     world.write("onceward.toml", &settings.replace("[agent]", &agent));
 }
@@ -54,63 +54,103 @@ fn init_names_the_zone_and_the_region() {
 }
 
 #[test]
-fn check_and_the_start_warn_of_a_place_that_is_only_half_set() {
+fn a_place_that_is_only_half_set_is_an_error() {
     let world = World::new();
     for (place, more, expected) in [
-        ("", "", ""),
-        (CHICAGO, "", "region is not set, although timezone is"),
-        ("", TWILIO, "region is not set, although the destination tw"),
-        ("region = 'US'", "", "region is US, but timezone is"),
-        ("region = 'KR'\ntimezone = 'UTC'", TWILIO, ""),
-        (IN_THE_US, TWILIO, ""),
+        (
+            CHICAGO,
+            "",
+            ":1: [agent].region is missing, although timezone is",
+        ),
+        ("", TWILIO, "region is missing, although the destination tw"),
+        (
+            "region = 'US'",
+            "",
+            "timezone is Asia/Seoul, although region is US",
+        ),
     ] {
         set_place(&world, place, more);
-        let agent = world.start();
-
-        for said in [world.exits(0, &["check"]), agent.log()] {
-            let said = Vec::from_iter(said.split_whitespace()).join(" ");
-            let has_warning = said.contains("[agent] region");
+        for command in ["check", "run"] {
+            let said = world.exits(78, &[command]);
             assert!(said.contains(expected), "{place}: {said}");
-            assert_eq!(has_warning, !expected.is_empty(), "{place}: {said}");
         }
-        agent.stop();
+    }
+
+    for (place, more) in [
+        ("", ""),
+        ("region = 'KR'\ntimezone = 'UTC'", TWILIO),
+        (IN_THE_US, TWILIO),
+    ] {
+        set_place(&world, place, more);
+        let _agent = world.start();
+        assert!(!world.exits(0, &["check"]).contains("[agent]"));
     }
 }
 
 #[test]
-fn a_national_opt_out_warns_until_a_region_is_in_force() {
-    let world = branch(CHICAGO);
-    let agent = world.start();
-    let warnings = |arguments: &[&str]| {
-        let said = world.exits(0, &[&["suppress"], arguments].concat());
-        said.matches(READ_AS_KOREAN).count()
-    };
+fn init_asks_for_a_region_unless_the_vendor_is_korean() {
+    for (vendor, zone, asks) in [
+        ("twilio", "UTC", true),
+        ("http", "Australia/Sydney", true),
+        ("http", "Asia/Seoul", false),
+        ("bizppurio", "Australia/Sydney", false),
+        ("solapi", "America/Denver", false),
+        ("nhn", "America/Denver", false),
+        ("aligo", "America/Denver", false),
+        ("sens", "America/Denver", false),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut init = programs::command(programs::onceward());
+        init.args(["init", "--vendor", vendor, "--dir"])
+            .arg(folder.path());
 
-    assert_eq!(warnings(&["add", "(312) 555-0199", "2125550199"]), 1);
-    assert_eq!(warnings(&["add", "+1 312 555 0198", "001 312 555 0195"]), 0);
-    world.write("stop.csv", "Phone\n(312) 555-0197\n(312) 555-0196\n");
-    assert_eq!(
-        warnings(&["import", world.path("stop.csv").to_str().unwrap()]),
-        1
-    );
-    assert_eq!(world.rows("outbox", "SELECT count(*) FROM suppress"), "6");
+        let done = init.env("TZ", zone).output().unwrap();
+        let said = String::from_utf8(done.stderr).unwrap();
+        assert!(done.status.success(), "{said}");
+        assert_eq!(said.contains("region is missing"), asks, "{vendor}: {said}");
 
-    set_place(&world, IN_THE_US, "");
-    world.command(&["reload"]).exited_with_one_of(&[0, 1]);
-    assert_eq!(warnings(&["add", "(312) 555-0199"]), 1);
+        let settings = fs::read_to_string(folder.path().join("onceward.toml")).unwrap();
+        assert!(!settings.contains("\nregion"));
+    }
+}
 
-    // The advice works.
-    agent.stop();
+#[test]
+fn a_reload_does_not_apply_half_of_a_new_place() {
+    let world = branch("");
     let _agent = world.start();
-    assert_eq!(warnings(&["add", "(312) 555-0199"]), 0);
-    let hello = [
-        ("recipient", "'+13125550199'"),
-        ("payload", r#"'{"text":"Hi"}'"#),
-    ];
-    world.ends(&world.insert_with("hello", &hello), "SKIPPED", 0);
 
-    let in_korea = branch("").exits(0, &["suppress", "add", "010-2000-0001"]);
-    assert!(!in_korea.contains(READ_AS_KOREAN));
+    set_place(&world, IN_THE_US, TWILIO);
+    let refused = world.command(&["reload"]);
+    assert!(refused.code != 0 && refused.text().contains("Restart the agent"));
+    assert!(preview(&world, &["2100-03-04"], &[]).contains("Asia/Seoul"));
+}
+
+#[test]
+fn an_opt_out_needs_a_country_code_until_the_region_is_written() {
+    let world = branch(CHICAGO);
+    let opt_outs = || world.rows("outbox", "SELECT count(*) FROM suppress");
+
+    world.write("stop.csv", "Phone\n(312) 555-0197\n010-2000-0001\n");
+    let file = world.path("stop.csv").display().to_string();
+    for arguments in [
+        ["add", "(312) 555-0199"],
+        ["add", "0491 570 006"],
+        ["import", &file],
+    ] {
+        let said = world.exits(65, &[&["suppress"], &arguments[..]].concat());
+        assert!(said.contains("needs + and its country code"), "{said}");
+    }
+    assert_eq!(opt_outs(), "0");
+
+    world.exits(0, &["suppress", "add", "+1 312 555 0198"]);
+    set_place(&world, IN_THE_US, "");
+    world.exits(0, &["suppress", "add", "(312) 555-0199"]);
+
+    let _agent = world.start();
+    for number in ["'(312) 555-0198'", "'+13125550199'"] {
+        let hello = [("recipient", number), ("payload", r#"'{"text":"Hi"}'"#)];
+        world.ends(&world.insert_with(&number[1..5], &hello), "SKIPPED", 0);
+    }
 }
 
 #[test]
@@ -133,7 +173,7 @@ fn a_leading_zero_is_invalid_under_the_calling_code_1() {
         ("SG", "018 1 202 555 0123", ""),
         ("PR", "0 202 555 0123", "for region PR"),
     ] {
-        set_place(&world, &format!("region = '{region}'"), "");
+        set_place(&world, &format!("{CHICAGO}\nregion = '{region}'"), "");
         let message = ["--key", "a", "--kind", "K", "--text", "Hi", "--to", number];
         let code = if error.is_empty() { 0 } else { 65 };
 
@@ -248,7 +288,7 @@ fn only_an_ambiguous_american_date_is_read_month_first() {
 fn a_preview_names_the_zone_that_the_agent_uses() {
     let world = branch("");
     let _agent = world.start();
-    set_place(&world, CHICAGO, "");
+    set_place(&world, &format!("{CHICAGO}\nregion = 'KR'"), "");
     let said = preview(&world, &["2100-03-04"], &[]);
     assert!(
         said.contains("Asia/Seoul") && said.contains("at 14:30"),

@@ -30,6 +30,7 @@ mod private_tmp;
 mod requests;
 mod same_answers;
 mod settings_effects;
+mod settings_errors;
 mod settings_warnings;
 mod sources;
 mod sql_without_shell;

@@ -23,6 +23,7 @@ const SETTINGS: &str = "
 [agent]
 state_dir = 'STATE'
 environment = 'production'
+region = 'KR'
 timezone = 'ZONE'
 [[destination]]
 name = 'biz'

@@ -3,16 +3,12 @@
 use crate::support::{World, ports};
 
 #[test]
-fn a_missing_accepted_and_single_braces_in_a_url_are_warnings() {
-    let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://VENDOR/{recipient}'\naccepted = { status = [200] }";
+fn single_braces_in_a_url_are_a_warning() {
+    let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://VENDOR/{recipient}'";
     let said = World::with(other).exits(0, &["check"]);
-    for (warning, name) in [
-        ("`accepted` is not set", "gateway"),
-        ("sent literally", "other"),
-    ] {
-        let lines: Vec<&str> = said.lines().filter(|line| line.contains(warning)).collect();
-        assert!(lines.len() == 1 && lines[0].contains(name), "{said}");
-    }
+
+    let lines = Vec::from_iter(said.lines().filter(|line| line.contains("sent literally")));
+    assert!(lines.len() == 1 && lines[0].contains("other"), "{said}");
 }
 
 #[test]
@@ -51,10 +47,10 @@ fn ignored_settings_placeholders_and_invisible_characters_are_named() {
     .unwrap();
     for (code, from, to, expected) in [
         (
-            0,
+            78,
             "[agent]",
             "[agent]\nallowed_recipients = ['010-0000-2001']",
-            "allowed_recipients is ignored",
+            "delete this list",
         ),
         (
             0,

@@ -31,23 +31,35 @@ fn warns(world: &World, words: &str) -> bool {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn row_security_gets_a_warning_and_a_harmless_policy_still_sends() {
+fn row_security_on_the_opt_outs_stops_the_source_until_the_role_bypasses_it() {
     let server = Server::start();
     let world = with_own_role(&server);
     let _agent = world.start();
+
+    server.sql("CREATE POLICY everything ON onceward.outbox USING (true); ALTER TABLE onceward.outbox ENABLE ROW LEVEL SECURITY");
     server.insert("first", 1);
     wait("it is sent", || server.count("SENT") == 1);
-    assert!(!warns(&world, "row-level security") && !warns(&world, "encoding"));
-
-    server.sql("CREATE POLICY everything ON onceward.suppress USING (true); ALTER TABLE onceward.suppress ENABLE ROW LEVEL SECURITY");
     assert!(warns(
         &world,
-        "row-level security applies to the agent on onceward.suppress"
+        "row-level security applies to the agent on onceward.outbox"
     ));
+    assert!(!warns(&world, "encoding"));
 
-    server.insert("second", 1);
-    wait("it is sent", || server.count("SENT") == 2);
-    assert!(!succeeds(&world, &["status"]).contains("security"));
+    server.sql(
+        "ALTER TABLE onceward.suppress ENABLE ROW LEVEL SECURITY;
+         INSERT INTO onceward.suppress (recipient) SELECT recipient FROM onceward.outbox",
+    );
+    server.sql(
+        "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) SELECT 'second', kind, recipient, payload FROM onceward.outbox",
+    );
+    world.hurry("the source has stopped", || {
+        succeeds(&world, &["status"]).contains("BYPASSRLS")
+    });
+    assert!(world.exits(1, &["check"]).contains("BYPASSRLS"));
+    assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox"), "1");
+
+    server.sql("ALTER ROLE agent BYPASSRLS");
+    world.hurry("the opt-out applies", || server.count("SKIPPED") == 1);
 }
 
 #[test]

@@ -77,6 +77,29 @@ pub fn zone_at_noon() -> String {
     format!("Etc/GMT{:+}", utc_hour - 12)
 }
 
+/// The rule for a test that is not about a vendor's responses.
+pub const ANY_2XX: &str = "accepted = { status = ['2xx'] }";
+
+/// Adds [`ANY_2XX`] to each destination that would stay closed without it.
+fn with_accepted(settings: &str) -> String {
+    const HEADER: &str = "[[destination]]";
+    let has_line = |text: &str, start: &str| {
+        text.lines()
+            .any(|line| line.trim_start().starts_with(start))
+    };
+
+    let complete = |section: &str| {
+        let own_keys = section.split("[destination.").next().unwrap_or_default();
+        let has_rule = has_line(section, "accepted") || section.contains("destination.accepted");
+        if has_line(own_keys, "body =") && !has_rule {
+            format!("\n{ANY_2XX}{section}")
+        } else {
+            section.to_owned()
+        }
+    };
+    Vec::from_iter(settings.split(HEADER).map(complete)).join(HEADER)
+}
+
 pub struct World {
     pub folder: tempfile::TempDir,
     pub vendor: Sandbox,
@@ -110,16 +133,22 @@ impl World {
         world
     }
 
-    /// Writes the settings, as [`World::with`] does.
+    /// Writes the settings, as [`World::with`] does. A destination with a `body` and no `accepted`
+    /// gets [`ANY_2XX`], and Twilio gets the region that it requires.
     pub fn configure(&self, settings: &str) {
+        let region = if settings.contains("type = 'twilio'") {
+            "region = 'KR'\n"
+        } else {
+            ""
+        };
         let text = format!(
-            "[agent]\nstate_dir = 'state'\n[listen]\nsocket = '{}'\n[[route]]\nkind = '*'\ndestination = 'gateway'\n
+            "[agent]\nstate_dir = 'state'\n{region}[listen]\nsocket = '{}'\n[[route]]\nkind = '*'\ndestination = 'gateway'\n
              [[destination]]\nname = 'gateway'\ntype = 'http'\nurl = 'http://VENDOR/send'\n{settings}\n",
             self.path("socket").display()
         );
         self.write(
             "onceward.toml",
-            &text.replace("VENDOR", &self.vendor.address().to_string()),
+            &with_accepted(&text).replace("VENDOR", &self.vendor.address().to_string()),
         );
     }
 
@@ -400,7 +429,7 @@ impl World {
             "onceward.toml",
             &settings.replace(
                 "[agent]\n",
-                &format!("[agent]\ntimezone = '{}'\n", zone_at_noon()),
+                &format!("[agent]\nregion = 'KR'\ntimezone = '{}'\n", zone_at_noon()),
             ),
         );
     }

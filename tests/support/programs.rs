@@ -37,6 +37,8 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
         .env_clear()
         .envs(std::env::vars_os().filter(|(name, _)| is_inherited(name)))
         .env("LANG", "C.UTF-8")
+        // The temporary folder may be in memory, or in a container's layer.
+        .env("ONCEWARD_TRIAL_STATE", "1")
         .env("PYTHONDONTWRITEBYTECODE", "1")
         .env("TERM", "xterm");
 

@@ -94,6 +94,14 @@ impl BizPpurioSettings {
 }
 
 impl Adapter for BizPpurioSettings {
+    fn without_consuming_polls(&self) -> Option<Arc<dyn Adapter>> {
+        let without = Self {
+            reports: Reports::Off,
+            ..self.clone()
+        };
+        matches!(self.reports, Reports::Poll(_)).then(|| Arc::new(without) as _)
+    }
+
     fn capabilities(&self) -> Capabilities {
         let webhook = matches!(self.reports, Reports::Webhook(_));
         Capabilities {

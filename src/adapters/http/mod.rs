@@ -50,7 +50,7 @@ use super::link::Link;
 use super::token::overtaken_by_login;
 use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, is_denial};
 use crate::base::clock;
-use crate::model::message::{Message, MessageId, Outcome, Reply, Sending};
+use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
 use crate::model::transcript::Transcript;
@@ -245,8 +245,16 @@ impl Http {
 
         let failed = |reason| NoReports { reason, wait: None };
         self.take_precaution();
-        self.log_in(false)
-            .map_err(|reply| failed(login_failure(reply.outcome)))?;
+        self.log_in(false).map_err(|reply| NoReports {
+            wait: match reply.outcome {
+                Outcome::NotSent {
+                    kind: NotSentKind::Throttled { wait, .. },
+                    ..
+                } => wait,
+                _ => None,
+            },
+            reason: login_failure(reply.outcome),
+        })?;
 
         let in_use = self.token_for_lookup();
         let token = in_use.as_ref().map(|in_use| &in_use.token);
@@ -278,6 +286,11 @@ impl Vendor for Http {
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
+        // A login would be in vain. The probe that follows names the cause.
+        if self.settings.missing_rule().is_some() {
+            return Ok(());
+        }
+
         // The probe of a suspect link logs in anyway.
         if !self.link.is_suspect() {
             self.take_precaution();
@@ -288,7 +301,9 @@ impl Vendor for Http {
     fn is_ready(&self) -> bool {
         let can_test_link = self.session.is_some() || self.settings.lookup.is_some();
         let is_logged_in = self.session.as_ref().is_none_or(Session::is_ready);
-        is_logged_in && !(can_test_link && self.link.is_suspect())
+        self.settings.missing_rule().is_none()
+            && is_logged_in
+            && !(can_test_link && self.link.is_suspect())
     }
 
     fn distrust_token(&self) {
@@ -341,6 +356,10 @@ impl Vendor for Http {
     }
 
     fn probe(&self) -> Result<String, String> {
+        if let Some(why) = self.settings.missing_rule() {
+            return Err(ReasonCode::Misconfigured.with(why));
+        }
+
         let probed = self.client.probe(origin(&self.url))?;
         *self.demand.lock().unwrap_or_else(PoisonError::into_inner) = probed.demand;
         let connected = probed.text;

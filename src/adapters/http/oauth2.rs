@@ -127,11 +127,16 @@ fn encoded(text: &str) -> String {
 
 /// The bearer token in a successful response.
 pub(super) fn issued(json: &Value, now_ms: i64) -> Option<Issued> {
-    let kind = json["token_type"].as_str();
-    if kind.is_some_and(|kind| !kind.eq_ignore_ascii_case("bearer")) {
+    if has_other_token_type(json) {
         return None;
     }
     session::issued(json, "/access_token", now_ms)
+}
+
+/// Whether a response names another type than Bearer, which Apigee calls `BearerToken`.
+pub(super) fn has_other_token_type(json: &Value) -> bool {
+    let kind = json["token_type"].as_str().map(str::to_ascii_lowercase);
+    !matches!(kind.as_deref(), None | Some("bearer" | "bearertoken"))
 }
 
 /// The standard error code in a response.

@@ -31,6 +31,17 @@ pub(crate) const TYPE: AdapterType = AdapterType {
     read: |section, secrets| Arc::new(HttpSettings::read(section, secrets)),
 };
 
+const LACKS_ACCEPTED: &str = "`accepted` is not set: without it, a refusal with status 200 would count as SENT. Write a rule for the \
+    vendor's success response, such as accepted = { status = [200], json = \"/code\", equals = [\"OK\"] }, and run `onceward reload`";
+
+impl HttpSettings {
+    /// A `body` template is written for a vendor's API, many of which refuse with status 200. So
+    /// its success must be written too.
+    pub(super) fn missing_rule(&self) -> Option<&'static str> {
+        (self.body.is_some() && !self.is_written(RuleKind::Accepted)).then_some(LACKS_ACCEPTED)
+    }
+}
+
 impl Adapter for HttpSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
@@ -53,7 +64,7 @@ impl Adapter for HttpSettings {
                 .lookup
                 .as_ref()
                 .map(|lookup| lookup.never_received_after),
-            distrusts_html: !self.is_written(RuleKind::Accepted),
+            must_stay_closed: self.missing_rule(),
             reveals_exchange: true,
             idempotency: Some(Idempotency {
                 header: self.idempotency_header.clone(),

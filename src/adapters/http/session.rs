@@ -140,6 +140,9 @@ impl Grant {
                 if status < 300 && json.is_none() {
                     what += ", whose response is not JSON";
                 }
+                if status < 300 && json.as_ref().is_some_and(oauth2::has_other_token_type) {
+                    what += ", whose `token_type` is not Bearer";
+                }
                 (error.is_some(), what)
             }
             // Many vendors refuse a password with status 200, and quick retries could lock the
@@ -150,11 +153,15 @@ impl Grant {
             ),
         };
 
+        let pause = pace::pause(answer);
         let (kind, code) = match status {
             429 => (
                 NotSentKind::throttled(pace::wait_after_refusal(answer)),
                 ReasonCode::VendorBusy,
             ),
+            503 if !is_refused && pause.is_some() => {
+                (NotSentKind::throttled(pause), refusal_code(status))
+            }
             _ if is_refused || matches!(status, 400 | 401 | 403) => {
                 (NotSentKind::Denied, ReasonCode::AccessDenied)
             }

@@ -1,4 +1,4 @@
-//! Helpers for parsers that use regular expressions.
+//! Helpers for parsers that use regular expressions, and patterns with stars.
 
 /// The captures of a regular expression, which is compiled on first use.
 macro_rules! captures {
@@ -19,6 +19,27 @@ macro_rules! is_match {
     }};
 }
 pub(crate) use is_match;
+
+/// Whether `text` matches a pattern in which `*` stands for any text.
+pub(crate) fn matches_stars(pattern: &str, text: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(mut rest) = text.strip_prefix(parts.next().unwrap_or_default()) else {
+        return false;
+    };
+
+    let mut parts: Vec<&str> = parts.collect();
+    let Some(last) = parts.pop() else {
+        return rest.is_empty(); // no star at all
+    };
+
+    for part in parts {
+        match rest.find(part) {
+            Some(at) => rest = &rest[at + part.len()..],
+            None => return false,
+        }
+    }
+    rest.ends_with(last)
+}
 
 /// The number in a capture group, or zero if the group did not match.
 pub(super) fn number<T: std::str::FromStr + Default>(

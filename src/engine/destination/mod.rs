@@ -45,6 +45,7 @@ use self::unknown::Kind;
 use crate::base::clock;
 use crate::config::DestinationSettings;
 use crate::model::message::{DestinationName, NotSentKind, Outcome};
+use crate::model::reason::ReasonCode;
 use crate::policy::idempotency::Receiver;
 use crate::store::inbox::AccountState;
 
@@ -92,9 +93,6 @@ pub(crate) struct Destination {
     /// Whether the link may have caused the trip of `outcomes`. Once a probe succeeds, the
     /// destination then counts as open, but still sends a trial first.
     blames_link: bool,
-    /// Whether the inbox has recorded that the last response was a plain acceptance, not an HTML
-    /// document.
-    pub(crate) has_answered_plainly: bool,
     /// How many consecutive unknown outcomes trip `outcomes`. 0 disables that breaker.
     close_after_unknown: u32,
     unknown_in_a_row: u32,
@@ -144,7 +142,7 @@ impl Destination {
             CircuitBreaker::default()
         };
 
-        Self {
+        let mut destination = Self {
             name: DestinationName::new(&settings.name),
             free: settings.threads,
             paused: false,
@@ -158,7 +156,6 @@ impl Destination {
             link: outcomes.clone(),
             outcomes,
             blames_link: was_closed,
-            has_answered_plainly: false,
             close_after_unknown: settings.close_after_unknown,
             unknown_in_a_row: 0,
             kinds: Vec::new(),
@@ -167,6 +164,16 @@ impl Destination {
             settings: Arc::new(settings.clone()),
             polls: Polls::new(settings, now),
             receiver: Receiver::new(settings, clock::boot_id()),
+        };
+        destination.close_if_misconfigured(now);
+        destination
+    }
+
+    /// Closes a destination whose settings allow no message, so that its alert does not wait for
+    /// the first one. The adapter fails every probe.
+    fn close_if_misconfigured(&mut self, now: Instant) {
+        if let Some(why) = self.settings.capabilities().must_stay_closed {
+            self.link = CircuitBreaker::tripped(&ReasonCode::Misconfigured.with(why), now);
         }
     }
 
@@ -285,9 +292,15 @@ impl Destination {
             Ok(()) | Err(Outcome::Accepted { .. }) => self.link.resume(),
             Err(Outcome::NotSent {
                 kind: NotSentKind::Throttled { wait: pause, .. },
+                code,
                 reason,
                 ..
             }) => {
+                // A login that is unavailable is an outage, even if it says for how long.
+                if code.as_deref() == Some("503") {
+                    self.link.fail(now, UNREACHABLE, reason, now);
+                }
+
                 // Nothing else paces the next probe if the vendor asks for no pause at all.
                 let shortest = self.gap.min(SLOW_DOWN);
                 self.slow_down(pause.unwrap_or(SLOW_DOWN).max(shortest), reason, now);

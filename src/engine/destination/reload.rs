@@ -77,13 +77,13 @@ impl Destination {
             polls,
             settings,
             receiver,
-            has_answered_plainly: false,
             ..self
         };
 
         // The change may be the fix. The breakers stay tripped until a trial succeeds, so a
         // failover goes on without a new delay.
         kept.try_now(now);
+        kept.close_if_misconfigured(now);
         if close_after_unknown == 0 {
             kept.outcomes.succeed();
             kept.kinds.clear();

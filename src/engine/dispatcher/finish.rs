@@ -16,14 +16,14 @@ impl Planner<'_> {
     /// claimed until it is recorded.
     pub(super) fn finish(&self, done: &FinishedRequest, plan: &mut Plan) -> rusqlite::Result<()> {
         let destination = &mut plan.destinations[done.destination];
-        let finished = self.review_html(destination, &done.finished)?;
+        let finished = &done.finished;
         let reply = &finished.reply;
 
         // A refusal is reinterpreted if the message caused it rather than the account, or if a
         // fallback can still send the message. The table `attempt` gets the original reply.
         let own_fault = destination
             .account
-            .blame_message(done.id, done.began, &finished);
+            .blame_message(done.id, done.began, finished);
         let spared = self.spare_for_failover(destination, done)?;
         let replacement = own_fault.or(spared);
         let outcome = replacement.as_ref().unwrap_or(&reply.outcome);
@@ -60,7 +60,7 @@ impl Planner<'_> {
         }
 
         self.turn
-            .finish(&destination.name, done.id, &finished, &next)?;
+            .finish(&destination.name, done.id, finished, &next)?;
         if next.status == Status::Pending {
             self.turn.apply_late_cancel(done.id)?;
         }

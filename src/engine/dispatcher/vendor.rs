@@ -8,14 +8,11 @@
 //! A rising balance or a changed secret file starts a trial of a closed account at once. Late
 //! reports about earlier messages do not close a destination again after it has reopened.
 
-use std::borrow::Cow;
-
 use super::Job;
 use super::plan::{Plan, Planner};
 use crate::engine::destination::Destination;
 use crate::model::lifecycle::Status;
-use crate::model::message::{Finished, MessageId, Outcome};
-use crate::model::reason::{Reason, ReasonCode};
+use crate::model::message::{MessageId, Outcome};
 use crate::model::reports::LookedUp;
 use crate::policy::route;
 use crate::store::inbox::Signal;
@@ -108,43 +105,6 @@ impl Planner<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Decides what an HTML response means.
-    ///
-    /// The HTTP adapter takes an HTML document for an unknown outcome. It counts as an acceptance
-    /// if the destination has never responded in another way, because some gateways always return a
-    /// page. Either way it is recorded, and becomes a problem.
-    pub(super) fn review_html<'f>(
-        &self,
-        destination: &mut Destination,
-        finished: &'f Finished,
-    ) -> rusqlite::Result<Cow<'f, Finished>> {
-        match &finished.reply.outcome {
-            Outcome::Accepted { .. } if !destination.has_answered_plainly => {
-                if destination.settings.capabilities().distrusts_html {
-                    self.turn.note_plain_response(&destination.settings)?;
-                }
-                destination.has_answered_plainly = true;
-            }
-            Outcome::Unknown {
-                code: Some(code),
-                reason,
-            } if Reason::parse(reason).code == ReasonCode::HtmlResponse => {
-                destination.has_answered_plainly = false;
-                if self.turn.add_html_response(&destination.settings)? {
-                    let mut accepted = finished.clone();
-                    accepted.reply.outcome = Outcome::Accepted {
-                        code: code.clone(),
-                        vendor_ref: None,
-                    };
-                    return Ok(Cow::Owned(accepted));
-                }
-            }
-            _ => {}
-        }
-
-        Ok(Cow::Borrowed(finished))
     }
 
     /// Acts on what a response says besides its outcome: the vendor's id, or an opt-out.

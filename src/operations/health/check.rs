@@ -18,6 +18,7 @@ use crate::operations::text::words;
 use crate::operations::vendors::Probed;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Request};
+use crate::service::agent::source_names;
 use crate::service::last_backup;
 use crate::service::problems::Survey;
 use crate::store::db::migrate::OUTBOX;
@@ -73,7 +74,7 @@ impl Request for Check {
                 }
                 verdicts.add_problem(&problem);
             }
-            settings_warnings::check_destination(&mut verdicts, settings, known);
+            settings_warnings::check_destination(&mut verdicts, known);
             settings_warnings::check_secrets_of(&mut verdicts, settings, name);
             return Ok(verdicts);
         }
@@ -89,6 +90,9 @@ impl Request for Check {
 
         let reader = operator.read()?;
         super::losses::check(&mut verdicts, &operator.settings, &reader)?;
+        if let Some(error) = source_names::conflict(&reader, settings)? {
+            verdicts.add(Grade::Bad, "settings", error.to_string());
+        }
 
         // Shared outboxes are checked below, with the settings that were just read.
         for mut source in operator.served_sources(&reader, None, Timeout::Full)? {
@@ -113,7 +117,10 @@ impl Request for Check {
         }
 
         verdicts.add_result("disk", free_space(state_dir));
-        for warning in super::volumes::warnings(&operator.settings) {
+        if let Some(error) = super::volumes::state_error(settings) {
+            verdicts.add(Grade::Bad, "volume", error.to_string());
+        }
+        if let Some(warning) = super::volumes::witness_warning(settings) {
             verdicts.add(Grade::Warning, "volume", warning);
         }
 
@@ -135,7 +142,7 @@ impl Request for Check {
         }
 
         for known in &settings.destinations {
-            settings_warnings::check_destination(&mut verdicts, settings, known);
+            settings_warnings::check_destination(&mut verdicts, known);
         }
         settings_warnings::check_values(&mut verdicts, settings);
         settings_warnings::check_routes(&mut verdicts, settings);
@@ -218,6 +225,10 @@ impl Check {
         with_secrets: bool,
     ) -> bool {
         let what = format!("destination {}", destination.name);
+        if let Some(why) = destination.capabilities().must_stay_closed {
+            verdicts.add(Grade::Bad, &what, why);
+            return false;
+        }
         if !with_secrets {
             // A login without its password could lock the account.
             let text = "not tested, because its credentials could not be read";

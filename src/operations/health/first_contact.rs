@@ -224,7 +224,7 @@ impl Request for BeginContact {
         let mut verdicts = Verdicts::default();
         // Warns if the agent does not use what the settings file has now.
         Check::default().read_again(operator, &mut verdicts);
-        settings_warnings::check_destination(&mut verdicts, &operator.settings, destination);
+        settings_warnings::check_destination(&mut verdicts, destination);
         settings_warnings::check_secrets_of(&mut verdicts, &operator.settings, &destination.name);
         let Some(login) = log_in(operator, destination, &mut verdicts) else {
             return Ok(Begun {

@@ -17,22 +17,15 @@ pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings) {
     }
 }
 
-/// An earlier pattern that matches this one's text, with its stars, matches all of its kinds.
+/// A route with `hide_text` is valid below a wider one, but its destination is not used there.
 fn hidden(route: &Route, above: &[Route]) -> Option<String> {
     let first = route::first_match(above, &route.kind)?;
-    if route.hides_text && first.destination == route.destination {
-        return None;
-    }
-
-    let effect = if route.hides_text {
-        "only hides texts"
-    } else {
-        "never applies"
-    };
-    Some(format!(
-        "{effect}, because the earlier route {:?} matches first. Move it above that one",
-        first.kind
-    ))
+    (first.destination != route.destination).then(|| {
+        format!(
+            "only hides texts, because the earlier route {:?} matches first. Move it above that one",
+            first.kind
+        )
+    })
 }
 
 fn foreign_syntax(kind: &str) -> Option<&'static str> {

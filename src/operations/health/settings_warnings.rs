@@ -3,7 +3,6 @@
 use toml::{Table, Value};
 
 use super::time_warnings;
-use super::volumes::is_loopback;
 use crate::base::text::invisible;
 use crate::base::text::pattern::is_match;
 use crate::config::{DestinationSettings, Reference, Secret, Settings};
@@ -29,12 +28,11 @@ const DEPENDENT_KEYS: [(&str, &[&str], &[&str]); 5] = [
 
 pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
     let file: Table = settings.text.as_str().parse().unwrap_or_default();
-    let mut warnings = ignored_keys(&file, settings);
+    let mut warnings = ignored_keys(&file);
     for (section, value) in &file {
         pasted_values(&format!("[{section}]"), section, value, &mut warnings);
     }
     warnings.extend(sample_senders(&file));
-    warnings.extend(settings.region_warning());
     warnings.extend(time_warnings::advertising_at_night(settings));
     warnings.extend(time_warnings::no_summer_time(settings));
     warnings.extend(settings.references().iter().filter_map(pasted_secret));
@@ -44,15 +42,8 @@ pub(super) fn check_values(verdicts: &mut Verdicts, settings: &Settings) {
     }
 }
 
-fn ignored_keys(file: &Table, settings: &Settings) -> Vec<String> {
+fn ignored_keys(file: &Table) -> Vec<String> {
     let mut warnings = Vec::new();
-    if settings.agent.environment == "production" && !settings.agent.allowed_recipients.is_empty() {
-        warnings.push(
-            "[agent].allowed_recipients is ignored while environment = \"production\", so messages can be sent to anyone. \
-             To apply the list, set environment = \"test\"".to_owned(),
-        );
-    }
-
     for (section, keys, needed) in DEPENDENT_KEYS {
         let is_set = |key: &&str| {
             let value = file.get(section).and_then(|section| section.get(key));
@@ -199,70 +190,9 @@ pub(super) fn check_templates(verdicts: &mut Verdicts, settings: &Settings) {
     }
 }
 
-pub(super) fn check_destination(
-    verdicts: &mut Verdicts,
-    settings: &Settings,
-    destination: &DestinationSettings,
-) {
+pub(super) fn check_destination(verdicts: &mut Verdicts, destination: &DestinationSettings) {
     let subject = format!("settings of {}", destination.name);
-    if destination.capabilities().distrusts_html {
-        let text = "`accepted` is not set, so any 2xx response means SENT, even one with an error in its body. \
-                    Set it to match the vendor's success response; see docs/administrators/http.md";
-        verdicts.add(Grade::Warning, &subject, text);
-    }
-
-    if takes_reports_outside_production(settings, destination) {
-        let text = "this agent is not in production, but polls a real account, and the vendor returns each delivery report only once. \
-                    If production uses this account, it loses its reports. Set reports = \"off\" here, or use a separate account";
-        verdicts.add(Grade::Warning, &subject, text);
-    }
-
     for text in destination.adapter().warnings(destination) {
         verdicts.add(Grade::Warning, &subject, text);
-    }
-}
-
-/// A vendor on loopback is taken for the mock.
-fn takes_reports_outside_production(
-    settings: &Settings,
-    destination: &DestinationSettings,
-) -> bool {
-    let capabilities = destination.capabilities();
-    let takes_reports = capabilities.polling_consumes && capabilities.poll_reports.is_some();
-
-    takes_reports
-        && settings.agent.environment != "production"
-        && !is_loopback(destination.origin())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// This only parses settings. The whole command would call the vendor.
-    #[test]
-    fn only_polling_a_real_bizppurio_outside_production_is_a_warning() {
-        let bizppurio = "type = 'bizppurio'\naccount = 'a'\npassword = 'env:P'";
-        let solapi = "type = 'solapi'\napi_key = 'KEY'\napi_secret = 'env:P'";
-
-        for (environment, vendor, more, expected) in [
-            ("staging", bizppurio, "", true),
-            ("production", bizppurio, "", false),
-            ("staging", bizppurio, "reports = 'off'", false),
-            ("staging", bizppurio, "url = 'http://127.0.0.1:7790'", false),
-            ("staging", solapi, "", false),
-        ] {
-            let text = format!(
-                "[agent]\nenvironment = '{environment}'\nallowed_recipients = ['01012345678']
-                 [[destination]]\nname = 'd'\nfrom = '0212345678'\n{vendor}\n{more}"
-            );
-            let settings: Settings = text.parse().unwrap();
-
-            let mut verdicts = Verdicts::default();
-            check_destination(&mut verdicts, &settings, &settings.destinations[0]);
-
-            let said = serde_json::to_string(&verdicts).unwrap();
-            assert_eq!(said.contains("loses its reports"), expected, "{text}");
-        }
     }
 }

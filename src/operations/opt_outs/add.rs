@@ -15,6 +15,8 @@ use crate::store::inbox::opt_outs::{Identity, OptOutRow};
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::{BATCH, rows};
 
+const NEEDS_COUNTRY_CODE: &str = "needs + and its country code, because [agent] region is not set";
+
 /// Adds opt-outs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -105,13 +107,22 @@ impl ImportOptOuts {
         let mut valid = Vec::new();
         let mut has_doubtful = false;
         let mut has_numeric_ids = false;
-        let mut has_national = false;
+        let lacks_region = settings.lacks_region();
 
         for (at, text) in self.recipients.iter().enumerate() {
-            match recipient::strict::parse(text, region) {
+            let parsed = recipient::strict::parse(text, region);
+            if lacks_region
+                && (matches!(parsed, Ok(Recipient::Phone(_)))
+                    || recipient::strict::is_numeric(text))
+                && !recipient::has_country_code(text)
+            {
+                result.bad.push((at, NEEDS_COUNTRY_CODE.to_owned()));
+                continue;
+            }
+
+            match parsed {
                 Ok(Recipient::Phone(Phone { confidence, .. })) => {
                     has_doubtful |= confidence == Confidence::Possible;
-                    has_national = has_national || !recipient::has_country_code(text);
                 }
                 parsed => {
                     let error = parsed.err().unwrap_or(RecipientError::NotAPhoneNumber);
@@ -140,9 +151,6 @@ impl ImportOptOuts {
             }
         }
 
-        if has_national {
-            result.warnings.extend(settings.national_opt_out_warning());
-        }
         if has_doubtful {
             result.warnings.push(format!(
                 "Some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code."

@@ -52,14 +52,17 @@ impl Request for RemoveSource {
         let is_shared = |source: &inbox::SourceState| {
             source.name == name && source.kind() == SourceKind::Shared
         };
-        if inbox::sources(&*operator.read()?)?.iter().any(is_shared) {
+        // Earlier releases let a shared outbox take over the name of a followed table.
+        let is_followed = followed_file(&*operator.read()?, &name)?.is_some();
+        if !is_followed && inbox::sources(&*operator.read()?)?.iter().any(is_shared) {
             let text = "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";
             return Err(Refusal::new(Kind::Usage, text));
         }
 
-        let requests = match followed_file(&*operator.read()?, &name)? {
-            Some(_) => "Rows of onceward_log",
-            None => "Rows of outbox_request",
+        let requests = if is_followed {
+            "Rows of onceward_log"
+        } else {
+            "Rows of outbox_request"
         };
 
         forgotten::check_removal(operator, &name)?;

@@ -25,6 +25,7 @@ mod relays;
 mod reload;
 mod services;
 mod shared;
+pub(crate) mod source_names;
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -111,6 +112,7 @@ impl Agent {
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
+        let settings = &source_names::admit(settings, mode)?;
         check_right_to_send(&mut inbox, settings, mode)?;
 
         let guards = vec![
@@ -165,7 +167,9 @@ impl Agent {
         }
         let stop_relays = stop.clone();
         agent.spawn_background("maintenance", move || maintenance.run(&stop))?;
-        agent.spawn_background("relays", move || relays.run(&stop_relays))?;
+        if !settings.forbids_sending {
+            agent.spawn_background("relays", move || relays.run(&stop_relays))?;
+        }
         if sends {
             agent.start_alerts(settings)?;
         }

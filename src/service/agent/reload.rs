@@ -87,6 +87,11 @@ impl Reloader {
         let running = services.settings.clone();
         let mut settings = Settings::load_with_secrets(&running.file_as_named)?;
         let need_restart = settings.keep_fixed_keys_of(&running);
+        if !settings.has_plausible_place() {
+            return Err(ReloadError::Unusable(
+                "the new settings need their [agent] region, which only a restart applies. Restart the agent".into(),
+            ));
+        }
 
         self.apply(services, settings)?;
         Ok(need_restart)

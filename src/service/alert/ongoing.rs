@@ -31,8 +31,8 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     use ProblemKind::*;
     let after = match problem.kind {
         NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait
-        | FailingOver | Late | HtmlResponses | SourceDrift | RowsMissed | OptOutsInvalid
-        | CertificateExpiring | BalanceLow => Duration::ZERO,
+        | FailingOver | Late | SourceDrift | RowsMissed | OptOutsInvalid | CertificateExpiring
+        | BalanceLow => Duration::ZERO,
         // In a crash loop, a run may deliver the alert and die before it has stored that.
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,

@@ -11,7 +11,7 @@ const CHECK: &str = "onceward check";
 /// The command for a problem, unless its detector knows a better one.
 pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
     let command = match kind {
-        AccountTrouble | DestinationDown | HtmlResponses | Throttled | FailingOver | BalanceLow
+        AccountTrouble | DestinationDown | Throttled | FailingOver | BalanceLow
         | BalanceUnknown | ReportsFailing | VendorOptOutsFailing | SandboxVendor => {
             return format!("{CHECK} {subject}");
         }

@@ -14,7 +14,7 @@ use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::destinations::failover::ActiveFailover;
 use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::queries::views::COUNT_MAX;
-use crate::store::inbox::results::{html, no_result};
+use crate::store::inbox::results::no_result;
 use crate::store::inbox::shared::pauses::applied;
 use crate::store::inbox::{self, AccountFacts, DestinationRow};
 
@@ -134,7 +134,15 @@ impl Survey<'_> {
             "Its messages stay queued"
         };
 
+        let destination = self.settings.destination(name);
+        let lacks_rule =
+            destination.is_some_and(|one| one.capabilities().must_stay_closed.is_some());
+
         let problem = match row.condition() {
+            Some(DestinationCondition::Closed) if lacks_rule && code == Some(ReasonCode::Misconfigured) => self
+                .add(DestinationDown, Critical, name, format!("{name} has incomplete settings"))
+                .since(row.since_ms)
+                .advise(queued),
             Some(DestinationCondition::Closed) if code.is_some_and(ReasonCode::is_about_the_account) => {
                 let fix = if code == Some(ReasonCode::NoBalance) { "Top up" } else { "Fix" };
                 let resend = if matches!(code, Some(ReasonCode::NoBalance | ReasonCode::AccountLimit)) {
@@ -201,7 +209,6 @@ impl Survey<'_> {
             }
 
             self.overdue_results(name)?;
-            self.html_responses(destination)?;
             self.lateness(name)?;
         }
         Ok(())
@@ -270,34 +277,6 @@ impl Survey<'_> {
                     overdue.message_id
                 ))
                 .count = Some(overdue.count);
-        }
-        Ok(())
-    }
-
-    fn html_responses(&mut self, destination: &DestinationSettings) -> rusqlite::Result<()> {
-        if destination.capabilities().distrusts_html
-            && let Some(series) = html::HtmlResponses::read(self.inbox, destination, self.now_ms)?
-        {
-            let name = &destination.name;
-            let count = format::count(series.count, "message", "messages");
-            let severity = if series.ended_ms.is_none() {
-                Critical
-            } else {
-                Warning
-            };
-            let since = format::time(series.since_ms, self.now_ms, &self.settings.agent.timezone);
-            let fate = match series.sent {
-                0 => "Their outcome is unknown".to_owned(),
-                sent => {
-                    format!("{sent} of them count as SENT, but may never have reached the vendor")
-                }
-            };
-
-            self.add(HtmlResponses, severity, name, format!("{name} has responded with web pages"))
-                .because(format!("{count} since {since} got an HTML document, as from a captive portal. {fate}"))
-                .since(Some(series.since_ms))
-                .advise("Check the network and the vendor's history. If the vendor does respond with HTML, set `accepted` for the destination")
-                .count = Some(series.count.min(COUNT_MAX));
         }
         Ok(())
     }

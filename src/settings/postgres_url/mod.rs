@@ -224,10 +224,12 @@ impl TlsOptions {
             (_, Some("system")) => {
                 return Err("has sslrootcert=system, which needs sslmode=verify-full".into());
             }
-            (mode, file) => (
-                mode.unwrap_or(Prefer),
-                file.map(Path::new).or(default_ca_file).map(Path::to_owned),
-            ),
+            (mode, file) => {
+                // `prefer` would answer a certificate of another CA by connecting without TLS.
+                let file = file.map(Path::new).or(default_ca_file);
+                let default = if file.is_some() { VerifyCa } else { Prefer };
+                (mode.unwrap_or(default), file.map(Path::to_owned))
+            }
         };
 
         // Without a host name check, any certificate from a public CA would pass.

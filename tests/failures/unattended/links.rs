@@ -100,62 +100,27 @@ fn outcome(world: &World, key: &str) -> String {
 }
 
 #[test]
-fn a_portals_page_is_no_acceptance_and_stays_a_problem_after_the_portal_is_gone() {
+fn a_web_page_is_an_acceptance_only_by_a_written_rule() {
     let receiver = Receiver::start();
-    let world = behind(&receiver, "");
-    let agent = world.start();
-    assert_eq!(outcome(&world, "before"), "SENT");
-    agent.kill();
     receiver.respond(Some((200, PORTAL)));
-    let agent = world.start();
+    let world = behind(&receiver, "");
+    let _agent = world.start();
     assert_eq!(outcome(&world, "behind the portal"), "ERROR");
-    assert!(
-        world
-            .exits(1, &["check"])
-            .contains("Their outcome is unknown")
-    );
+
     receiver.respond(Some((
         200,
         "<?xml version='1.0'?><response><header/><body>OK</body></response>",
     )));
     assert_eq!(outcome(&world, "after"), "SENT");
-    assert!(
-        world
-            .exits(0, &["check"])
-            .contains("has responded with web pages")
-    );
-    wait("the alert", || {
-        agent
-            .log()
-            .contains("alert: gateway has responded with web pages")
-    });
-    world.skip(25 * HOUR);
-    assert!(!world.exits(0, &["check"]).contains("web pages"));
-}
 
-#[test]
-fn a_gateway_that_always_responds_with_a_page_keeps_working() {
-    let receiver = Receiver::start();
     receiver.respond(Some((200, PORTAL)));
-    let world = behind(&receiver, "");
-    let _agent = world.start();
-    assert_eq!(
-        [outcome(&world, "one"), outcome(&world, "two")],
-        ["SENT", "SENT"]
-    );
-    assert!(
-        world
-            .exits(1, &["check"])
-            .contains("2 of them count as SENT")
-    );
     edit(
         &world,
         "type = 'http'",
         "type = 'http'\naccepted = { status = [200] }",
     );
     world.exits(0, &["reload"]);
-    assert_eq!(outcome(&world, "three"), "SENT");
-    assert!(!world.exits(0, &["check"]).contains("web pages"));
+    assert_eq!(outcome(&world, "by the rule"), "SENT");
 }
 
 #[test]

@@ -119,6 +119,11 @@ fn fifty_reloads_under_load_lose_nothing_and_leak_nothing() {
 #[test]
 fn a_reload_waits_for_the_request_in_flight_and_names_what_needs_a_restart() {
     let world = World::new();
+    edit(
+        &world,
+        "[listen]",
+        "timezone = 'UTC'\nregion = 'KR'\n[listen]",
+    );
     world.exits(69, &["reload"]);
     world.write("gate", "");
     let _agent = world.start_with(&[(
@@ -130,7 +135,7 @@ fn a_reload_waits_for_the_request_in_flight_and_names_what_needs_a_restart() {
     wait("the vendor has it", || world.requests(&id) == 1);
     edit(
         &world,
-        "[listen]",
+        "region = 'KR'\n[listen]",
         "region = 'US'\n[listen]\nhttp = '127.0.0.1:0'",
     );
     assert!(

@@ -48,7 +48,7 @@ fn system(agent_zone: &str, settings: &str) -> World {
     }
 
     let settings = fs::read_to_string(world.path("onceward.toml")).unwrap();
-    let agent = format!("[agent]\ntimezone = '{agent_zone}'");
+    let agent = format!("[agent]\nregion = 'KR'\ntimezone = '{agent_zone}'");
     world.write("onceward.toml", &settings.replace("[agent]", &agent));
     world
 }

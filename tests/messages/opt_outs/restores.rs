@@ -89,7 +89,7 @@ fn opt_outs_keep_their_meaning_when_the_region_changes() {
     for lost in [None, Some("inbox"), Some("outbox")] {
         let world = World::new();
         world.opt_out_by_sql("7000002002");
-        world.edit_settings("[agent]", "[agent]\nregion = 'US'");
+        world.edit_settings("[agent]", "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'");
         world.opt_out_by_sql("(415) 555-0100");
         world.run(&["suppress", "add", "212-555-0101"]);
         world.edit_settings("'US'", "'GB'");
@@ -155,7 +155,7 @@ fn adding_a_number_again_applies_a_corrected_region() {
     let world = World::new();
     // Also a valid number in Singapore, so it is stored as written.
     world.run(&["suppress", "add", "6592345678"]);
-    world.edit_settings("[agent]", "[agent]\nregion = 'US'");
+    world.edit_settings("[agent]", "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'");
     assert!(
         world
             .run(&["suppress", "add", "6592345678"])

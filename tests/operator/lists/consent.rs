@@ -19,7 +19,11 @@ fn sample(name: &str) -> String {
 
 fn in_the_us() -> World {
     let world = clinic("");
-    edit_settings(&world, "[agent]\n", "[agent]\nregion = 'US'\n");
+    edit_settings(
+        &world,
+        "[agent]\n",
+        "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'\n",
+    );
     world
 }
 

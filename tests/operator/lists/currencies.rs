@@ -30,7 +30,11 @@ fn an_amount_gets_a_dollar_sign_from_its_workbook_or_its_region() {
     ];
     for (region, id, code, expected) in with_dollars.into_iter().chain(others) {
         world.configure(SETTINGS);
-        edit_settings(&world, "[agent]", &format!("[agent]\nregion = '{region}'"));
+        edit_settings(
+            &world,
+            "[agent]",
+            &format!("[agent]\nregion = '{region}'\ntimezone = 'Asia/Tokyo'"),
+        );
         xlsx::write_with_ids(&book, &[(id, code)], &body);
 
         let file = book.to_str().unwrap();

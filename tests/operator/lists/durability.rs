@@ -254,7 +254,11 @@ fn erased_and_wiped_rows_stay_known_until_the_batch_is_too_old() {
 #[test]
 fn a_changed_region_does_not_reinterpret_numbers() {
     let world = after_first_upload();
-    edit_settings(&world, "[agent]", "[agent]\nregion = 'CN'");
+    edit_settings(
+        &world,
+        "[agent]",
+        "[agent]\nregion = 'CN'\ntimezone = 'Asia/Tokyo'",
+    );
     assert_eq!(
         codes(&send(&world, &patients(0..1), &[])["problems"]),
         ["2 REGION_CHANGED"]

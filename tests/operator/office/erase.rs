@@ -90,7 +90,7 @@ fn search_follows_the_region() {
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
     world.write(
         "onceward.toml",
-        &settings.replace("[agent]", "[agent]\nregion = 'US'"),
+        &settings.replace("[agent]", "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'"),
     );
     world.insert_with("national", &[("recipient", "'(202) 555-0100'")]);
     assert_eq!(found(&world, "+12025550100"), 1);

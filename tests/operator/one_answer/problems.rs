@@ -205,18 +205,6 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         }
         AccountTrouble => Scene::after_fault("", "status=401"),
         DestinationDown | Late => Scene::unreachable(World::new()).reaches("PENDING"),
-        HtmlResponses => {
-            let page = "HTTP/1.1 200 OK\r\nContent-Length: 13\r\n\r\n<html></html>";
-            let portal = scripted_server::Server::start(
-                Security::Plain,
-                vec![vec![Step::Request, Step::Say(page.into())]],
-            );
-            let destination = format!(
-                "[[destination]]\nname = 'portal'\ntype = 'http'\nurl = 'http://{}'",
-                portal.address
-            );
-            with_message(&destination, &[("destination", "'portal'")]).keeping(portal)
-        }
         SettingsInvalid => {
             let scene = start("");
             scene.world.configure("ca_file = 'missing.pem'");

@@ -1,20 +1,19 @@
-//! The page of a branch outside Korea that has no region yet.
+//! The page of a branch in another time zone.
 
 use super::Page;
 
 #[test]
-fn an_opt_out_warns_of_the_region_and_a_preview_names_the_zone() {
+fn a_preview_names_the_zone() {
     let page = Page::with(|world| {
         let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
-        let settings = settings.replace("[agent]", "[agent]\ntimezone = 'America/Chicago'");
-        let texts = "payload = 'neutral'\nbody = '[{{ text }}]'";
+        let settings = settings.replace(
+            "[agent]",
+            "[agent]\nregion = 'KR'\ntimezone = 'America/Chicago'",
+        );
+        let texts = "accepted = { status = [200] }\npayload = 'neutral'\nbody = '[{{ text }}]'";
         world.write("onceward.toml", &(settings + texts));
     });
     let browser = page.log_in(&["--send-lists"]);
-
-    let added = browser.post("/opt-outs/add", "number=312-555-0199").body;
-    assert!(added.contains("1 opt-out added"), "{added}");
-    assert_eq!(added.matches("is read as Korean").count(), 1, "{added}");
 
     let file = "file_name=a.csv&file_base64=UGhvbmUKMDEwLTIwMDAtMDAwMQo";
     let preview = browser

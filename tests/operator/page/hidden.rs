@@ -43,7 +43,7 @@ fn echoing_vendor(status: u16) -> Server {
 fn add_destination(world: &World, status: u16, Server { address, .. }: &Server) {
     let settings = format!(
         "[[destination]]\nname = 'v{status}'\ntype = 'http'\nurl = 'http://{address}/send'\npayload = 'neutral'
-         body = '{{{{ text }}}}'\nvendor_code = '/code'\nvendor_ref = '/id'
+         body = '{{{{ text }}}}'\nvendor_code = '/code'\nvendor_ref = '/id'\naccepted = {{ status = ['2xx'] }}
          [destination.reports]\nwebhook_secret = 'file:password'\nmessage_id = '/id'\nstate = '/state'
          delivered = ['ok']\nundelivered = ['{MARK}']
          [destination.lookup]\nurl = 'http://{address}/{{message_id}}'\naccepted = {{ status = [200] }}\n"
@@ -297,7 +297,7 @@ fn a_hidden_note_is_named_as_such_and_hides_no_other() {
 #[test]
 fn no_preview_confirms_a_guess_at_a_hidden_text_and_the_limit_stays() {
     let page = Page::with(|world| {
-        let neutral = "payload = 'neutral'\nbody = '{{ text }}'\n[limits]\nsame_text = '1d'";
+        let neutral = "accepted = { status = [200] }\npayload = 'neutral'\nbody = '{{ text }}'\n[limits]\nsame_text = '1d'";
         add_settings(world, &format!("{neutral}{ROUTE}"));
         world.set_time_of_day(10);
     });

@@ -336,6 +336,7 @@ fn a_low_balance_and_a_resemblance_are_shown() {
             "[[destination]]\nname = 'twilio'\ntype = 'twilio'\nurl = 'http://{vendor}'\naccount_sid = 'AC{sid}'
              auth_token = 'file:password'\nfrom = '+12025550100'"
         );
+        let settings = settings.replace("[agent]", "[agent]\nregion = 'KR'");
         world.write("onceward.toml", &(settings + &twilio));
         world.vendor.set_balance(7);
         world.faults(&["reset"]);

@@ -3,7 +3,7 @@
 use super::Page;
 use crate::support::World;
 
-const NEUTRAL: &str = "payload = 'neutral'\nbody = '[{{ text }}]'";
+const NEUTRAL: &str = "accepted = { status = [200] }\npayload = 'neutral'\nbody = '[{{ text }}]'";
 const WARNING: &str = "two characters";
 
 #[test]

@@ -85,6 +85,7 @@ fn tls_options_work_as_in_psql() {
         (wrong, "sslmode=prefer", Encrypted),
         (right, "sslmode=prefer&sslrootcert=~/other.crt", Plain),
         (secure, "sslmode=prefer&sslrootcert=~/other.crt", unknown),
+        (wrong, "sslrootcert=~/ca.crt", Encrypted),
         (secure, "sslmode=allow", Encrypted),
         (secure, "sslmode=disable", Refused("no pg_hba.conf entry")),
         (
@@ -125,6 +126,11 @@ fn tls_options_work_as_in_psql() {
     ] {
         both(&tls.server, &tls.url(login, options), expected);
     }
+    // With a CA, the default does not fall back to a plain connection as libpq does.
+    let other_ca = tls.url(right, "sslrootcert=~/other.crt");
+    psql(&tls.server, &other_ca, Plain);
+    ours(&tls.server, &other_ca, unknown);
+
     // `require` is stricter than in libpq.
     for (login, options, expected) in [
         (right, "sslmode=require", unknown),

@@ -253,6 +253,7 @@ fallback = 'gateway'",
         &world,
         "name = 'gateway'",
         "name = 'gateway'
+accepted = { status = [200] }
 payload = 'neutral'
 body = '{\"text\": {{ text }}}'",
     );

@@ -15,6 +15,11 @@ fn the_written_settings_send_through_the_sandbox() {
             "127.0.0.1:7790",
             &world.vendor.address().to_string(),
         );
+        if vendor == TWILIO {
+            world.exits(78, &["run"]);
+            edit_settings(&world, "#region = \"US\"", "region = \"KR\"");
+        }
+
         let id = insert(&world, "01000000001", &text());
         let _agent = world.start();
         wait("it is sent", || world.status(&id) == "SENT");

@@ -5,8 +5,11 @@ use std::time::Duration;
 use onceward_wire::Answer;
 
 use super::receiver::{Oracle, Receiver};
-use super::{SECRET, SIGNING_SECRET, wait_until_denied, world_for, write_secret};
-use crate::support::wait;
+use super::{
+    SECRET, SIGNING_SECRET, wait_for_status, wait_until_closed, wait_until_denied, world_for,
+    write_secret,
+};
+use crate::support::{World, wait};
 
 #[test]
 fn a_wrong_key_stops_the_destination_and_spares_the_backlog() {
@@ -135,4 +138,52 @@ fn other_implementations_accept_our_requests_and_lookups() {
         });
         agent.stop();
     }
+}
+
+/// A world whose token server always gives this response, and a message that waits for it.
+fn with_token_server(response: impl Fn() -> Answer + Send + 'static) -> (World, Receiver, String) {
+    let receiver = Receiver::start(move |head, _| match head.header("Authorization") {
+        _ if head.path().ends_with("/token") => response(),
+        Some("Bearer t") => Answer::json(200, "{}"),
+        _ => Answer::json(401, "{}"),
+    });
+    let keys = format!(
+        "auth.oauth2 = {{ token_url = '{}/token', client_id = 'shop', client_secret = 'file:key' }}",
+        receiver.url
+    );
+
+    let world = world_for(&receiver.url, &keys);
+    let id = world.insert("a");
+    (world, receiver, id)
+}
+
+fn token_of_type(kind: &str) -> Answer {
+    let token = serde_json::json!({"access_token": "t", "token_type": kind, "expires_in": "3599"});
+    Answer::json(200, token.to_string())
+}
+
+#[test]
+fn apigees_token_type_is_accepted_and_another_is_named_as_the_cause() {
+    let (world, _receiver, id) = with_token_server(|| token_of_type("BearerToken"));
+    let _agent = world.start();
+    wait_for_status(&world, &id, "SENT");
+
+    let (world, _receiver, _) = with_token_server(|| token_of_type("DPoP"));
+    let _agent = world.start();
+    assert!(wait_until_closed(&world).contains("`token_type` is not Bearer"));
+}
+
+#[test]
+fn a_token_servers_503_is_an_outage_whose_retry_after_is_obeyed() {
+    let unavailable = || Answer::json(503, "{}").header("Retry-After", "600");
+    let (world, receiver, _) = with_token_server(unavailable);
+    let began_ms = world.now_ms();
+    let _agent = world.start();
+    wait_until_closed(&world);
+
+    wait("the second login", || {
+        world.skip(Duration::from_secs(20));
+        receiver.requests().len() > 1
+    });
+    assert!(world.now_ms() - began_ms >= 600_000);
 }

@@ -170,3 +170,30 @@ fn check_warns_if_rejected_drops_its_default() {
         assert!(said.contains(expected), "{said}");
     }
 }
+
+#[test]
+fn an_acceptance_pauses_the_destination_only_if_the_quota_is_exhausted() {
+    let receiver = Receiver::start(|_, body| {
+        let accepted = Answer::json(202, "{}").header("Retry-After", "3000");
+        if body.contains("last") {
+            return accepted.header("RateLimit", "limit=3, remaining=0, reset=600");
+        }
+        accepted
+    });
+    let world = world_for(&receiver.url, "threads = 1");
+    let _agent = world.start();
+    let state = || {
+        world.rows(
+            "inbox",
+            "SELECT state FROM destination WHERE name = 'gateway'",
+        )
+    };
+
+    for key in ["one", "two"] {
+        wait_for_status(&world, &world.insert(key), "SENT");
+        assert_ne!(state(), "WAITING");
+    }
+
+    world.insert_with("three", &[("payload", r#"'{"last": true}'"#)]);
+    wait("it pauses", || state() == "WAITING");
+}

@@ -152,7 +152,11 @@ fn phone_filters_use_the_agents_region() {
         &receiver.url,
         "body = '[{{ recipient | e164 }}, {{ recipient | national }}]'",
     );
-    edit_settings(&world, "[agent]", "[agent]\nregion = 'US'");
+    edit_settings(
+        &world,
+        "[agent]",
+        "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'",
+    );
     let id = world.insert_with("1", &[("recipient", "'(415) 555-2671'")]);
     let agent = world.start();
     wait_for_status(&world, &id, "SENT");
@@ -164,7 +168,11 @@ fn phone_filters_use_the_agents_region() {
 fn a_queued_recipient_keeps_its_country_after_a_change_of_region() {
     let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
     let world = world_for(&receiver.url, "body = '[{{ recipient | e164 }}]'");
-    edit_settings(&world, "[agent]", "[agent]\nregion = 'US'");
+    edit_settings(
+        &world,
+        "[agent]",
+        "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'",
+    );
     let agent = world.start();
     world.exits(0, &["pause"]);
     // Both the US and Germany have this number.
@@ -182,7 +190,11 @@ fn a_queued_recipient_keeps_its_country_after_a_change_of_region() {
 fn a_copy_keeps_its_originals_country_after_a_change_of_region() {
     let receiver = Receiver::start(|_, _| Answer::json(400, "{}"));
     let world = world_for(&receiver.url, "body = '[{{ recipient | e164 }}]'");
-    edit_settings(&world, "[agent]", "[agent]\nregion = 'US'");
+    edit_settings(
+        &world,
+        "[agent]",
+        "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'",
+    );
     let agent = world.start();
     let id = world.insert_with("1", &[("recipient", "'3022345678'")]);
     wait_for_status(&world, &id, "FAILED");

@@ -184,12 +184,12 @@ fn a_test_is_sent_only_with_consent_and_a_payload_that_fits() {
 
 #[test]
 fn the_sample_of_init_sends_and_its_commented_rules_can_be_switched_on() {
-    let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
+    let receiver = Receiver::start(|_, _| Answer::json(200, r#"{"code": 1000}"#));
     let world = World::new();
     std::fs::remove_file(world.path("onceward.toml")).unwrap();
     world.exits(0, &["init", "--vendor", "http"]);
     edit_settings(&world, "http://127.0.0.1:7790", &receiver.url);
-    for rule in ["accepted", "rejected", "not_sent", "denied"] {
+    for rule in ["rejected", "not_sent", "denied"] {
         edit_settings(&world, &format!("#{rule} ="), &format!("{rule} ="));
     }
 

@@ -92,7 +92,11 @@ fn a_number_keeps_its_country_after_a_change_of_region() {
         "[[template]]\nname = 'old'\ntext = 'a'"
     ));
     std::fs::write(world.path("password"), super::SECRET).expect("written");
-    edit(&world, "[agent]", "[agent]\nregion = 'US'");
+    edit(
+        &world,
+        "[agent]",
+        "[agent]\nregion = 'US'\ntimezone = 'Asia/Tokyo'",
+    );
     // Both the US and Germany have this number. Only Germany has the other.
     let [both, german] = ["'3022345678'", "'015112345678'"];
     let insert_for = |key, to, payload: &str| {

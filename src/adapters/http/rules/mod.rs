@@ -80,7 +80,6 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
             }
         };
 
-        // Not `HtmlResponse`, which the dispatcher may count as an acceptance.
         if status == 403 && !settings.is_written(rules.kind) && is_error_page(answer) {
             return unknown(FIREWALL);
         }
@@ -96,7 +95,7 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
             return Outcome::Unknown {
                 code: Some(code),
                 reason: ReasonCode::HtmlResponse.with(format_args!(
-                    "status {status} with a web page; check for a captive portal"
+                    "status {status} with a web page; check for a captive portal, or set `accepted`"
                 )),
             };
         }

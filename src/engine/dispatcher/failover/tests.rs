@@ -11,7 +11,7 @@ use crate::store::inbox::{Arrival, Did, InitialStatus, OWN};
 
 /// A destination that sends only texts, one at a time.
 const TEXTS: &str = "type = 'http'\nurl = 'http://127.0.0.1/send'\nthreads = 1
-    payload = 'neutral'\nbody = '{\"text\": {{ text }}}'";
+    accepted = { status = [200] }\npayload = 'neutral'\nbody = '{\"text\": {{ text }}}'";
 /// A destination that sends Alimtalk too.
 const KAKAO: &str = "type = 'solapi'\nurl = 'http://127.0.0.1'\nrate = ''\nfrom = '0212345678'
     api_key = 'K'\napi_secret = 'env:SECRET'\nkakao_channel = 'shop'";

@@ -15,7 +15,7 @@ use crate::store::inbox::destinations::trials::TrialRequest;
 use crate::store::inbox::tests::*;
 
 const TEXTS: &str = "type = 'http'\nurl = 'http://127.0.0.1/send'\nthreads = 1
-    close_after_unknown = 1\npayload = 'neutral'\nbody = '{\"text\": {{ text }}}'";
+    close_after_unknown = 1\naccepted = { status = [200] }\npayload = 'neutral'\nbody = '{\"text\": {{ text }}}'";
 const NO_CREDIT: &str = "NO_BALANCE: no credit";
 const MINUTE: Duration = Duration::from_secs(60);
 

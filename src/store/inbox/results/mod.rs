@@ -7,7 +7,6 @@
 //! before the next claim.
 
 pub(super) mod account;
-pub(crate) mod html;
 pub(super) mod lookups;
 pub(crate) mod lost_fallback;
 pub(crate) mod no_result;

@@ -386,13 +386,3 @@ fn account_trouble_survives_a_restart_at_its_own_destination() -> Result<()> {
     assert_eq!(turn.open_account(&destination("d", "a"))?.trouble, None);
     Ok(())
 }
-
-#[test]
-fn a_plain_response_makes_web_pages_suspect_at_its_own_destination() -> Result<()> {
-    let turn = three_destinations()?;
-    turn.note_plain_response(&destination("d", "a"))?;
-
-    assert!(!turn.add_html_response(&destination("d", "a"))?);
-    assert!(turn.add_html_response(&destination("other", "b"))?);
-    Ok(())
-}

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tokio_postgres::types::Type;
 
 use super::encoding::with_keys;
-use super::{MESSAGE, Server, read, shape};
+use super::{MESSAGE, Server, read, setup, shape};
 use crate::base::clock;
 use crate::store::db::DbError;
 use crate::store::db::migrate::POSTGRES;
@@ -51,6 +51,24 @@ impl Server {
     pub(super) fn recent_drift(&mut self) -> Result<Drift, DbError> {
         let stamp =
             self.run(async |client| client.query_typed_one(TRIGGER_STAMP, &[]).await?.try_get(0))?;
+        self.drift_at(stamp)
+    }
+
+    /// [`Self::recent_drift`] for the relay. It also fails while opt-outs may be hidden.
+    pub(super) fn drift_before_claim(&mut self) -> Result<Drift, DbError> {
+        let sql = format!("SELECT ({TRIGGER_STAMP}), {}", setup::MAY_HIDE_OPT_OUTS);
+        let (stamp, may_hide) = self.run(async |client| {
+            let row = client.query_typed_one(&sql, &[]).await?;
+            Ok((row.try_get(0)?, row.try_get(1)?))
+        })?;
+
+        if may_hide {
+            return Err(setup::hidden_opt_outs(self));
+        }
+        self.drift_at(stamp)
+    }
+
+    fn drift_at(&mut self, stamp: Option<String>) -> Result<Drift, DbError> {
         let now = clock::mono();
         if let Some(last) = &self.last_comparison
             && last.stamp == stamp

@@ -215,7 +215,7 @@ impl Outbox for PostgresOutbox {
     }
 
     fn drift(&mut self) -> Result<Drift, DbError> {
-        self.server.recent_drift()
+        self.server.drift_before_claim()
     }
 
     fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {

@@ -6,7 +6,7 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
 use super::encoding::{Bytes, Lacking, as_bytes, storable};
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, setup};
 use crate::model::recipient::{self, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
@@ -109,6 +109,8 @@ pub(super) fn opt_outs_after(
         }
         rows => rows?,
     };
+    // The cursor must not pass a hidden row.
+    setup::require_all_opt_outs(server)?;
 
     let read_whole = |row: &Row| {
         let change = read(row).map_err(|error| server.error(error.to_string()))?;

@@ -10,6 +10,30 @@ const LACKS_IDENTITY: &str = "
     FROM pg_class WHERE oid = to_regclass('onceward.server')
      AND (relreplident = 'n' OR relreplident = 'd' AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary))";
 
+/// Whether row-level security applies to this role on the opt-outs. Nothing shows whether a policy
+/// hides one.
+pub(super) const MAY_HIDE_OPT_OUTS: &str =
+    "coalesce(pg_catalog.row_security_active(pg_catalog.to_regclass('onceward.suppress')), false)";
+
+/// The error for [`MAY_HIDE_OPT_OUTS`].
+pub(super) fn hidden_opt_outs(server: &Server) -> DbError {
+    server.error(
+        "row-level security applies to the agent on onceward.suppress, and can hide opt-outs, so this source is stopped. \
+         Run ALTER TABLE onceward.suppress DISABLE ROW LEVEL SECURITY, or give the agent's role BYPASSRLS"
+            .to_owned(),
+    )
+}
+
+/// Fails unless this role sees every opt-out.
+pub(super) fn require_all_opt_outs(server: &mut Server) -> Result<(), DbError> {
+    let sql = format!("SELECT WHERE {MAY_HIDE_OPT_OUTS}");
+    if server.ask(&sql, &[])?.is_empty() {
+        Ok(())
+    } else {
+        Err(hidden_opt_outs(server))
+    }
+}
+
 pub(super) fn setup_warnings(server: &mut Server) -> Result<Vec<String>, DbError> {
     let mut names = |sql: &str| -> Result<Vec<String>, DbError> {
         Ok(server.ask(sql, &[])?.iter().map(|row| row.get(0)).collect())
@@ -25,10 +49,10 @@ pub(super) fn setup_warnings(server: &mut Server) -> Result<Vec<String>, DbError
     }
 
     let secured = "SELECT 'onceward.' || relname FROM pg_class WHERE relnamespace = 'onceward'::regnamespace AND relkind IN ('r', 'p')
-                      AND row_security_active(oid) ORDER BY 1";
+                      AND relname <> 'suppress' AND row_security_active(oid) ORDER BY 1";
     for table in names(secured)? {
         warnings.push(format!(
-            "row-level security applies to the agent on {table}. A message that it hides is not sent, and an opt-out that it hides is ignored. \
+            "row-level security applies to the agent on {table}. A message that it hides is not sent. \
              Make sure that a policy shows the agent's role all rows"
         ));
     }

@@ -69,6 +69,9 @@ pub(crate) trait SharedStore: Send {
     fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
     /// Warnings about the database's encoding, row security, publications and foreign keys.
     fn setup_warnings(&mut self) -> Result<Vec<String>, DbError>;
+
+    /// Fails if the database may hide opt-outs from this agent.
+    fn require_all_opt_outs(&mut self) -> Result<(), DbError>;
     fn lacks_replica_identity(&mut self) -> Result<bool, DbError>;
     fn set_replica_identity(&mut self) -> Result<(), DbError>;
 

@@ -35,7 +35,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 fn destination(url: &str, timeout: Duration, keys: &str) -> DestinationSettings {
     let text = format!(
-        "[[destination]]\nname = 'd'\nurl = '{url}'\ninsecure_http = true\nthreads = 4\nkeep_alive = '0s'\n{keys}"
+        "[agent]\nregion = 'KR'\n[[destination]]\nname = 'd'\nurl = '{url}'\ninsecure_http = true\nthreads = 4\nkeep_alive = '0s'\n{keys}"
     );
     let folder = tempfile::tempdir().expect("a folder");
     for (name, text) in [
