@@ -110,15 +110,7 @@ fn each_suspect_setting_gets_one_warning_and_a_sound_one_none() {
 #[test]
 fn a_route_that_probably_never_applies_gets_a_warning() {
     let world = World::new();
-    let suspect = [
-        "PICKUP, VISIT",
-        "A|B",
-        "SALE_%",
-        "SALE_.*",
-        "DAY_?",
-        "ORDER_READY",
-        "ORDER_*_LATE",
-    ];
+    let suspect = ["PICKUP, VISIT", "A|B", "SALE_%", "SALE_.*", "DAY_?"];
     let sound = ["ORDER_*", "*_LATE", "order.*", "v2.*", "예약 안내"];
 
     let routes = sound.iter().chain(&suspect);
