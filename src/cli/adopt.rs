@@ -52,7 +52,7 @@ pub(super) fn run(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
 /// while a snapshot that is ahead has suspended sending, because that snapshot may have opt-outs.
 fn confirm_earlier_steps(context: &Context, yes: bool) -> Result<(), Refusal> {
     let is_script = !io::stdin().is_terminal() || !io::stderr().is_terminal();
-    if is_script && revert::suspending(&context.settings).is_none() {
+    if is_script && !revert::is_suspending(&context.settings) {
         return Ok(());
     }
 

@@ -103,7 +103,7 @@ pub(super) fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> 
     if rotated.unmanaged > 0 {
         let backups = words::count(rotated.unmanaged as u32, "backup was", "backups were");
         outln!(
-            "{backups} changed, made on another server or made before a restore, and will not be deleted automatically."
+            "{backups} changed or made by an unrelated agent, and will not be deleted automatically."
         );
     }
     rotated.damage.map_or(Ok(()), Err)
@@ -116,6 +116,24 @@ fn warn(warning: Option<String>) {
 }
 
 pub(super) fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
+    // Restored settings can name another state, such as the live one during a drill.
+    let before = Settings::load_despite_mistakes(settings);
+
+    restore_and_record(settings, args).inspect_err(|_| {
+        let Ok((settings, _)) = before else {
+            return;
+        };
+        match restore::suspend_if_new(&settings.agent.state_dir) {
+            Ok(false) => {}
+            Ok(true) => errln!(
+                "These databases are new, so nothing is sent until a restore has succeeded. If there is nothing to restore, run `onceward adopt`."
+            ),
+            Err(refusal) => log::debug!("sending was not suspended: {}", refusal.text),
+        }
+    })
+}
+
+fn restore_and_record(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
             let (settings, _) = load_despite_mistakes(settings).map_err(|mut refusal| {

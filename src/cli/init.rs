@@ -213,14 +213,14 @@ fn explain_loss(made: Made, has_survivor: bool, settings: &Settings) {
         }
         if has_survivor {
             outln!("{WRITTEN_OUTBOXES}");
-            outln!(
-                "Finally, run `onceward adopt` to put unfinished messages on hold and start sending new ones."
-            );
         } else {
             outln!(
                 "Use `onceward source add` with their old names. For a followed table, add `--follow --existing hold`."
             );
         }
+        outln!(
+            "Finally, run `onceward adopt` to put unfinished messages on hold and start sending new ones."
+        );
     }
 
     if made.outbox {

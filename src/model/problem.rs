@@ -196,6 +196,9 @@ pub struct Problem {
     /// NEEDS_ADOPT.
     #[serde(skip)]
     pub(crate) may_be_replaced: bool,
+    /// Whether the databases are new and await a restore, for the same wording.
+    #[serde(skip)]
+    pub(crate) may_lack_opt_outs: bool,
     /// The administrator's steps, such as the way back from a loss, for a Korean alert.
     #[serde(skip)]
     pub(crate) korean_steps: Option<String>,

@@ -2,7 +2,8 @@
 //!
 //! A backup is deleted only after a new one is on disk, and only if its manifest shows that this
 //! agent made it and that nobody has renamed it or changed its files. Backups are ordered by a
-//! counter, so a wrong clock cannot make the newest look old.
+//! counter, so a wrong clock cannot make the newest look old. The backups of the agents that this
+//! inbox has continued go once the agent has found them due (`service/maintenance/leftovers.rs`).
 //!
 //! Each copy gets the full integrity test. A damaged one is kept, because it has the newest data,
 //! but it displaces only an earlier damaged one.
@@ -24,7 +25,8 @@ use crate::operations::Refusal;
 use crate::operations::maintenance::init::{cannot, make_folder, remove};
 use crate::service::last_backup::Damage;
 use crate::service::loss::own_files;
-use crate::store::inbox::{self, Inbox};
+use crate::service::maintenance::leftovers::{KEPT_MIN_MS, Leftovers};
+use crate::store::inbox::{self, Fact, Inbox};
 use crate::store::outbox::follow::files;
 
 const MANIFEST: &str = "backup.json";
@@ -35,7 +37,7 @@ const DAMAGED: &str = "_damaged";
 pub(crate) struct Rotated {
     pub(crate) created: PathBuf,
     pub(crate) deleted: Vec<PathBuf>,
-    /// The number of dated backups that were changed, or made by another agent.
+    /// The number of dated backups that were changed, or made by an unrelated agent.
     pub(crate) unmanaged: usize,
     /// The error for a database that has failed the test.
     pub(crate) damage: Option<Refusal>,
@@ -63,7 +65,11 @@ pub(crate) fn rotate(
     parent: &Path,
     keep: NonZeroUsize,
 ) -> Result<Rotated, Refusal> {
-    let agent = user::as_owner_of(state_dir, || agent_id(state_dir))?;
+    let Lineage {
+        agent,
+        former_agents,
+        are_former_due,
+    } = user::as_owner_of(state_dir, || Lineage::read(state_dir))?;
     make_folder(parent, 0o700)?;
     let _lock = user::as_owner_of(state_dir, || lock(state_dir))?;
 
@@ -73,11 +79,11 @@ pub(crate) fn rotate(
     discard(&scratch)?;
 
     let found = with_manifest(parent).map_err(|error| cannot(parent, &error))?;
-    let mut older: Vec<Manifest> = found
+    let (mut older, mut inherited): (Vec<_>, Vec<_>) = found
         .iter()
         .filter_map(|folder| intact(folder))
-        .filter(|manifest| manifest.agent == agent)
-        .collect();
+        .partition(|manifest| manifest.agent == agent);
+    inherited.retain(|manifest| former_agents.contains(&manifest.agent));
     older.sort_by_key(|manifest| Reverse(manifest.number));
 
     let number = older
@@ -107,7 +113,13 @@ pub(crate) fn rotate(
         Vec::from_iter(older.iter().filter(|manifest| manifest.is_damaged()))
     } else {
         backup::record_time(state_dir)?;
-        displaced_by_sound(&older, keep)
+        // A former agent may still run and back up here, if this inbox is a copy of its own.
+        let recent = name_at(clock::wall_ms() - KEPT_MIN_MS, zone);
+        let is_due = |manifest: &&Manifest| are_former_due && manifest.name < recent;
+
+        let mut displaced = displaced_by_sound(&older, keep);
+        displaced.extend(inherited.iter().filter(is_due));
+        displaced
     };
     let deleted = Vec::from_iter(displaced.iter().map(|manifest| parent.join(&manifest.name)));
     for folder in &deleted {
@@ -118,7 +130,7 @@ pub(crate) fn rotate(
     Ok(Rotated {
         created,
         deleted,
-        unmanaged: found.len() - older.len(),
+        unmanaged: found.len() - older.len() - inherited.len(),
         damage,
     })
 }
@@ -167,9 +179,22 @@ fn displaced_by_sound(older: &[Manifest], keep: NonZeroUsize) -> Vec<&Manifest> 
     displaced
 }
 
-fn agent_id(state_dir: &Path) -> Result<String, Refusal> {
-    let reader = Inbox::open_reader(&inbox::path(state_dir))?;
-    Ok(inbox::agent_id(&reader)?)
+/// The agents whose backups this inbox may delete.
+struct Lineage {
+    agent: String,
+    former_agents: Vec<String>,
+    are_former_due: bool,
+}
+
+impl Lineage {
+    fn read(state_dir: &Path) -> Result<Self, Refusal> {
+        let reader = Inbox::open_reader(&inbox::path(state_dir))?;
+        Ok(Self {
+            agent: inbox::agent_id(&reader)?,
+            former_agents: Fact::FormerAgent.subjects(&reader)?,
+            are_former_due: Leftovers::read(state_dir).are_backups_due(&reader)?,
+        })
+    }
 }
 
 /// Locks the state directory rather than the target, which may be on a network file system. The
@@ -185,12 +210,15 @@ fn lock(state_dir: &Path) -> Result<File, Refusal> {
     }
 }
 
-/// An unused name from the local time. It has no colons, which the file systems of USB drives
-/// refuse.
-fn free_name(parent: &Path, zone: &TimeZone, ending: &str) -> String {
-    let time = clock::local(clock::wall_ms(), zone)
+/// A name from the local time. It has no colons, which the file systems of USB drives refuse.
+fn name_at(ms: i64, zone: &TimeZone) -> String {
+    clock::local(ms, zone)
         .strftime("%Y-%m-%d_%H%M%S")
-        .to_string();
+        .to_string()
+}
+
+fn free_name(parent: &Path, zone: &TimeZone, ending: &str) -> String {
+    let time = name_at(clock::wall_ms(), zone);
     std::iter::once(time.clone())
         .chain((2_u32..).map(|count| format!("{time}_{count}")))
         .map(|name| name + ending)

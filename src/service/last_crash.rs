@@ -3,6 +3,7 @@
 //! be unable to write to its database.
 
 use std::fs::{self, File};
+use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -13,6 +14,7 @@ use crate::base::clock;
 use crate::service::last_start;
 
 /// The file that exists from a start until a clean stop, and is locked while the process lives.
+/// It has the machine's uptime at that start.
 const RUNNING: &str = "running";
 const CRASH: &str = "last-crash.json";
 /// A crash is a problem for this long. Each further one extends it, so a crash loop is one problem.
@@ -33,7 +35,7 @@ impl Run {
         let path = state_dir.join(RUNNING);
         let was_left = path.exists();
 
-        let lock = File::options()
+        let mut lock = File::options()
             .append(true)
             .create(true)
             .mode(0o600)
@@ -41,10 +43,23 @@ impl Run {
             .ok()?;
         flock(&lock, FlockOperation::NonBlockingLockExclusive).ok()?;
 
+        let uptime_ms = clock::uptime_ms(clock::mono());
+        let _ = lock.set_len(0).and_then(|()| write!(lock, "{uptime_ms}"));
+
         if was_left {
             Crash::record(state_dir);
         }
         Some(Self { path, _lock: lock })
+    }
+
+    /// When the running agent started, by the clock as it is set now, which may have been wrong at the
+    /// time. It means nothing unless an agent runs.
+    pub(crate) fn began_ms(state_dir: &Path) -> Option<i64> {
+        let then: i64 = fs::read_to_string(state_dir.join(RUNNING))
+            .ok()?
+            .parse()
+            .ok()?;
+        Some(clock::wall_ms() - (clock::uptime_ms(clock::mono()) - then))
     }
 
     pub(crate) fn end(self) {

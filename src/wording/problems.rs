@@ -54,6 +54,11 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Another server may have replaced this one",
             "다른 서버가 이 서버를 대체한 것으로 보입니다"
         )),
+        NeedsAdopt if problem.may_lack_opt_outs => ask_admin(say!(
+            language,
+            "This server may lack the earlier opt-outs",
+            "이 서버에 예전 수신 거부 기록이 없을 수 있습니다"
+        )),
         NeedsAdopt => (
             say!(
                 language,
@@ -575,6 +580,7 @@ mod tests {
             difference_minutes: Some(540),
             expires_ms: Some(0),
             may_be_replaced: false,
+            may_lack_opt_outs: false,
             korean_steps: None,
         }
     }

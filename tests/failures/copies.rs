@@ -157,8 +157,7 @@ fn f25_new_databases_send_nothing_from_an_application_that_knew_the_old_ones() {
     is_sent(&world, &shop, &sent);
     agent.stop();
     let waiting = order(&shop, "waiting");
-    shell("rm -r", &[&world.path("state")]);
-    assert_eq!(world.command(&["init"]).code, 0);
+    world.lose_disk();
     add(&world, &shop);
     let agent = world.start();
     let new = world.insert("sent"); // the same key, in another outbox
@@ -338,8 +337,8 @@ fn f30_a_lost_inbox_is_made_anew_and_what_the_outbox_knows_is_kept() {
     shell("mv", &[&world.database("inbox"), &world.path("damaged")]);
     assert_eq!(world.command(&["init"]).code, 0);
     let agent = world.start();
-    wait("the outbox has to be adopted", || {
-        agent.log().contains("belongs to another agent")
+    wait("the inbox has to be adopted", || {
+        agent.log().contains("sending is suspended")
     });
     assert_eq!(world.requests(&waiting), 0);
     adopt(&world);

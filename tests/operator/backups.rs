@@ -139,3 +139,43 @@ fn a_backup_that_fails_deletes_nothing_and_does_not_count_as_recent() -> std::io
     assert_eq!(entries(&parent), [second]);
     Ok(())
 }
+
+#[test]
+fn what_a_restore_has_left_goes_after_30_days_once_its_period_is_accounted_for() {
+    const DAY: Duration = Duration::from_secs(86_400);
+    let world = World::new();
+    let parent = world.path("backups");
+    world.insert("key");
+    let former = backup(&world, &parent, "9");
+    let stranger = backup(&World::new(), &world.path("elsewhere"), "9");
+    let unrelated = parent.join(stranger.file_name().unwrap());
+    let renamed = parent.join("preserved");
+    fs::rename(&former, &renamed).unwrap();
+    fs::rename(stranger, &unrelated).unwrap();
+    world.skip(DAY);
+    let former = backup(&world, &parent, "9");
+
+    world.lose_disk();
+    world.exits(0, &["restore", &former.to_string_lossy()]);
+    world.exits(0, &["adopt"]);
+    let has_old_files = || world.command(&["check"]).out.contains("inbox.db.old-");
+    let record = || fs::read_to_string(world.path("state/leftovers.json")).unwrap_or_default();
+    let _agent = world.start();
+    world.hurry("the period has begun", || {
+        record().contains("inbox.db.old-") && record().contains(r#""adopted":["#)
+    });
+
+    world.skip(31 * DAY);
+    backup(&world, &parent, "9");
+    assert!(former.exists() && has_old_files());
+
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    world.hurry("the files have gone", || !record().contains(".old-"));
+    assert!(former.exists() && !has_old_files());
+
+    backup(&world, &parent, "9");
+    assert_eq!(
+        [former, renamed, unrelated].map(|backup| backup.exists()),
+        [false, true, true]
+    );
+}

@@ -160,7 +160,7 @@ impl Dispatcher {
         planner.apply_signals(plan)?;
 
         // 3. Find out what may be sent, and where.
-        let is_copy = inbox::needs_adopt(&turn)?.is_some();
+        let is_copy = turn.check_for_copy()?;
         if is_copy && plan.suspension.is_none() {
             plan.suspension = Some(Suspension::NeedsAdopt);
         }

@@ -1,6 +1,4 @@
-//! The lines of `check` about customers' data that retention does not reach.
-
-use std::path::Path;
+//! The lines of `check` about customers' data that outlasts `[retention] bodies`.
 
 use rusqlite::Connection;
 
@@ -8,8 +6,8 @@ use crate::base::clock;
 use crate::config::Settings;
 use crate::operations::text::words;
 use crate::operations::verdicts::{Grade, Verdicts};
+use crate::service::maintenance::leftovers;
 use crate::store::inbox::privacy::undecided;
-use crate::store::outbox::follow::files;
 
 pub(super) fn check(
     verdicts: &mut Verdicts,
@@ -33,26 +31,14 @@ pub(super) fn check(
         verdicts.add(Grade::Warning, "retention", text);
     }
 
-    let state_dir = &settings.agent.state_dir;
-    let folders = [
-        state_dir.join("inbox"),
-        state_dir.join("outbox"),
-        files::folder(state_dir),
-    ];
-    let old = Vec::from_iter(folders.iter().flat_map(|folder| old_files(folder)));
+    let old = leftovers::old_files(&settings.agent.state_dir);
     if !old.is_empty() {
         let text = format!(
-            "a restore left files that contain phone numbers and texts. Delete them once the restore is complete: {}",
-            old.join(" ")
+            "a restore left files that contain phone numbers and texts. The agent deletes them after {}, once no period is missing: {}",
+            words::span(leftovers::kept_ms(settings.retention.bodies)),
+            Vec::from_iter(old.iter().map(|path| path.display().to_string())).join(" ")
         );
-        verdicts.add(Grade::Warning, "old files", text);
+        verdicts.add(Grade::Ok, "old files", text);
     }
     Ok(())
-}
-
-fn old_files(folder: &Path) -> impl Iterator<Item = String> {
-    let entries = folder.read_dir().into_iter().flatten().flatten();
-    entries
-        .filter(|entry| entry.file_name().to_string_lossy().contains(".db.old-"))
-        .map(|entry| entry.path().display().to_string())
 }

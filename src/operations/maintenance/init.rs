@@ -4,6 +4,7 @@
 //!
 //! - **A database appears complete or not at all.** It is built under a temporary name, and then
 //!   renamed. Whatever was at its path is set aside, never overwritten.
+//! - **A new inbox beside a used witness sends nothing until `adopt`.**
 //! - **Root creates only the top folders,** and gives them and the secret files to the owner of the
 //!   state. It creates everything inside them as that owner.
 
@@ -188,7 +189,7 @@ fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
             forgotten::record(inbox, &name)?;
         }
 
-        let witness = Witness::open(state_dir).and_then(|witness| witness.begin(&agent, 0));
+        let witness = Witness::open(state_dir).and_then(|witness| witness.begin_new_inbox(&agent));
         witness.map_err(|error| db::other(error.to_string()))
     })?;
 

@@ -34,7 +34,7 @@ use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::loss::{WRITTEN_OUTBOXES, revert};
 use crate::store::inbox::recovery::forgotten;
-use crate::store::inbox::{self, By, Did, OWN};
+use crate::store::inbox::{self, By, Did, OWN, Revocation, Witness};
 use crate::store::outbox::sqlite::{adopt, own_path};
 
 const ROWS_PER_TURN: u32 = 256;
@@ -63,7 +63,8 @@ impl Request for Adopt {
     type Answer = Adopted;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Adopted, Refusal> {
-        let is_copy = inbox::needs_adopt(&*operator.read()?)?.is_some();
+        let is_copy = awaits_adopt(operator)?;
+        let has_new_inbox = unrestored_revocation(operator)? == Some(Revocation::NewInbox);
         let has_forgotten = !forgotten::names(&*operator.read()?)?.is_empty();
         let former_agent = inbox::agent_id(&*operator.read()?)?;
         if is_copy {
@@ -108,7 +109,8 @@ impl Request for Adopt {
             )
         };
 
-        let is_rebuilt = !is_copy && adopted.sources.iter().any(|name| name == OWN);
+        let is_rebuilt =
+            has_new_inbox || !is_copy && adopted.sources.iter().any(|name| name == OWN);
         if is_rebuilt || has_forgotten {
             adopted.text += &format!("{WRITTEN_OUTBOXES}\n");
         }
@@ -136,6 +138,20 @@ impl Request for Adopt {
         }
         Ok(adopted)
     }
+}
+
+/// Whether sending is suspended. It first lets the dispatcher notice a witness that was just revoked.
+fn awaits_adopt(operator: &Operator) -> Result<bool, Refusal> {
+    if Witness::revocation(&operator.settings.agent.state_dir).is_some() {
+        operator.write(|turn| turn.check_for_copy())?;
+    }
+    Ok(inbox::needs_adopt(&*operator.read()?)?.is_some())
+}
+
+/// Why the witness was revoked, unless a restore has followed.
+fn unrestored_revocation(operator: &Operator) -> Result<Option<Revocation>, Refusal> {
+    let is_restored = inbox::restore_token(&*operator.read()?)?.is_some();
+    Ok(Witness::revocation(&operator.settings.agent.state_dir).filter(|_| !is_restored))
 }
 
 /// Fails if the last restore has replaced `inbox.db`, which comes first, but not `outbox.db`. The

@@ -9,10 +9,13 @@ use super::{Adopted, Hold, source_names, take_all};
 use crate::lists::witness;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::loss::{self, revert};
-use crate::store::inbox::recovery::moving::FinalMark;
+use crate::store::inbox::recovery::moving::{self, FinalMark};
 use crate::store::inbox::{self, By, Did, Witness};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{adopt, waiting};
+
+const NO_MOVE: &str = "no move is pending, because no final backup has been restored here. \
+    Stop the agent, and run `onceward restore` with the folder that `onceward backup --final` has made";
 
 /// The operator states that no server has run from this backup.
 #[derive(Serialize, Deserialize)]
@@ -25,8 +28,15 @@ impl Request for AdoptMoved {
     type Answer = Adopted;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Adopted, Refusal> {
-        if inbox::needs_adopt(&*operator.read()?)?.is_none() {
-            return super::Adopt {}.answer(operator, who);
+        if !super::awaits_adopt(operator)? {
+            // A repetition takes over the outboxes that could not be read before.
+            if moving::has_moved(&*operator.read()?)? {
+                return super::Adopt {}.answer(operator, who);
+            }
+            return Err(Refusal::new(Kind::Conflict, NO_MOVE));
+        }
+        if super::unrestored_revocation(operator)?.is_some() {
+            return Err(Refusal::new(Kind::Conflict, NO_MOVE));
         }
 
         super::check_restore_is_complete(operator)?;

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::operations::sources::unreadable;
 use crate::operations::{Operator, Refusal, Request};
-use crate::service::loss::{Backups, revert};
+use crate::service::loss::{Backups, revert, unrestored};
+use crate::service::offsite::Standing;
 use crate::store::inbox;
 use crate::store::inbox::recovery::missing::{MissingPeriod, UNKNOWN_START};
 
@@ -29,10 +30,10 @@ impl Request for StepsBeforeAdopt {
     type Answer = Option<String>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Option<String>, Refusal> {
-        let reader = operator.read()?;
-        if inbox::needs_adopt(&reader)?.is_none() {
+        if !super::awaits_adopt(operator)? {
             return Ok(None);
         }
+        let reader = operator.read()?;
         let Some(period) = MissingPeriod::after_adopt(&reader, clock::wall_ms())? else {
             return Ok(None);
         };
@@ -43,21 +44,27 @@ impl Request for StepsBeforeAdopt {
         }
 
         let is_unrestored = inbox::restore_token(&reader)?.is_none();
-        if let Some(ahead) = revert::suspending(&operator.settings) {
-            lines.push(revert::in_lines(&ahead, &operator.settings));
-            lines.push("Do not continue before you have done one of those.".into());
-            if ahead.continued_branch.is_some() {
-                lines.push("Never continue while another server is in use.".into());
+        match Standing::read(&operator.settings.agent.state_dir) {
+            Standing::Suspended(ahead) => {
+                lines.push(revert::in_lines(&ahead, &operator.settings));
+                lines.push("Do not continue before you have done one of those.".into());
+                if ahead.continued_branch.is_some() {
+                    lines.push("Never continue while another server is in use.".into());
+                }
             }
-        } else if is_unrestored && inbox::Witness::is_revoked(&operator.settings.agent.state_dir) {
-            lines.push(format!("{}.", revert::FIND_AGAIN));
-        } else if is_unrestored {
-            let backups = Backups::of(&operator.settings);
-            lines.push(format!(
-                "If a backup is newer than these databases, as after a revert, do not continue. Instead, {}. {}.",
-                backups.how_to_stop(),
-                backups.steps().join(". ")
-            ));
+            _ if !is_unrestored => {}
+            Standing::Revoked(why) => {
+                let advice = unrestored::advice(why, &operator.settings).english;
+                lines.push(format!("Sending is suspended: {}. {advice}.", why.reason()));
+            }
+            Standing::Clear | Standing::Alerting(_) => {
+                let backups = Backups::of(&operator.settings);
+                lines.push(format!(
+                    "If a backup is newer than these databases, as after a revert, do not continue. Instead, {}. {}.",
+                    backups.how_to_stop(),
+                    backups.steps().join(". ")
+                ));
+            }
         }
         lines.push(format!(
             "The period {} is missing. `adopt` resumes sending, so complete these steps first:\n{STEPS_BEFORE_ADOPT}",

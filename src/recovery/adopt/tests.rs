@@ -355,3 +355,31 @@ fn a_missing_period_does_not_end_while_its_messages_may_still_come() {
     command(&server, account()).unwrap();
     assert!(!is_missing());
 }
+
+#[test]
+fn only_a_move_that_is_pending_or_complete_passes_for_one() {
+    let server = Server::new();
+    assert_refused(&server, AdoptMoved {}, "no move is pending");
+    Witness::revoke(&server.state_dir(), Revocation::FailedRestore).unwrap();
+    assert_refused(&server, AdoptMoved {}, "no move is pending");
+
+    let server = moved(|_| ());
+    command(&server, AdoptMoved {}).unwrap();
+    command(&server, AdoptMoved {}).unwrap();
+}
+
+#[test]
+fn a_running_agent_is_suspended_in_the_turn_after_a_revocation_until_adopt() {
+    let server = Server::new();
+    let agent = server.start_sending();
+    Witness::revoke(&server.state_dir(), Revocation::Namesake).unwrap();
+    add_message(&server.inbox(), "due", "");
+
+    crate::engine::tests::turn();
+    assert_eq!(server.states(), "PENDING (RESTORE)");
+
+    ask(&server, &agent, Adopt {}).unwrap();
+    crate::engine::tests::turn();
+    assert_eq!(server.states(), IN_DOUBT);
+    assert_eq!(inbox::needs_adopt(&server.inbox()), Ok(None));
+}

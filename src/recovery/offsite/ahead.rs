@@ -8,6 +8,7 @@
 
 use std::path::Path;
 
+use super::evidence::Evidence;
 use super::snapshots::{Snapshot, Snapshots};
 use super::state;
 use crate::operations::Refusal;
@@ -16,26 +17,20 @@ use crate::store::db::Use;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox;
 
-/// Compares the inbox with this agent's snapshots. Call it as the owner of the state.
-pub(super) fn find(
-    snapshots: &Snapshots,
-    location: &str,
-    state_dir: &Path,
-) -> Result<Option<Ahead>, Refusal> {
-    let agent = state::agent(state_dir)?;
-    let turn = state::last_turn(state_dir)?;
+/// This agent's snapshots that have a later turn than the inbox.
+pub(super) fn all<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Snapshot> + use<'a> {
+    let local = evidence.local;
+    let snapshots = evidence.snapshots.all();
+    snapshots.filter(move |one| one.label.agent == local.agent && one.label.turn > local.turn)
+}
 
-    let furthest = snapshots
-        .all()
-        .filter(|snapshot| snapshot.label.agent == agent && snapshot.label.turn > turn)
-        .max_by_key(|snapshot| (snapshot.label.turn, snapshot.label.number));
-    let Some(snapshot) = furthest else {
-        return Ok(None);
-    };
+pub(super) fn find(evidence: &Evidence) -> Option<Ahead> {
+    let snapshots = evidence.snapshots;
+    let snapshot = all(evidence).max_by_key(|one| (one.label.turn, one.label.number))?;
 
     // Its branch can go on under a later id of the agent, if a restore was reverted too.
     let newest = &snapshots.of(&snapshot.branch)[0];
-    let best = if newest.label.agent == agent {
+    let best = if newest.label.agent == evidence.local.agent {
         snapshot
     } else {
         newest
@@ -44,12 +39,12 @@ pub(super) fn find(
         .newest_of_each()
         .all(|newest| newest.id == best.id);
 
-    Ok(Some(Ahead {
+    Some(Ahead {
         snapshot: snapshot.id.clone(),
-        location: location.to_owned(),
+        location: evidence.location.to_owned(),
         argument: (!is_default).then(|| best.short_id().to_owned()),
         continued_branch: None,
-    }))
+    })
 }
 
 /// Whether this is still the repository of the finding. Its address can be spelled differently, a

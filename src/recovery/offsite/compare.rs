@@ -7,38 +7,33 @@
 //!
 //! # Invariants
 //!
-//! - **Only a snapshot that is newly found ahead, or a branch that is newly found continued, suspends
-//!   the agent.** After any other result, the state is unchanged.
-//! - **The suspension is durable before the finding is recorded.** A known finding suspends nothing,
-//!   so the other order could lose the suspension in a reboot.
+//! - **Unless `evidence.rs` finds a cause to suspend the agent, the state is unchanged.**
 //! - **Only another thread touches the repository,** so a hanging mount cannot extend the limit.
 
-use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
 
 use super::environment::Environment;
+use super::evidence::Evidence;
+use super::local::{self, Local};
 use super::restic::{Failure, Restic};
 use super::restic_output::Reach;
 use super::snapshots::Snapshots;
-use super::{ahead, continued, state, store};
+use super::{state, store};
 use crate::base::{kill, user};
 use crate::config::Settings;
-use crate::operations::maintenance::init::cannot;
-use crate::operations::{Kind, Refusal};
+use crate::operations::Refusal;
 use crate::service::loss::revert;
-use crate::service::offsite::{Ahead, Record};
+use crate::service::offsite::Record;
 use crate::store::db;
-use crate::store::inbox::{self, Witness};
-use crate::store::lock::{Lock, LockError};
+use crate::store::inbox;
 
 const LIMIT: Duration = Duration::from_secs(30);
 /// restic is ended this long before the limit, so that it does not outlive the command.
 const MARGIN: Duration = Duration::from_millis(300);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
-const LOCK_POLL: Duration = Duration::from_millis(50);
 
 const KNOWN: &str = "a snapshot is already known to be ahead. See `onceward status`";
 
@@ -47,7 +42,7 @@ struct Listing {
     location: String,
 }
 
-/// Compares the inbox with the snapshots. A snapshot that is newly found ahead is an error.
+/// Compares the inbox with the snapshots. A new suspension is an error.
 pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
     let deadline = Instant::now() + LIMIT;
     let state_dir = &settings.agent.state_dir;
@@ -77,9 +72,7 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
         }
     };
 
-    user::as_owner_of(state_dir, || {
-        suspend_if_behind(settings, &listing, deadline)
-    })?;
+    user::as_owner_of(state_dir, || suspend_if_needed(settings, &listing))?;
 
     if has_finding {
         say(format!("Nothing new was found, but {KNOWN}."));
@@ -101,7 +94,7 @@ fn reason_to_skip(settings: &Settings) -> Result<Option<&'static str>, Refusal> 
             "nothing was compared, because the state directory has no inbox yet",
         ));
     }
-    if UnixStream::connect(&settings.listen.socket).is_ok() {
+    if local::is_running(settings) {
         return Ok(Some("the agent is running already"));
     }
     if !state::may_send(state_dir)? {
@@ -180,55 +173,23 @@ fn keep_trying(
 }
 
 /// Call it as the owner of the state.
-fn suspend_if_behind(
-    settings: &Settings,
-    listing: &Listing,
-    deadline: Instant,
-) -> Result<(), Refusal> {
+fn suspend_if_needed(settings: &Settings, listing: &Listing) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
-    let Some(found) = find_new(listing, state_dir)? else {
+    let mut record = Record::read_or_begin(state_dir);
+    let evidence = Evidence {
+        local: &Local::read(state_dir, &record, &listing.snapshots)?,
+        record: &record,
+        snapshots: &listing.snapshots,
+        location: &listing.location,
+    };
+    let Some(cause) = evidence.at_boot() else {
         return Ok(());
     };
 
-    // An agent that has started meanwhile would go on writing the witness.
-    let _lock = lock_by(state_dir, deadline)?;
-    Witness::revoke(state_dir).map_err(|error| cannot(&inbox::witness_dir(state_dir), &error))?;
+    let suspension = cause.suspend(&mut record, &listing.location, settings)?;
     let _ = kill::point("compare-before-record");
-
-    let text = revert::in_lines(&found, settings);
-    let mut record = Record::read_or_begin(state_dir);
-    record.ahead = Some(found);
     if let Err(error) = record.write(state_dir) {
         log::error!("the finding cannot be recorded, so a later off-site run reports it: {error}");
     }
-    Err(Refusal::new(Kind::Conflict, text))
-}
-
-/// A replaced server can also have been reverted. The continued branch comes first, because the
-/// steps for a revert would make a second live server.
-fn find_new(listing: &Listing, state_dir: &Path) -> Result<Option<Ahead>, Refusal> {
-    let Listing {
-        snapshots,
-        location,
-    } = listing;
-    let record = Record::read_or_begin(state_dir);
-
-    let continued = continued::find(&record, snapshots, location, state_dir)?;
-    if continued.is_some() || record.ahead.is_some() {
-        return Ok(continued);
-    }
-    ahead::find(snapshots, location, state_dir)
-}
-
-/// Waits for a command that writes while the agent is stopped, such as a script's `enqueue`.
-fn lock_by(state_dir: &Path, deadline: Instant) -> Result<Lock, Refusal> {
-    loop {
-        match Lock::take(state_dir) {
-            Err(LockError::InUse { .. }) if Instant::now() < deadline => {
-                let _ = kill::point("compare-lock-is-held");
-                std::thread::sleep(LOCK_POLL);
-            }
-            taken => return Ok(taken?),
-        }
-    }
+    Err(suspension)
 }

@@ -13,63 +13,54 @@
 //! - **A running server makes no such finding by itself.** It begins a branch of its own
 //!   (`Snapshots::branch_for`), because a drill that went as far as `adopt` gives the same evidence.
 
-use std::path::Path;
-
+use super::evidence::Evidence;
+use super::local::Local;
 use super::snapshots::{Snapshot, Snapshots};
-use super::state;
-use crate::operations::Refusal;
 use crate::service::offsite::{Ahead, Record};
-use crate::store::inbox::Witness;
 
-/// Compares the record with the newest snapshot of its branch. Call it as the owner of the state.
-pub(super) fn find(
-    record: &Record,
-    snapshots: &Snapshots,
-    location: &str,
-    state_dir: &Path,
-) -> Result<Option<Ahead>, Refusal> {
-    let (Some(recorded), Some(branch)) = (record.continues(state_dir), &record.branch) else {
-        return Ok(None);
-    };
-    let Some(newest) = snapshots.of(branch).first() else {
-        return Ok(None);
-    };
+/// Compares the record with the newest snapshot of its branch.
+pub(super) fn find(evidence: &Evidence) -> Option<Ahead> {
+    let Evidence {
+        local,
+        record,
+        snapshots,
+        location,
+    } = *evidence;
+    let branch = record.branch.as_ref()?;
+    let newest = snapshots.of(branch).first()?;
 
     let agent = &newest.label.agent;
     if !record.is_about(location)
-        || newest.id == recorded
+        || newest.id == *local.continues.as_ref()?
         || record.known_agents.contains(agent)
-        || state::is_or_was(state_dir, agent)?
+        || local.is_or_was(agent)
     {
-        return Ok(None);
+        return None;
     }
 
-    Ok(Some(Ahead {
+    Some(Ahead {
         snapshot: newest.id.clone(),
         location: location.to_owned(),
         // A snapshot's id would be out of date, because the other server may go on storing.
         argument: Some(branch.clone()),
         continued_branch: Some(branch.clone()),
-    }))
+    })
 }
 
 /// The newest snapshot of the continued branch, if this inbox has since taken that branch over, as by
-/// a planned move. Call it as the owner of the state.
+/// a planned move.
 pub(super) fn taken_back<'a>(
     found: &Ahead,
     snapshots: &'a Snapshots,
-    state_dir: &Path,
-) -> Result<Option<&'a Snapshot>, Refusal> {
-    let branch = found.continued_branch.as_ref();
-    let Some(newest) = branch.and_then(|branch| snapshots.of(branch).first()) else {
-        return Ok(None);
-    };
+    local: &Local,
+) -> Option<&'a Snapshot> {
+    let newest = snapshots.of(found.continued_branch.as_ref()?).first()?;
 
     // The other server's snapshots may only be unreadable.
-    if !snapshots.unreadable.is_empty() && Witness::is_revoked(state_dir) {
-        return Ok(None);
+    if !snapshots.unreadable.is_empty() && local.revocation.is_some() {
+        return None;
     }
-    Ok(state::is_or_was(state_dir, &newest.label.agent)?.then_some(newest))
+    local.is_or_was(&newest.label.agent).then_some(newest)
 }
 
 /// Records the agents of a snapshot that this server continues, and of the earlier ones.

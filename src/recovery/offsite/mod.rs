@@ -15,21 +15,8 @@
 //! folder is on the file system of the state directory, `/` or `/run`. Both cases look like an
 //! unmounted disk. An administrator can still create it with `restic init`.
 //!
-//! # The witness and the finding
-//!
-//! A snapshot that is ahead, or a continued branch, can leave two independent marks. Revoking the
-//! witness (`Witness::revoke`) suspends sending, and only the comparison at boot does that. The
-//! *finding* (`Record::ahead`) stops storing, and chooses the advice.
-//!
-//! | Witness | Finding | State |
-//! |---|---|---|
-//! | Intact | None | The agent sends, and snapshots are stored. |
-//! | Intact | Set | An off-site run has made the finding, or it has outlasted an `adopt`. The agent sends, and nothing is stored. A boot suspends it only for a branch that is newly found continued. |
-//! | Revoked | Set | A boot has suspended the agent. With `continued_branch`, another server may be in use. |
-//! | Revoked | None | The agent is still suspended. The finding was not recorded, or has ended. |
-//!
-//! `adopt` ends the suspension. The finding ends with a restore of its snapshot or a later one, with
-//! another repository, or by `continued::taken_back`.
+//! Both the comparison and a run can suspend sending. `evidence.rs` decides that from plain values,
+//! and `Standing` (`src/service/offsite/standing.rs`) has the four states that result.
 //!
 //! # Invariants
 //!
@@ -46,7 +33,9 @@ pub(crate) mod compare;
 mod continued;
 mod drop_ins;
 mod environment;
+mod evidence;
 pub(crate) mod fetch;
+mod local;
 mod restic;
 mod restic_output;
 mod samples;

@@ -5,9 +5,9 @@
 //! time, so their dates decide nothing.
 //!
 //! A server continues a branch after a planned move, after `restore --offsite`, and after any
-//! restore that keeps `offsite.json`. A new server that finds its host name taken stores its
-//! snapshots as `NAME-2`, and raises `OFFSITE_FAILING` until `NAME` is restored. That merges the
-//! two branches, and the next expiry deletes `NAME-2`.
+//! restore that keeps `offsite.json`. A new server that finds its host name taken is suspended
+//! (`evidence.rs`). After `adopt`, it stores its snapshots as `NAME-2`. Restoring `NAME` then merges
+//! the two branches, and the next expiry deletes `NAME-2`.
 
 use std::collections::{BTreeMap, HashSet};
 

@@ -15,7 +15,7 @@ use crate::store::db::migrate::{INBOX, OUTBOX};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::Retirement;
 use crate::store::inbox::recovery::progress;
-use crate::store::inbox::{self, Fact, Witness};
+use crate::store::inbox::{self, Witness};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
@@ -39,7 +39,7 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
     }
     if awaits_adopt(&inbox, state_dir)? {
         return Ok(Some(
-            "these databases were restored or copied, and are waiting for `onceward adopt`",
+            "these databases are new, restored or copied, and are waiting for `onceward adopt`",
         ));
     }
     if !is_witnessed {
@@ -74,26 +74,10 @@ pub(super) fn agent(state_dir: &Path) -> Result<String, Refusal> {
     Ok(digest(&[inbox::agent_id(&inbox)?.into()]))
 }
 
-/// Whether this is the digest of the agent's id, or of one from which its inbox was adopted.
-pub(super) fn is_or_was(state_dir: &Path, wanted: &str) -> Result<bool, Refusal> {
-    if agent(state_dir)? == wanted {
-        return Ok(true);
-    }
-
-    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
-    let former = Fact::FormerAgent.subjects(&inbox)?;
-    Ok(former.into_iter().any(|id| digest(&[id.into()]) == wanted))
-}
-
-/// Whether the agent is suspended until `adopt`, or will be at its next start because the comparison
-/// has revoked its witness.
+/// Whether the agent is suspended until `adopt`, or will be in its next turn because its witness
+/// was revoked.
 pub(super) fn awaits_adopt(inbox: &Connection, state_dir: &Path) -> Result<bool, Refusal> {
-    Ok(inbox::needs_adopt(inbox)?.is_some() || Witness::is_revoked(state_dir))
-}
-
-pub(super) fn last_turn(state_dir: &Path) -> Result<i64, Refusal> {
-    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
-    Ok(progress::last_turn(&inbox)?)
+    Ok(inbox::needs_adopt(inbox)?.is_some() || Witness::revocation(state_dir).is_some())
 }
 
 /// Whether neither database has had a message or an opt-out.

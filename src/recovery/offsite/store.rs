@@ -13,6 +13,8 @@ use std::fs::File;
 use std::path::Path;
 
 use super::environment::Environment;
+use super::evidence::Evidence;
+use super::local::{self, Local};
 use super::restic::{Cache, Locking, Restic};
 use super::setup::Setup;
 use super::snapshots::{Label, Snapshot, Snapshots};
@@ -27,17 +29,19 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::backup;
 use crate::recovery::original::Original;
-use crate::service::loss::{self, own_files, revert};
-use crate::service::offsite::other_server::{self, NOT_RESTORED, TWO_SERVERS};
+use crate::service::loss::{self, own_files, revert, unrestored};
+use crate::service::offsite::other_server::{NOT_RESTORED, TWO_SERVERS};
 use crate::service::offsite::{Record, RunningTime, SAMPLE_PASSWORD, Step};
 use crate::store::db;
-use crate::store::inbox::{self, Witness};
+use crate::store::inbox::{self, Revocation};
 
 struct Run<'a> {
     settings: &'a Settings,
     state_dir: &'a Path,
     record: Record,
     has_created_repository: bool,
+    /// The error for a suspension by this run. It is no failure of a step, which would outlast `adopt`.
+    suspension: Option<Refusal>,
     say: &'a dyn Fn(String),
 }
 
@@ -51,11 +55,12 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
         state_dir,
         record: super::read_record(state_dir)?,
         has_created_repository: false,
+        suspension: None,
         say,
     };
 
     let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else {
-        return Ok(());
+        return run.suspension.map_or(Ok(()), Err);
     };
 
     let has_proven = snapshots
@@ -133,32 +138,27 @@ impl Run<'_> {
         // counts only up to its last reading.
         let running_ms = self.record.time.read();
         let restic = Restic(Environment::load(&self.settings.file)?);
-        self.record.has_sample_password = restic.0.has_sample_password();
-        if self.record.has_sample_password {
-            (self.say)(format!("Warning: {SAMPLE_PASSWORD}."));
-        }
 
         let objection = user::as_owner_of(self.state_dir, || state::objection(self.state_dir))?;
         // Open the repository even without anything to store, so that a wrong setup shows at once.
         let snapshots = self.open(&restic)?;
         self.record.unreadable.clone_from(&snapshots.unreadable);
+        self.record.has_sample_password = restic.0.has_sample_password();
+        if self.record.has_sample_password {
+            (self.say)(format!("Warning: {SAMPLE_PASSWORD}."));
+        }
 
         let location = location(&restic);
         let is_in_service = objection.is_none_or(|why| why == state::FRESH);
-        user::as_owner_of(self.state_dir, || {
-            self.end_outdated_finding(&snapshots, &location)?;
-            if is_in_service || ahead::may_be_reverted_copy(&self.record, self.state_dir)? {
-                self.refuse_if_behind(&snapshots, &location)?;
-            }
-            Ok::<_, Refusal>(())
+        let local = user::as_owner_of(self.state_dir, || {
+            self.compare(&snapshots, &location, is_in_service)
         })?;
+        if self.suspension.is_some() {
+            return Ok(None);
+        }
 
-        let host = rustix::system::uname()
-            .nodename()
-            .to_string_lossy()
-            .into_owned();
         if is_in_service {
-            self.look_for_namesakes(&snapshots, &host)?;
+            self.look_for_namesakes(&local, &snapshots, &location);
         }
         if let Some(why) = objection {
             (self.say)(format!("Nothing was stored, because {why}."));
@@ -169,7 +169,7 @@ impl Run<'_> {
         let state = user::as_owner_of(self.state_dir, || State::read(self.state_dir, &setup))?;
 
         let continues = self.record.continues(self.state_dir);
-        let branch = snapshots.branch_for(&state.agent, continues, &host);
+        let branch = snapshots.branch_for(&state.agent, continues, &local.host);
         if let Some(former) = continues.and_then(|id| snapshots.find(id))
             && former.branch != branch
         {
@@ -225,36 +225,75 @@ impl Run<'_> {
         Ok(Some((restic, snapshots, newest)))
     }
 
-    fn end_outdated_finding(
+    /// Compares this server with the snapshots, which can suspend sending. Call it as the owner of the
+    /// state.
+    fn compare(
         &mut self,
         snapshots: &Snapshots,
         location: &str,
-    ) -> Result<(), Refusal> {
+        is_in_service: bool,
+    ) -> Result<Local, Refusal> {
+        let mut local = Local::read(self.state_dir, &self.record, snapshots)?;
+        self.end_outdated_finding(&mut local, snapshots, location);
+
+        if is_in_service {
+            let evidence = self.evidence(&local, snapshots, location);
+            if let Some(cause) = evidence.in_a_run(local::started_ms(self.settings)) {
+                self.suspension = Some(cause.suspend(&mut self.record, location, self.settings)?);
+                return Ok(local);
+            }
+        }
+        if is_in_service || ahead::may_be_reverted_copy(&self.record, self.state_dir)? {
+            self.refuse_if_behind(&local, snapshots, location)?;
+        }
+        Ok(local)
+    }
+
+    fn evidence<'a>(
+        &'a self,
+        local: &'a Local,
+        snapshots: &'a Snapshots,
+        location: &'a str,
+    ) -> Evidence<'a> {
+        Evidence {
+            local,
+            record: &self.record,
+            snapshots,
+            location,
+        }
+    }
+
+    fn end_outdated_finding(&mut self, local: &mut Local, snapshots: &Snapshots, location: &str) {
         let Some(found) = &self.record.ahead else {
-            return Ok(());
+            return;
         };
 
         if !ahead::is_same_repository(found, snapshots, location) {
             self.record.catch_up();
-        } else if let Some(newest) = continued::taken_back(found, snapshots, self.state_dir)? {
+        } else if let Some(newest) = continued::taken_back(found, snapshots, local) {
             self.record.catch_up();
             // After a plain `adopt`, the agent has a new id, and would begin another branch.
             let location = location.to_owned();
             self.record
                 .continue_from(&newest.id, &newest.branch, location, self.state_dir);
+            local.continues = Some(newest.id.clone());
         }
-        Ok(())
     }
 
     /// Fails if a snapshot is or was ahead of the inbox. It may have the only copy of some opt-outs.
-    fn refuse_if_behind(&mut self, snapshots: &Snapshots, location: &str) -> Result<(), Refusal> {
+    fn refuse_if_behind(
+        &mut self,
+        local: &Local,
+        snapshots: &Snapshots,
+        location: &str,
+    ) -> Result<(), Refusal> {
         if self.record.ahead.is_none() {
-            self.record.ahead = ahead::find(snapshots, location, self.state_dir)?;
+            self.record.ahead = ahead::find(&self.evidence(local, snapshots, location));
         }
 
         // A continued branch only explains a finding, or a suspension whose finding was not recorded.
-        if self.record.ahead.is_some() || Witness::is_revoked(self.state_dir) {
-            let continued = continued::find(&self.record, snapshots, location, self.state_dir)?;
+        if self.record.ahead.is_some() || local.revocation == Some(Revocation::Behind) {
+            let continued = continued::find(&self.evidence(local, snapshots, location));
             self.record.ahead = continued.or(self.record.ahead.take());
         }
 
@@ -266,17 +305,16 @@ impl Run<'_> {
         Err(Refusal::new(Kind::Conflict, text))
     }
 
-    /// Notes the branches that began under this host's name. A server that begins a branch under a
-    /// name that is taken probably replaces a lost one, and lacks its opt-outs and keys.
-    fn look_for_namesakes(&mut self, snapshots: &Snapshots, host: &str) -> Result<(), Refusal> {
-        let agent = user::as_owner_of(self.state_dir, || state::agent(self.state_dir))?;
-        let continues = self
-            .record
-            .continues(self.state_dir)
+    /// Notes the branches that began under this host's name, and whose opt-outs and keys this server
+    /// lacks. They are a problem unless `adopt` has settled them.
+    fn look_for_namesakes(&mut self, local: &Local, snapshots: &Snapshots, location: &str) {
+        let continues = local
+            .continues
+            .as_deref()
             .filter(|id| snapshots.find(id).is_some());
-        let branch = snapshots.branch_for(&agent, continues, host);
+        let branch = snapshots.branch_for(&local.agent, continues, &local.host);
 
-        let namesakes = snapshots.namesakes(host);
+        let namesakes = snapshots.namesakes(&local.host);
         if snapshots.of(&branch).is_empty() && continues.is_none() {
             self.warn_of_other_branches(snapshots, &namesakes);
             self.record.namesakes = namesakes;
@@ -286,10 +324,19 @@ impl Run<'_> {
                 .retain(|name| namesakes.contains(name) && *name != branch);
         }
 
-        if let Some(advice) = other_server::beside_namesakes(&self.record.namesakes) {
+        let lacked = &self.record.namesakes;
+        if lacked.is_empty() {
+            self.record.namesakes_settled_in = None;
+        } else if self
+            .evidence(local, snapshots, location)
+            .are_settled(lacked)
+        {
+            self.record.namesakes_settled_in = Some(location.to_owned());
+        } else {
+            let advice = unrestored::beside_namesakes(lacked, false, self.settings);
             (self.say)(format!("{NOT_RESTORED}.\n{}.", advice.english));
+            self.record.namesakes_settled_in = None;
         }
-        Ok(())
     }
 
     /// A replacement seldom has the lost server's host name. But branches can also share a
@@ -340,6 +387,11 @@ impl Run<'_> {
         }
         if is_known {
             return Err(missing);
+        }
+
+        if restic.0.has_sample_password() {
+            let text = "no repository was created, because its password would be the one from the manual, which anyone can read. Set your own in restic.env";
+            return Err(Refusal::new(Kind::Settings, text));
         }
 
         restic.create()?;

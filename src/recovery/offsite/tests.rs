@@ -3,11 +3,13 @@
 
 use serde_json::{Value, json};
 
+use super::evidence::{Cause, Evidence};
+use super::local::Local;
 use super::snapshots::{Label, Snapshots};
 use super::{ahead, continued, state};
 use crate::engine::tests::Server;
 use crate::service::offsite::{Ahead, Record};
-use crate::store::inbox::{Fact, Witness};
+use crate::store::inbox::{Fact, Revocation, Witness};
 use crate::store::tests::run;
 
 const LOCATION: &str = "here";
@@ -15,6 +17,9 @@ const BRANCH: &str = "shop";
 const STRANGER: &str = "stranger";
 /// The inbox's last turn.
 const TURN: i64 = 10;
+/// The time of every snapshot.
+const STORED_MS: i64 = 978_307_200_000;
+const OWN: &str = "own";
 
 /// A server whose record continues the snapshot `1` of [`BRANCH`], as release 0.14.0 left it.
 struct Machine {
@@ -47,8 +52,12 @@ impl Machine {
         }
     }
 
+    fn local(&self, snapshots: &Snapshots) -> Local {
+        Local::read(&self.server.state_dir(), &self.record, snapshots).unwrap()
+    }
+
     fn continued(&self, snapshots: &Snapshots) -> Option<Ahead> {
-        continued::find(&self.record, snapshots, LOCATION, &self.server.state_dir()).unwrap()
+        continued::find(&evidence(&self.local(snapshots), &self.record, snapshots))
     }
 
     /// The id of the snapshot that ends a finding about this branch.
@@ -60,16 +69,25 @@ impl Machine {
             continued_branch: branch.map(str::to_owned),
         };
 
-        let newest = continued::taken_back(&found, snapshots, &self.server.state_dir()).unwrap();
+        let newest = continued::taken_back(&found, snapshots, &self.local(snapshots));
         newest.map(|snapshot| snapshot.id.clone())
     }
 
     fn ahead(&self, snapshots: &Snapshots) -> Option<Ahead> {
-        ahead::find(snapshots, LOCATION, &self.server.state_dir()).unwrap()
+        ahead::find(&evidence(&self.local(snapshots), &self.record, snapshots))
     }
 
     fn suspend(&self) {
-        Witness::revoke(&self.server.state_dir()).unwrap();
+        Witness::revoke(&self.server.state_dir(), Revocation::Behind).unwrap();
+    }
+}
+
+fn evidence<'a>(local: &'a Local, record: &'a Record, snapshots: &'a Snapshots) -> Evidence<'a> {
+    Evidence {
+        local,
+        record,
+        snapshots,
+        location: LOCATION,
     }
 }
 
@@ -307,5 +325,125 @@ mod a_snapshot_is_ahead {
 
         let found = machine.ahead(&snapshots).unwrap();
         assert_eq!(found.argument.as_deref(), Some("1"));
+    }
+}
+
+/// A server that has the host name of [`BRANCH`], and no record.
+fn newcomer() -> Local {
+    Local {
+        host: BRANCH.into(),
+        agent: OWN.into(),
+        turn: TURN,
+        ..Local::default()
+    }
+}
+
+mod a_namesake_suspends {
+    use super::*;
+
+    /// The comparison at boot and a run must agree.
+    fn suspends(local: &Local, record: &Record, snapshots: &Snapshots) -> bool {
+        let evidence = evidence(local, record, snapshots);
+        let cause = evidence.at_boot();
+        assert_eq!(cause, evidence.in_a_run(i64::MIN));
+
+        let expected = Cause::Namesakes(vec![BRANCH.into()]);
+        cause
+            .inspect(|cause| assert_eq!(*cause, expected))
+            .is_some()
+    }
+
+    #[test]
+    fn a_server_that_has_no_snapshot_there() {
+        assert!(suspends(
+            &newcomer(),
+            &Record::default(),
+            &stored_by(&[STRANGER])
+        ));
+    }
+
+    #[test]
+    fn but_no_branch_with_another_name_does() {
+        let snapshots = listed(&[("till", STRANGER, TURN)]);
+        assert!(!suspends(&newcomer(), &Record::default(), &snapshots));
+    }
+
+    #[test]
+    fn not_a_server_that_stores_beside_it_or_has_done_so_under_a_former_id() {
+        let mut local = newcomer();
+        local.former_agents.push("former".into());
+
+        for agent in [OWN, "former"] {
+            let snapshots = listed(&[(BRANCH, STRANGER, TURN), ("shop-2", agent, TURN)]);
+            assert!(!suspends(&local, &Record::default(), &snapshots));
+        }
+    }
+
+    #[test]
+    fn not_a_rebuilt_inbox_whose_record_continues_it() {
+        let mut local = newcomer();
+        local.continues = Some("1".into());
+        let mut record = Record::default();
+        let snapshots = stored_by(&[STRANGER]);
+
+        for (location, expected) in [(LOCATION, false), ("there", true)] {
+            record.continue_from("1", BRANCH, location.into(), "state".as_ref());
+            assert_eq!(suspends(&local, &record, &snapshots), expected);
+        }
+    }
+
+    #[test]
+    fn only_once_in_each_repository() {
+        let mut record = Record::default();
+        for (location, expected) in [(LOCATION, false), ("there", true)] {
+            record.namesakes_settled_in = Some(location.into());
+            assert_eq!(
+                suspends(&newcomer(), &record, &stored_by(&[STRANGER])),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn not_if_it_existed_at_the_last_adopt() {
+        let mut local = newcomer();
+        for (adopted_ms, expected) in [(STORED_MS, false), (STORED_MS - 1, true)] {
+            local.adopted_ms = Some(adopted_ms);
+            assert_eq!(
+                suspends(&local, &Record::default(), &stored_by(&[STRANGER])),
+                expected
+            );
+        }
+    }
+}
+
+mod a_run_suspends {
+    use super::*;
+
+    fn cause(record: &Record, started_ms: i64) -> Option<Cause> {
+        let snapshots = listed(&[(BRANCH, OWN, TURN + 1)]);
+        evidence(&newcomer(), record, &snapshots).in_a_run(started_ms)
+    }
+
+    #[test]
+    fn if_the_snapshot_that_is_ahead_is_older_than_the_agents_start() {
+        let found = cause(&Record::default(), STORED_MS + 1);
+        assert!(matches!(found, Some(Cause::Behind(_))));
+    }
+
+    #[test]
+    fn not_if_it_is_later() {
+        assert_eq!(cause(&Record::default(), STORED_MS), None);
+    }
+
+    #[test]
+    fn not_for_a_finding_that_is_recorded() {
+        let Some(Cause::Behind(found)) = cause(&Record::default(), i64::MAX) else {
+            panic!("nothing was found");
+        };
+        let mut record = Record::default();
+        record.ahead = Some(found);
+
+        assert_eq!(cause(&record, i64::MAX), None);
     }
 }

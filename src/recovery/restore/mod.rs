@@ -8,6 +8,7 @@
 //! - **An interrupted restore can be repeated.** Everything happens in copies beside the databases,
 //!   and only the last step replaces files.
 
+mod failure;
 mod folder;
 mod indexes;
 mod merge;
@@ -16,6 +17,7 @@ mod report;
 
 use std::path::{Path, PathBuf};
 
+pub(crate) use self::failure::suspend_if_new;
 pub(crate) use self::folder::from_folder;
 use self::merge::Replaced;
 pub(crate) use self::report::Restored;
@@ -135,7 +137,8 @@ fn has_input_from_suspension(state_dir: &Path, outbox: Option<&Replaced>) -> boo
             .and_then(|open| sqlite::progress::has_waiting_row(&open).ok());
         found.unwrap_or(true)
     };
-    inbox::Witness::is_revoked(state_dir) && outbox.is_some_and(has_waiting_row)
+    inbox::Witness::revocation(state_dir) == Some(inbox::Revocation::Behind)
+        && outbox.is_some_and(has_waiting_row)
 }
 
 /// What a backup has besides `inbox.db`.

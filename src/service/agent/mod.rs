@@ -141,7 +141,7 @@ impl Agent {
 
         let relay_context = Current::new(parts.relay_context(&to_dispatcher));
         let relays = Relays::new(settings, relay_context.clone(), wakers)?;
-        let maintenance = Maintenance::new(files, to_dispatcher.clone())?;
+        let maintenance = Maintenance::new(files, settings, to_dispatcher.clone())?;
         let reloader = Reloader {
             dispatcher: to_dispatcher.clone(),
             relay_context,

@@ -2,7 +2,8 @@
 //!
 //! Errors, `status`, `check` and the alerts all take their advice from here. `backups.rs` chooses
 //! the backup, and `own_files.rs` finds the file that an error is about. `revert.rs` has the
-//! advice for a machine that has lost its latest hours.
+//! advice for a machine that has lost its latest hours, and `unrestored.rs` for one that has begun
+//! anew.
 //!
 //! # Invariants
 //!
@@ -12,6 +13,7 @@
 mod backups;
 pub(crate) mod own_files;
 pub(crate) mod revert;
+pub(crate) mod unrestored;
 
 pub(crate) use self::backups::{Backups, command, daily_command};
 use self::own_files::{Fate, LostFile};

@@ -2,8 +2,8 @@
 //!
 //! A running clone gives the healthy original the same evidence as a revert, so a person decides
 //! between the two causes. If another agent has stored the snapshot, a replacement is a third cause,
-//! which comes first. Sending is suspended only if the snapshot was found before the agent's
-//! start (`recovery/offsite/compare.rs`), which revokes the witness.
+//! which comes first. Sending is suspended only if the snapshot is older than the agent's start
+//! (`recovery/offsite/evidence.rs`).
 
 use super::Backups;
 use crate::base::text::language::Language;
@@ -12,8 +12,8 @@ use crate::config::Settings;
 use crate::service::offsite::other_server::{
     IF_ALONE, KOREAN_IF_ALONE, KOREAN_OLD_MACHINE, OLD_MACHINE,
 };
-use crate::service::offsite::{Ahead, Record};
-use crate::store::inbox::{self, Witness};
+use crate::service::offsite::{Ahead, Standing};
+use crate::store::inbox;
 
 /// The subject of the problem.
 pub(crate) const SUBJECT: &str = "revert";
@@ -25,12 +25,13 @@ const ADVANCE_NUMBERS: &str =
 pub(crate) const FIND_AGAIN: &str = "First run `sudo onceward backup --offsite`. If a snapshot is still ahead, it has the steps for a replaced server, a revert and a clone";
 
 pub(crate) fn finding(settings: &Settings) -> Option<Ahead> {
-    Record::read(&settings.agent.state_dir)?.ahead
+    Standing::read(&settings.agent.state_dir).finding()
 }
 
-/// The finding that has suspended sending, until a restore, another repository or `adopt`.
-pub(crate) fn suspending(settings: &Settings) -> Option<Ahead> {
-    finding(settings).filter(|_| Witness::is_revoked(&settings.agent.state_dir))
+/// Whether a finding has suspended sending. That lasts until a restore, another repository or `adopt`.
+pub(crate) fn is_suspending(settings: &Settings) -> bool {
+    let standing = Standing::read(&settings.agent.state_dir);
+    matches!(standing, Standing::Suspended(_))
 }
 
 pub(crate) fn headline(ahead: &Ahead, language: Language) -> &'static str {
@@ -78,7 +79,7 @@ impl Commands {
         };
 
         Self {
-            delete_witness: (!Witness::is_revoked(state_dir))
+            delete_witness: (!Standing::read(state_dir).suspends())
                 .then(|| format!("sudo rm -f {witness}")),
             restore: backups.command(&restore),
             store: backups.command("backup --offsite"),

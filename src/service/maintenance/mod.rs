@@ -6,7 +6,8 @@
 //! the files are scrubbed (`files.rs`). Their WALs are truncated once readers have left.
 //!
 //! This module is the thread that does so. In each round, it also copies the opt-outs that vendors
-//! have reported (`opt_outs.rs`), and collects the refusals that commands have noted.
+//! have reported (`opt_outs.rs`), collects the refusals that commands have noted, and deletes what a
+//! restore has left once that is due (`leftovers.rs`).
 //!
 //! # Invariants
 //!
@@ -15,6 +16,7 @@
 //! - A round does nothing if `inbox.db` or `outbox.db` was moved or replaced.
 
 mod files;
+pub(crate) mod leftovers;
 mod opt_outs;
 
 use std::time::{Duration, Instant};
@@ -23,8 +25,10 @@ use crossbeam_channel::Receiver;
 
 pub(crate) use self::files::{Method, OwnFiles};
 use self::files::{size, truncate_wal};
+use self::leftovers::Leftovers;
 use crate::base::health::Thread;
 use crate::base::{channel, clock, kill};
+use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::store::db::{self, DbError, FilePlace};
 use crate::store::inbox::{Erasure, Inbox};
@@ -51,13 +55,25 @@ pub(crate) struct Maintenance {
     truncated: Option<Erasure>,
     next_scrub: Instant,
     next_collection: Instant,
+    leftovers: Leftovers,
+    /// `[retention] bodies` at the start.
+    bodies: Duration,
+    /// Whether the last attempt to delete leftovers has failed, which is logged once.
+    has_stuck_leftovers: bool,
 }
 
 impl Maintenance {
-    pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
+    pub(crate) fn new(
+        files: OwnFiles,
+        settings: &Settings,
+        dispatcher: ToDispatcher,
+    ) -> Result<Self, DbError> {
         let places = files.both().map(FilePlace::of);
         let inbox = Inbox::open_reader(&files.inbox)?;
         Ok(Self {
+            leftovers: Leftovers::read(&files.state_dir),
+            bodies: settings.retention.bodies,
+            has_stuck_leftovers: false,
             files,
             places,
             inbox,
@@ -102,7 +118,25 @@ impl Maintenance {
             }
         }
 
+        self.expire_leftovers();
         self.erase(stop)
+    }
+
+    /// A failure does not affect sending, and `check` names the files that remain.
+    fn expire_leftovers(&mut self) {
+        let reloaded = self.dispatcher.reloads.settings();
+        let bodies = reloaded.map_or(self.bodies, |settings| settings.retention.bodies);
+        let state_dir = &self.files.state_dir;
+
+        let result = self
+            .leftovers
+            .expire(state_dir, &self.inbox, bodies, clock::now());
+        if let Err(error) = &result
+            && !self.has_stuck_leftovers
+        {
+            log::warn!("what a restore has left cannot be deleted: {error}");
+        }
+        self.has_stuck_leftovers = result.is_err();
     }
 
     /// Scrubs the files if text was wiped, and then truncates their WALs.

@@ -7,6 +7,7 @@
 
 pub(crate) mod other_server;
 mod running_time;
+mod standing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,6 +16,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::running_time::RunningTime;
+pub(crate) use self::standing::Standing;
 use super::last_backup;
 use crate::base::clock::{self, HOUR_MS};
 use crate::store::inbox;
@@ -81,6 +83,9 @@ pub(crate) struct Record {
     /// The branches that had this server's name when it began its own, until it is restored from
     /// one.
     pub(crate) namesakes: Vec<String>,
+    /// A digest of the repository's place, if a person decides about its namesakes by `adopt`, or
+    /// has done so. They then cause no further suspension, and no problem.
+    pub(crate) namesakes_settled_in: Option<String>,
     /// The last snapshot of the branch that this server had until that restore. All of that branch
     /// expires.
     pub(crate) merged: Option<String>,
@@ -96,7 +101,7 @@ pub(crate) struct Record {
 
 /// A snapshot with commits that the inbox lacks. Either the machine was reverted, or a clone of it
 /// has run, or another server has replaced it.
-#[derive(Serialize, Deserialize)]
+#[derive(PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Ahead {
     pub(crate) snapshot: String,
     /// A digest of the repository's place.

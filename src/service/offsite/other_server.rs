@@ -12,8 +12,9 @@ pub(crate) const KOREAN_OLD_MACHINE: &str = "그 서버를 사용 중이라면 �
     이 서버가 다시 켜진 뒤 여기에 입력된 내용은 새 서버에 수신 거부부터 다시 입력해야 합니다.";
 
 /// A replacement whose old server still stores snapshots gets the same evidence as that server.
-const UNLESS_NEW: &str = "But if this server is the replacement, turn that one off instead";
-const KOREAN_UNLESS_NEW: &str = "반대로 이 서버가 새 서버라면 그 서버를 끄세요.";
+pub(crate) const UNLESS_NEW: &str =
+    "But if this server is the replacement, turn that one off instead";
+pub(crate) const KOREAN_UNLESS_NEW: &str = "반대로 이 서버가 새 서버라면 그 서버를 끄세요.";
 
 pub(crate) const IF_ALONE: &str = "Only if no other server is in use";
 pub(crate) const KOREAN_IF_ALONE: &str = "사용 중인 다른 서버가 없을 때만 다음 안내를 따르세요.";
@@ -43,28 +44,4 @@ pub(crate) fn after_fork(branch: &str) -> Advice {
              이 서버가 이전 시점으로 되돌려졌다면 잃어버린 수신 거부가 그 백업에 있으니, 에이전트를 중지한 뒤 다음을 실행하세요: `{restore}`."
         ),
     }
-}
-
-/// For a server that has begun its branch beside these, which have its host name.
-pub(crate) fn beside_namesakes(namesakes: &[String]) -> Option<Advice> {
-    let restore = match namesakes {
-        [] => return None,
-        [only] => format!("sudo onceward restore --offsite {}", shell::quoted(only)),
-        _ => "sudo onceward restore --offsite".to_owned(), // the command lists them
-    };
-    let stop = "sudo systemctl stop onceward";
-    let store = "sudo onceward backup --offsite";
-
-    Some(Advice {
-        english: format!(
-            "{OLD_MACHINE}. {UNLESS_NEW}. Neither applies to a new branch that only has the same name. \
-             For such a branch, name a repository of its own in restic.env, and run `{store}`. \
-             {IF_ALONE}, and this server replaces that one: run `{stop}` and `{restore}`"
-        ),
-        korean: format!(
-            "외부 백업 저장소에 이 서버와 이름이 같은 다른 서버의 데이터가 있습니다. {KOREAN_OLD_MACHINE} {KOREAN_UNLESS_NEW} \
-             다만 이름만 같은 새 지점이라면 restic.env에 별도의 저장소를 지정하고 다음을 실행하세요: `{store}`. \
-             {KOREAN_IF_ALONE} 이 서버가 그 서버를 대체한다면 다음을 실행하세요: `{stop}`, `{restore}`."
-        ),
-    })
 }

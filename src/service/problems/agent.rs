@@ -14,13 +14,14 @@ use crate::model::problem::Problem;
 use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_crash::Crash;
-use crate::service::loss::{own_files, revert};
+use crate::service::loss::{own_files, revert, unrestored};
+use crate::service::offsite::Standing;
 use crate::service::offsite::other_server::{
     IF_ALONE, KOREAN_IF_ALONE, KOREAN_OLD_MACHINE, OLD_MACHINE,
 };
 use crate::store::db;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
-use crate::store::inbox::{self, EventWebhookStatus};
+use crate::store::inbox::{self, EventWebhookStatus, Revocation, Witness};
 
 /// The alert hooks that the settings have, besides the log.
 pub(crate) fn hook_names(settings: &Settings) -> impl Iterator<Item = &'static str> {
@@ -45,8 +46,11 @@ impl Survey<'_> {
             Some(dispatcher) => self.found.extend(Self::without_inbox(dispatcher)),
         }
 
-        if let Some(why) = inbox::needs_adopt(self.inbox)? {
-            self.needs_adopt(&why)?;
+        // The inbox learns of a revoked witness only in the agent's next turn.
+        let revoked = Witness::revocation(&self.settings.agent.state_dir);
+        let why = inbox::needs_adopt(self.inbox)?.or(revoked.map(|why| why.reason().into()));
+        if let Some(why) = why {
+            self.needs_adopt(why)?;
         }
 
         let folder = &self.settings.agent.state_dir;
@@ -62,39 +66,38 @@ impl Survey<'_> {
         Ok(())
     }
 
-    fn needs_adopt(&mut self, why: &str) -> rusqlite::Result<()> {
-        let is_unrestored_suspension = inbox::Witness::is_revoked(&self.settings.agent.state_dir)
-            && inbox::restore_token(self.inbox)?.is_none();
-        let finding = revert::suspending(self.settings);
-        let may_be_replaced = finding
-            .as_ref()
-            .is_some_and(|found| found.continued_branch.is_some());
-
-        let advice = match &finding {
-            Some(found) if may_be_replaced => {
-                format!(
-                    "Do not run `onceward adopt`. {}. {OLD_MACHINE}. {IF_ALONE}, follow the steps of `onceward check`",
-                    revert::headline(found, En)
-                )
-            }
-            Some(_) => "Do not run `onceward adopt` yet. This machine was reverted, or a clone of it has run, and `onceward check` has the steps for each case".into(),
-            None if is_unrestored_suspension => format!(
-                "{}. Otherwise run `onceward adopt`, and follow its steps",
-                revert::FIND_AGAIN
-            ),
-            None if FinalMark::read(self.inbox)?.is_some() => "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`".into(),
-            None => "First make sure that the old server stays off, and add the opt-outs since the backup. Then run `onceward adopt`, which on a terminal lists the steps under \"Before adopt\" in docs/administrators/backup.md, and asks".into(),
-        };
+    fn needs_adopt(&mut self, mut detail: String) -> rusqlite::Result<()> {
+        let settings = self.settings;
+        let is_restored = inbox::restore_token(self.inbox)?.is_some();
+        let is_final = FinalMark::read(self.inbox)?.is_some();
 
         let problem = self.add(NeedsAdopt, Critical, "", "Sending is suspended");
-        problem.because(why).advise(advice);
-        if may_be_replaced {
-            problem.may_be_replaced = true;
-            problem.korean_steps = Some(format!(
-                "{KOREAN_OLD_MACHINE} 두 서버의 이름이 같을 수 있으니, `onceward status`에 이 경고가 나오는 서버만 끄세요. \
-                 {KOREAN_IF_ALONE} 절차는 `onceward check`로 확인할 수 있습니다."
-            ));
-        }
+        let advice = match Standing::read(&settings.agent.state_dir) {
+            Standing::Suspended(found) if found.continued_branch.is_some() => {
+                problem.may_be_replaced = true;
+                problem.korean_steps = Some(format!(
+                    "{KOREAN_OLD_MACHINE} 두 서버의 이름이 같을 수 있으니, `onceward status`에 이 경고가 나오는 서버만 끄세요. \
+                     {KOREAN_IF_ALONE} 절차는 `onceward check`로 확인할 수 있습니다."
+                ));
+                format!(
+                    "Do not run `onceward adopt`. {}. {OLD_MACHINE}. {IF_ALONE}, follow the steps of `onceward check`",
+                    revert::headline(&found, En)
+                )
+            }
+            Standing::Suspended(_) => "Do not run `onceward adopt` yet. This machine was reverted, or a clone of it has run, and `onceward check` has the steps for each case".into(),
+            Standing::Revoked(cause) if !is_restored => {
+                // An alert has the whole detail, but only the start of the advice.
+                let advice = unrestored::advice(cause, settings);
+                detail += &format!(". {}", advice.english);
+                problem.may_lack_opt_outs = cause != Revocation::Behind;
+                problem.korean_steps = Some(advice.korean);
+                "Until then, new messages wait".into()
+            }
+            _ if is_final => "To send from this data, run `onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`".into(),
+            _ => "First make sure that the old server stays off, and add the opt-outs since the backup. Then run `onceward adopt`, which on a terminal lists the steps under \"Before adopt\" in docs/administrators/backup.md, and asks".into(),
+        };
+
+        problem.because(detail).advise(advice);
         Ok(())
     }
 

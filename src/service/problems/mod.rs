@@ -165,6 +165,7 @@ fn add<'a>(
         difference_minutes: None,
         expires_ms: None,
         may_be_replaced: false,
+        may_lack_opt_outs: false,
         korean_steps: None,
     })
 }

@@ -5,7 +5,7 @@ use crate::base::text::format;
 use crate::base::text::language::Language::{En, Ko};
 use crate::model::problem::ProblemKind::{OffsiteFailing, OffsiteOverdue};
 use crate::model::problem::Severity::{Critical, Warning};
-use crate::service::loss::{own_files, revert};
+use crate::service::loss::{own_files, revert, unrestored};
 use crate::service::offsite::other_server::{self, NOT_RESTORED, TWO_SERVERS};
 use crate::service::offsite::{Record, Step};
 use crate::store::inbox;
@@ -42,7 +42,8 @@ impl Survey<'_> {
             return Ok(());
         }
 
-        if let Some(advice) = other_server::beside_namesakes(&record.namesakes) {
+        if !record.namesakes.is_empty() && record.namesakes_settled_in.is_none() {
+            let advice = unrestored::beside_namesakes(&record.namesakes, false, self.settings);
             self.add(OffsiteFailing, Critical, "restore", NOT_RESTORED)
                 .because("this server sends without the opt-outs and keys of that branch")
                 .advise(&advice.english)

@@ -89,11 +89,11 @@ pub(crate) use self::queue::lost_keys::has_lost_keys;
 pub(crate) use self::queue::signal::Signal;
 pub(crate) use self::recovery::adopt::last_adoption_ms;
 pub(crate) use self::recovery::adopt::unfinished;
-pub(crate) use self::recovery::identity::Witness;
 pub(crate) use self::recovery::identity::{
     RESTORE_TOKEN, Witnessed, adopted_up_to, machine, predates_adoption, restore_token,
     set_restore_token,
 };
+pub(crate) use self::recovery::identity::{Revocation, Witness};
 pub use self::recovery::identity::{agent_id, path, set_agent_id};
 pub(crate) use self::recovery::identity::{mark_as_copy, needs_adopt, new_agent_id, witness_dir};
 pub(crate) use self::results::account::AccountBalance;

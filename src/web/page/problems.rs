@@ -56,7 +56,7 @@ impl Visit<'_> {
         }
         if problem.kind == ProblemKind::NeedsAdopt
             && all.problems.iter().any(is_about_a_revert)
-            && revert::suspending(&self.operator.settings).is_some()
+            && revert::is_suspending(&self.operator.settings)
         {
             return Ok(None);
         }

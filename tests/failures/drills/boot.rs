@@ -4,12 +4,13 @@
 use std::fs;
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
-use super::reverted::{PROBLEM, STORE, add_turns};
+use super::reverted::{PROBLEM, STORE, add_turns, store_for_later};
 use super::shop::{CUSTOMER, Shop};
 use super::{has, lacks};
 use crate::support::restic::Repository;
-use crate::support::{ports, programs, wait};
+use crate::support::{ports, programs};
 
 pub const COMPARE: [&str; 3] = ["backup", "--offsite", "--compare"];
 pub const SUSPENDED: &str = "Sending is suspended";
@@ -190,7 +191,7 @@ fn a_known_finding_and_a_running_agent_are_not_suspended() {
     shop.sell("first");
     shop.take_image();
     add_turns(&mut shop, 10_000);
-    shop.run(STORE);
+    store_for_later(&mut shop);
     shop.revert();
 
     shop.start_agent();
@@ -205,7 +206,10 @@ fn a_known_finding_and_a_running_agent_are_not_suspended() {
     shop.stop_agent();
     assert_eq!(compare_through(&shop, wrong_password), (Some(0), 1));
 
+    // The snapshot is now older than the agent's start.
+    shop.skip(Duration::from_secs(2 * 3_600));
     shop.start_agent();
+    shop.exits(1, &["backup", "--offsite"]);
     shop.sell("second");
 }
 
@@ -278,20 +282,13 @@ fn a_repository_that_hangs_suspends_nothing() {
 
 #[test]
 #[ignore = "needs restic"]
-fn a_command_that_holds_the_state_only_delays_the_suspension() {
+fn a_command_that_holds_the_state_does_not_prevent_the_suspension() {
     let shop = reverted();
     let lock = fs::File::open(shop.path("state/inbox")).unwrap();
     lock.lock().unwrap();
 
-    let mut command = shop.program(&COMPARE);
-    let pause = format!("compare-lock-is-held:{}", shop.path("go").display());
-    command.env("ONCEWARD_WAIT_AT", pause);
-    let mut comparison = command.spawn().unwrap();
-    wait("it has met the lock", || shop.path("go.reached").exists());
-
+    shop.exits(1, &COMPARE);
     drop(lock);
-    shop.write("go", "");
-    assert_eq!(comparison.wait().unwrap().code(), Some(1));
     has(&shop.exits(0, &["status"]), &[SUSPENDED, PROBLEM]);
 }
 

@@ -6,6 +6,7 @@ use super::boot::boot;
 use super::has;
 use super::reverted::STORE;
 use super::shop::Shop;
+use super::unrestored::NAMESAKE;
 use crate::support::World;
 use crate::support::restic::Repository;
 
@@ -169,7 +170,7 @@ fn an_original_after_a_drill_that_stopped_before_adopt() {
     boots_and_sends(&mut shop, "second");
 }
 
-/// Both have this machine's host name.
+/// Both have this machine's host name, so each needs one `adopt` where it comes second.
 #[test]
 #[ignore = "needs restic"]
 fn two_namesakes_in_one_repository_or_in_two() {
@@ -177,6 +178,8 @@ fn two_namesakes_in_one_repository_or_in_two() {
     let mut other = Shop::new();
     shop.repository().give_to(&other);
     other.sell("first");
+    other.exits(1, &["backup", "--offsite"]);
+    other.run("onceward adopt");
     store(&mut other);
 
     boots_and_sends(&mut shop, "second");
@@ -187,6 +190,8 @@ fn two_namesakes_in_one_repository_or_in_two() {
     different.give_to(&other);
     store(&mut other);
     different.give_to(&shop);
+    has(&boot(&mut shop, 1), &[NAMESAKE]);
+    shop.run("onceward adopt");
     boots_and_sends(&mut shop, "third");
 }
 
@@ -202,5 +207,7 @@ fn a_server_with_another_servers_record() {
 
     original.run("systemctl stop onceward\nonceward restore --offsite\nonceward adopt");
     store(&mut original);
+    has(&boot(&mut other, 1), &[NAMESAKE]);
+    other.run("onceward adopt");
     boots_and_sends(&mut other, "first");
 }

@@ -13,6 +13,7 @@ mod reverted;
 mod routine;
 mod shop;
 mod stale_index;
+mod unrestored;
 
 /// Whether a text has these words, however `status` has wrapped them.
 fn says(text: &str, words: &str) -> bool {

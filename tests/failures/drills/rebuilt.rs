@@ -106,7 +106,10 @@ fn a_wrong_name_is_questioned_and_can_be_corrected_without_a_duplicate() {
             .to_owned(),
     ];
     side_by_side(corrections, |correction| {
+        // Without the old witness, the wrong name sends before `adopt`.
         let mut shop = rebuilt();
+        shop.run("rm /var/lib/onceward/inbox/inbox.db /var/lib/onceward-witness/witness");
+        shop.run("onceward init");
         shop.start_agent();
         let declined = shop.answer(WRONG, "n");
         declined.exited(1);

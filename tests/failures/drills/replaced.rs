@@ -5,7 +5,7 @@ use std::fs;
 use std::time::Duration;
 
 use super::boot::{COMPARE, SUSPENDED, boot, decline_to_adopt, home_page, serve_the_page};
-use super::reverted::{PROBLEM as REVERTED, STORE, add_turns};
+use super::reverted::{PROBLEM as REVERTED, STORE, add_turns, store_for_later};
 use super::shop::{CUSTOMER, Shop};
 use super::{has, lacks};
 use crate::support::manual;
@@ -188,11 +188,13 @@ fn a_server_that_was_both_reverted_and_replaced_is_told_to_stay_off() {
     shop.take_image();
     add_turns(&mut shop, 10_000);
     shop.sell("order");
-    shop.run(STORE);
+    store_for_later(&mut shop);
 
     // It has noticed the revert before it dies, but has not been suspended.
     shop.revert();
-    has(&shop.exits(1, &["backup", "--offsite"]), &[REVERTED]);
+    shop.run("onceward pause\nsystemctl start onceward");
+    let said = shop.exits(1, &["backup", "--offsite"]);
+    has(&said, &[REVERTED, "This does not suspend sending"]);
     shop.put_aside("old");
     take_over(&mut shop);
     shop.bring_back("old");
@@ -205,7 +207,7 @@ fn a_server_that_was_both_reverted_and_replaced_is_told_to_stay_off() {
     shop.revert();
     let said = shop.exits(1, &["backup", "--offsite"]);
     begins_with_the_condition(&said, &OLD_MACHINE);
-    has(&said, &["This does not suspend sending"]);
+    has(&said, &[SUSPENDED]);
 }
 
 #[test]

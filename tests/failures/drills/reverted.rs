@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use rusqlite::config::DbConfig;
 
+use super::boot::SUSPENDED;
 use super::shop::{CUSTOMER, Shop};
 use super::{has, lacks};
 use crate::support::World;
@@ -31,8 +32,17 @@ pub fn add_turns(shop: &mut Shop, count: u32) {
     shop.start_agent();
 }
 
-/// Only the repository has the opt-out, and knows that one reminder has gone.
-fn reverted(before_the_start: &str) -> Shop {
+/// Stores a snapshot whose time is after the next start of the agent, as a running clone's is.
+pub fn store_for_later(shop: &mut Shop) {
+    shop.stop_agent();
+    let off_ms = shop.clock_off();
+    shop.set_clock_off(off_ms + 3_600_000);
+    shop.run(STORE);
+    shop.set_clock_off(off_ms);
+}
+
+/// Only the repository has the opt-out, and knows that one reminder has gone. The machine is off.
+fn revert_after(store: impl FnOnce(&mut Shop)) -> Shop {
     let mut shop = Shop::with_offsite();
     shop.remind("opted-out", "01040000001");
     shop.remind("sent-ahead", CUSTOMER);
@@ -42,13 +52,41 @@ fn reverted(before_the_start: &str) -> Shop {
     add_turns(&mut shop, 10_000);
     shop.run("onceward suppress add 01040000001\nonceward release sent-ahead --now");
     shop.reaches("sent-ahead", "SENT");
-    shop.run(STORE);
+    store(&mut shop);
 
     shop.revert();
+    shop
+}
+
+/// A revert that an off-site run cannot tell from a running clone.
+fn reverted(before_the_start: &str) -> Shop {
+    let mut shop = revert_after(store_for_later);
     shop.run(before_the_start);
     shop.start_agent();
     has(&shop.exits(1, &["backup", "--offsite"]), &ADVICE);
     shop
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_run_suspends_for_a_snapshot_that_is_older_than_the_agents_start() {
+    for is_running in [true, false] {
+        let mut shop = revert_after(|shop| drop(shop.run(STORE)));
+        if is_running {
+            shop.start_agent();
+        }
+        let said = shop.exits(1, &["backup", "--offsite"]);
+        has(&said, &[PROBLEM, SUSPENDED]);
+
+        shop.start_agent();
+        shop.skip(Duration::from_secs(6 * 3_600));
+        shop.hurry("the alert", || shop.alerts().contains("onceward adopt"));
+        has(&shop.exits(0, &["status"]), &[SUSPENDED]);
+
+        shop.run("systemctl stop onceward\nonceward restore --offsite\nsystemctl start onceward");
+        shop.run("onceward adopt\nonceward release --restored");
+        shop.ends_with(&["sent-ahead"]);
+    }
 }
 
 #[test]

@@ -27,6 +27,14 @@ fn stored(world: &World) -> String {
         .to_owned()
 }
 
+/// Finds a branch with this host's name, and goes on without it.
+#[track_caller]
+fn settle_namesake(world: &World) -> String {
+    let said = world.exits(1, &["backup", "--offsite"]);
+    world.exits(0, &["adopt"]);
+    said
+}
+
 fn files(folder: &Path) -> BTreeSet<PathBuf> {
     let paths = fs::read_dir(folder)
         .into_iter()
@@ -356,6 +364,9 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     let ([one, other], repository) = ([World::new(), World::new()], Repository::new());
     for (world, recipient) in [(&one, "'01000000001'"), (&other, "'01000000002'")] {
         repository.give_to(world);
+        if repository.path().exists() {
+            settle_namesake(world);
+        }
         let _agent = world.start();
         world.ends(
             &world.insert_with("a", &[("recipient", recipient)]),
@@ -415,7 +426,7 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     // A new disk does not take the branch's place, and `init`'s settings give way.
     other.lose_disk();
     other.skip(15 * DAY);
-    assert!(store(&other).contains("Nothing was stored"));
+    other.exits(1, &["backup", "--offsite"]);
     fs::remove_file(other.path("onceward.toml")).unwrap();
     other.exits(0, &["init"]);
     let asked = other.exits(64, &["restore", "--offsite"]);
@@ -624,40 +635,26 @@ fn a_copied_or_damaged_state_is_not_stored() {
 
 #[test]
 #[ignore = "needs restic"]
-fn a_replacement_is_told_to_restore_until_it_has_or_gets_its_own_repository() {
+fn a_second_branch_is_merged_by_a_restore_or_gets_its_own_repository() {
     let [lost, replacement, new] = [World::new(), World::new(), World::new()];
     let repository = Repository::new();
     repository.give_to(&lost);
     lost.insert("a");
     stored(&lost);
 
-    for world in [&replacement, &new] {
-        repository.give_to(world);
-        assert!(store(world).contains("onceward restore --offsite"));
-        assert!(
-            world
-                .exits(0, &["metrics"])
-                .contains(r#"subject="restore",severity="critical""#)
-        );
-    }
-
-    let advice = store(&replacement);
+    repository.give_to(&replacement);
+    let advice = settle_namesake(&replacement);
     replacement.insert("b");
     stored(&replacement);
     replacement.skip(20 * DAY);
     store(&replacement);
     assert_eq!(
         (problems(&replacement), repository.branches()),
-        ("FAILING restore".into(), vec![1, 1])
+        (String::new(), vec![1, 1])
     );
 
-    let branch = advice
-        .split("--offsite ")
-        .nth(1)
-        .unwrap()
-        .split('`')
-        .next()
-        .unwrap();
+    let (_, branch) = advice.split_once("restore --offsite ").unwrap();
+    let (branch, _) = branch.split_once(' ').unwrap();
     let drill = World::new();
     repository.give_to(&drill);
     assert!(
@@ -675,10 +672,30 @@ fn a_replacement_is_told_to_restore_until_it_has_or_gets_its_own_repository() {
         (String::new(), vec![2])
     );
 
-    // As release 0.4.0 has left a second branch.
+    // As release 0.15.1 has left a second branch, without an `adopt`.
+    repository.give_to(&new);
+    settle_namesake(&new);
     new.insert("c");
     stored(&new);
+    let forget = "DELETE FROM fact WHERE kind = 'ADOPTED'";
+    let inbox = new.open("inbox");
+    inbox
+        .set_db_config(
+            rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER,
+            false,
+        )
+        .and_then(|_| inbox.execute_batch(forget))
+        .unwrap();
     let record = fs::read_to_string(new.path("state/offsite.json")).unwrap();
+    let record = record.replace("namesakes_settled_in", "unknown");
+    new.write("state/offsite.json", &record);
+    store(&new);
+    assert_eq!(problems(&new), "FAILING restore");
+    let agent = new.start();
+    new.ends(&new.insert("d"), "SENT", 1);
+    agent.stop();
+
+    // As release 0.4.0 has left one.
     new.write(
         "state/offsite.json",
         &record.replace("namesakes", "unknown"),
@@ -761,7 +778,7 @@ fn a_server_that_is_no_repository_is_named_before_restic_gives_up() {
 
 #[test]
 #[ignore = "needs restic"]
-fn a_comment_is_read_and_the_manuals_password_gets_a_warning() {
+fn the_manuals_password_creates_no_repository_but_an_existing_one_goes_on() {
     let world = World::new();
     let repository = Repository::new();
     repository.give_to(&world);
@@ -771,12 +788,16 @@ fn a_comment_is_read_and_the_manuals_password_gets_a_warning() {
         "restic.env",
         &(variables + "RESTIC_PASSWORD='A-LONG-PASSWORD' # see the manual\n"),
     );
+    world.insert("a");
 
-    assert!(
-        world
-            .exits(0, &["backup", "--offsite"])
-            .contains("from the manual")
-    );
+    let said = world.exits(78, &["backup", "--offsite"]);
+    assert!(said.contains("from the manual"), "{said}");
+    assert!(!repository.path().exists());
+
+    let mut create = repository.command(&["init"]);
+    create.env("RESTIC_PASSWORD", "A-LONG-PASSWORD");
+    assert!(create.output().unwrap().status.success());
+    stored(&world);
     assert!(
         world
             .exits(0, &["check"])
@@ -808,8 +829,11 @@ fn a_list_that_restic_could_not_get_is_no_empty_repository() {
     let said = String::from_utf8(done.stderr).unwrap();
     assert!(said.contains("cannot list the snapshots"), "{said}");
 
-    stored(&replacement);
-    assert_eq!(problems(&replacement), "FAILING restore");
+    assert!(
+        replacement
+            .exits(0, &["status"])
+            .contains("`restore` has failed")
+    );
 }
 
 #[test]

@@ -9,9 +9,9 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::missing::{self, MissingPeriod};
-pub(crate) use super::witness::Witness;
 pub(crate) use super::witness::machine;
 pub(crate) use super::witness::witness_dir;
+pub(crate) use super::witness::{Revocation, Witness};
 use crate::model::fingerprint::random;
 use crate::store::db::{self, DbError};
 use crate::store::inbox::{Fact, Inbox, Meta, Turn, doubt, meta, remove_meta, set_meta};
@@ -167,6 +167,24 @@ impl Inbox {
 }
 
 impl Turn<'_> {
+    /// Whether sending waits for `adopt`. If a command has revoked the witness since the agent's
+    /// start, the suspension begins here.
+    pub(crate) fn check_for_copy(&self) -> rusqlite::Result<bool> {
+        if needs_adopt(self)?.is_some() {
+            return Ok(true);
+        }
+        let Some(why) = self.witness.and_then(Witness::revoked) else {
+            return Ok(false);
+        };
+
+        log::error!(
+            "sending is suspended: {}. See `onceward check`",
+            why.reason()
+        );
+        missing::note_copy_of_unknown_age(self)?;
+        mark_as_copy(self, why.reason())
+    }
+
     /// Stores a new id for this run of the agent, and returns the ids of recent runs. A shared
     /// outbox remembers the last run id that it saw. It can therefore detect a copy of the agent,
     /// whose list lacks that id.

@@ -12,7 +12,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::DbError;
-use crate::store::inbox::{Inbox, Meta, Turn, meta, remove_meta, set_meta};
+use crate::store::inbox::{Did, Inbox, Meta, Turn, agent_id, meta, remove_meta, set_meta};
 
 /// Marks an inbox that no longer sends.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,6 +64,13 @@ impl FinalMark {
     }
 }
 
+/// Whether this agent has completed a move by `adopt --moved`.
+pub(crate) fn has_moved(inbox: &Connection) -> rusqlite::Result<bool> {
+    inbox
+        .prepare("SELECT 1 FROM audit WHERE target = ?1 AND did = ?2")?
+        .exists((agent_id(inbox)?, Did::Move.as_str()))
+}
+
 impl Inbox {
     pub(crate) fn is_retired(&self) -> Result<bool, DbError> {
         Retirement::exists(&self.connection).map_err(|error| DbError::new(&self.path, error))
@@ -73,7 +80,7 @@ impl Inbox {
 impl Turn<'_> {
     pub(crate) fn retire(&self) -> rusqlite::Result<Retirement> {
         let retirement = Retirement {
-            agent: crate::store::inbox::agent_id(self)?,
+            agent: agent_id(self)?,
             turn: self.number(),
         };
         let json = serde_json::json!(retirement).to_string();

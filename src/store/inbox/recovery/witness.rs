@@ -16,9 +16,45 @@ use crate::store::db::DbError;
 
 pub(super) const MISSING: &str =
     "the state directory is a copy, or its witness directory was deleted";
-/// The whole text of a revoked witness, and the reason for the suspension. It has no turn, so it
-/// counts as a missing witness, in earlier releases too.
-const REVOKED: &str = "an off-site snapshot was ahead of inbox.db when this machine booted";
+/// The width of the turn number, with which the file begins.
+const TURN_WIDTH: usize = 20;
+
+/// Why a witness confirms no inbox until `adopt`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Revocation {
+    /// An off-site snapshot is ahead, or another agent has continued the branch.
+    Behind,
+    Namesake,
+    FailedRestore,
+    NewInbox,
+}
+
+impl Revocation {
+    /// The reason for the suspension, which is also the whole text of the witness. It has no turn, so
+    /// it counts as a missing witness, in earlier releases too.
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Self::Behind => "an off-site snapshot was ahead of inbox.db when this machine booted",
+            Self::Namesake => {
+                "the off-site repository has another server's data under this server's name"
+            }
+            Self::FailedRestore => "`restore` has failed, and these databases are new",
+            Self::NewInbox => "`init` has created a new inbox.db in place of one that was used",
+        }
+    }
+
+    /// A running agent may have written one more turn number over the start of the text.
+    fn parse(text: &str) -> Option<Self> {
+        [
+            Self::Behind,
+            Self::Namesake,
+            Self::FailedRestore,
+            Self::NewInbox,
+        ]
+        .into_iter()
+        .find(|one| text.get(TURN_WIDTH..) == one.reason().get(TURN_WIDTH..))
+    }
+}
 
 /// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of
 /// the state directory omits it.
@@ -100,16 +136,33 @@ impl Witness {
         }
     }
 
-    /// Makes the witness confirm no inbox, durably, because it may have been reverted with its
-    /// machine. Only the holder of the state's lock may call it.
-    pub(crate) fn revoke(state_dir: &Path) -> io::Result<()> {
-        Self::open(state_dir)?.rewrite(REVOKED)
+    /// Makes the witness confirm no inbox, durably. A running agent notices that in its next turn.
+    pub(crate) fn revoke(state_dir: &Path, why: Revocation) -> io::Result<()> {
+        Self::open(state_dir)?.rewrite(why.reason())
     }
 
-    /// Whether the witness was revoked, and no `adopt` has followed.
-    pub(crate) fn is_revoked(state_dir: &Path) -> bool {
-        let text = Self::open_to_read(state_dir).and_then(|witness| witness.text());
-        text.is_ok_and(|text| text == REVOKED)
+    /// Why the witness was revoked, unless `adopt` has followed.
+    pub(crate) fn revocation(state_dir: &Path) -> Option<Revocation> {
+        Self::open_to_read(state_dir).ok()?.revoked()
+    }
+
+    pub(super) fn revoked(&self) -> Option<Revocation> {
+        Revocation::parse(&self.text().ok()?)
+    }
+
+    /// Makes the witness confirm a new inbox, unless an earlier one has committed here. The new one
+    /// would send without that inbox's keys, and perhaps without its opt-outs.
+    pub(crate) fn begin_new_inbox(&self, agent: &str) -> io::Result<()> {
+        let is_unused = self
+            .text()?
+            .lines()
+            .next()
+            .is_none_or(|turn| turn.parse() == Ok(0));
+        if is_unused {
+            self.begin(agent, 0)
+        } else {
+            self.rewrite(Revocation::NewInbox.reason())
+        }
     }
 
     /// Whether an inbox with this agent and turn is the one that was written last on this machine.
@@ -131,7 +184,7 @@ impl Witness {
 
     /// Rewrites and syncs the file for this agent and turn.
     pub fn begin(&self, agent: &str, turn: i64) -> io::Result<()> {
-        self.rewrite(&format!("{turn:020}\n{agent}\n{}\n", machine()))
+        self.rewrite(&format!("{turn:0TURN_WIDTH$}\n{agent}\n{}\n", machine()))
     }
 
     fn rewrite(&self, text: &str) -> io::Result<()> {
@@ -142,7 +195,9 @@ impl Witness {
 
     /// Records a committed turn. The file is not synced, because a witness that lags is harmless.
     pub(in crate::store::inbox) fn saw(&self, turn: i64) {
-        let _ = self.file.write_all_at(format!("{turn:020}").as_bytes(), 0);
+        let _ = self
+            .file
+            .write_all_at(format!("{turn:0TURN_WIDTH$}").as_bytes(), 0);
     }
 
     /// Why an inbox with this agent and turn is not the one written last, or `None` if it is.
@@ -152,8 +207,8 @@ impl Witness {
 
     /// Says why the witness is gone, if it was revoked or its volume is missing.
     pub(super) fn explain(&self, mismatch: &str) -> String {
-        if self.text().is_ok_and(|text| text == REVOKED) {
-            return REVOKED.to_owned();
+        if let Some(why) = self.revoked() {
+            return why.reason().to_owned();
         }
 
         match storage::loss_of(&self.folder) {
@@ -222,5 +277,39 @@ mod tests {
         let elsewhere = text.replace(&format!("{}\n", machine()), "another machine\n");
         std::fs::write(folder.path().join("state-witness/witness"), elsewhere).expect("written");
         assert!(!fits("a", 7), "this is a clone");
+    }
+
+    #[test]
+    fn a_revocation_outlasts_a_commit_that_was_under_way() {
+        use Revocation::*;
+
+        let folder = tempfile::tempdir().unwrap();
+        let state_dir = folder.path().join("state");
+        let witness = Witness::open(&state_dir).unwrap();
+        for why in [Behind, Namesake, FailedRestore, NewInbox] {
+            witness.begin("a", 5).unwrap();
+            assert_eq!(Witness::revocation(&state_dir), None);
+
+            Witness::revoke(&state_dir, why).unwrap();
+            witness.saw(6);
+            assert_eq!(Witness::revocation(&state_dir), Some(why));
+            assert!(!witness.confirms("a", 6));
+        }
+    }
+
+    #[test]
+    fn a_new_inbox_is_confirmed_only_where_none_has_committed() {
+        let folder = tempfile::tempdir().unwrap();
+        let witness = Witness::open(&folder.path().join("state")).unwrap();
+        for agent in ["first", "after an interrupted init"] {
+            witness.begin_new_inbox(agent).unwrap();
+            assert!(witness.confirms(agent, 0));
+        }
+
+        witness.saw(1);
+        for agent in ["after a loss", "after another"] {
+            witness.begin_new_inbox(agent).unwrap();
+            assert_eq!(witness.revoked(), Some(Revocation::NewInbox));
+        }
     }
 }

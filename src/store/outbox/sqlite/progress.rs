@@ -12,6 +12,10 @@ pub(crate) fn is_fresh(outbox: &Connection) -> Result<bool> {
     )
 }
 
+pub(crate) fn has_opt_out(outbox: &Connection) -> Result<bool> {
+    outbox.prepare("SELECT 1 FROM suppress")?.exists([])
+}
+
 /// Whether it has a message that the agent has not ingested.
 pub(crate) fn has_waiting_row(outbox: &Connection) -> Result<bool> {
     outbox
