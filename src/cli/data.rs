@@ -119,17 +119,13 @@ pub(super) fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal
     // Restored settings can name another state, such as the live one during a drill.
     let before = Settings::load_despite_mistakes(settings);
 
-    restore_and_record(settings, args).inspect_err(|_| {
-        let Ok((settings, _)) = before else {
-            return;
-        };
-        match restore::suspend_if_new(&settings.agent.state_dir) {
-            Ok(false) => {}
-            Ok(true) => errln!(
-                "These databases are new, so nothing is sent until a restore has succeeded. If there is nothing to restore, run `onceward adopt`."
-            ),
-            Err(refusal) => log::debug!("sending was not suspended: {}", refusal.text),
+    restore_and_record(settings, args).map_err(|mut refusal| {
+        // A state that cannot be opened cannot send either.
+        let suspended = before.map(|(settings, _)| restore::suspend_if_new(&settings.agent.state_dir));
+        if let Ok(Ok(true)) = suspended {
+            refusal.text += "\nThese databases are new, so nothing is sent until a restore has succeeded. If there is nothing to restore, run `onceward adopt`.";
         }
+        refusal
     })
 }
 
