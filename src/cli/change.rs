@@ -201,13 +201,7 @@ fn replace(
     args: ChangeArgs,
     confirm: Confirm,
 ) -> Result<(), Refusal> {
-    let Selected {
-        names,
-        request,
-        selection,
-        ..
-    } = select(context, action, args)?;
-    filter::warn_if_only_wildcards(&selection);
+    let Selected { names, request, .. } = select(context, action, args)?;
     if confirm == Confirm::IfRisky && !request.dry_run {
         names::confirm(context, &names, request.source.as_deref())?;
     }
@@ -406,8 +400,6 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
     let request = &selected.request;
     let is_bulk = request.all.is_some();
     let may_ask = confirm == Confirm::IfRisky && !request.dry_run;
-    let has_only_wildcards = selected.request.operator_hold.is_none()
-        && filter::warn_if_only_wildcards(&selected.selection);
     if may_ask {
         names::confirm(context, &selected.names, request.source.as_deref())?;
     }
@@ -415,7 +407,7 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
     let question = Question::begin(context)?;
     if is_bulk && may_ask {
         let plan = selected.ask(&question, Vec::new(), true)?;
-        confirm_bulk(&question, selected, plan, has_only_wildcards)?;
+        confirm_bulk(&question, selected, plan)?;
     }
 
     let is_release = matches!(request.action, Action::Release | Action::ReleaseNow);
@@ -425,6 +417,13 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
                 selected.ask(&question, messages.clone(), true)
             })?;
         }
+        // A script gets this with the result, so that nothing delays its cancellation.
+        if !is_release && !is_bulk && may_ask && std::io::stdin().is_terminal() {
+            let plan = selected.ask(&question, messages.clone(), true)?;
+            if plan.freed_originals > 0 {
+                question.confirm(&plan.text, false)?;
+            }
+        }
         selected.ask(&question, messages, request.dry_run)
     })
 }
@@ -433,7 +432,6 @@ fn confirm_bulk(
     question: &Question<'_>,
     selected: &Selected,
     plan: Changed,
-    has_only_wildcards: bool,
 ) -> Result<(), Refusal> {
     let is_narrowed =
         filter::narrows(&selected.selection) || selected.request.operator_hold.is_some();
@@ -441,7 +439,9 @@ fn confirm_bulk(
     let is_sweeping = !is_narrowed && has_matches;
     let source = selected.selection.source.as_deref();
 
-    if plan.may_repeat > 0 || (is_sweeping && source.is_none()) {
+    // A source alone is deliberate. Beside a pattern, it was not meant to be the only filter.
+    let has_pattern = selected.selection.key.is_some() || selected.selection.kind.is_some();
+    if plan.may_repeat > 0 || (is_sweeping && (source.is_none() || has_pattern)) {
         let text = format!(
             "{} Review the messages with `onceward queue`, then narrow the filter, or confirm with --yes",
             plan.text
@@ -461,8 +461,5 @@ fn confirm_bulk(
         return question.confirm(&warning, false);
     }
 
-    if has_only_wildcards && has_matches && std::io::stdin().is_terminal() {
-        return question.confirm(&plan.text, false);
-    }
     confirm_release(question, || Ok(plan))
 }

@@ -2,7 +2,6 @@
 
 use jiff::tz::TimeZone;
 
-use super::print::errln;
 use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
 use crate::operations::text::days;
@@ -106,33 +105,19 @@ impl FilterArgs {
     }
 }
 
-/// Whether any filter is set other than `--source` and `--no-lists`, which can both select
-/// everything.
+/// Whether any filter is set that cannot select everything. `--source` and `--no-lists` can, and so
+/// can a pattern of only `*`, as when the variable in `--key "$PREFIX*"` is empty.
 pub(super) fn narrows(selection: &Filter) -> bool {
+    let is_wildcard =
+        |pattern: &String| !pattern.is_empty() && pattern.chars().all(|sign| sign == '*');
     let everything = Filter {
         source: selection.source.clone(),
         no_lists: selection.no_lists,
+        key: selection.key.clone().filter(is_wildcard),
+        kind: selection.kind.clone().filter(is_wildcard),
         ..Filter::default()
     };
     *selection != everything
-}
-
-/// Warns if only patterns of nothing but `*` narrow the selection, as when the variable in
-/// `--key "$PREFIX*"` is empty. Returns whether it has warned.
-pub(super) fn warn_if_only_wildcards(selection: &Filter) -> bool {
-    let is_wildcard =
-        |pattern: &mut String| !pattern.is_empty() && pattern.chars().all(|sign| sign == '*');
-    let mut others = selection.clone();
-    others.key.take_if(is_wildcard);
-    others.kind.take_if(is_wildcard);
-
-    let has_only_wildcards = narrows(selection) && !narrows(&others);
-    if has_only_wildcards {
-        errln!(
-            "Warning: a pattern of only * matches every message. If it comes from a variable, check that the variable is not empty."
-        );
-    }
-    has_only_wildcards
 }
 
 fn state(text: &str) -> Result<Status, String> {

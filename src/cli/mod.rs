@@ -35,7 +35,6 @@ mod manual;
 mod names;
 mod offsite;
 mod opt_outs;
-mod other_sources;
 mod pause;
 mod payload;
 mod print;

@@ -49,7 +49,6 @@ pub(super) struct Args {
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let selection = args.filters.build(&context.settings.agent.timezone)?;
     let has_filter = filter::narrows(&selection);
-    let has_only_wildcards = filter::warn_if_only_wildcards(&selection);
     if selection.trouble && !selection.for_failures().is_listing {
         errln!(
             "With resend, --trouble alone selects nothing. Add --state FAILED or --undelivered."
@@ -95,7 +94,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         };
         let question = Question::begin(context)?;
         if may_ask {
-            confirm(&question, &mut request, has_only_wildcards)?;
+            confirm(&question, &mut request)?;
         }
         Ok(question.run(request)?.result)
     })
@@ -103,22 +102,17 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
 
 /// Asks in these cases, and narrows a filter to what had failed by then:
 ///
-/// - A filter has only wildcards, or matches at several destinations.
+/// - A filter matches at several destinations.
 /// - A named message has a correction.
 /// - A copy would follow a later message with its ordering key.
 /// - A fallback has no report.
-fn confirm(
-    question: &Question<'_>,
-    request: &mut Resend,
-    has_only_wildcards: bool,
-) -> Result<(), Refusal> {
+fn confirm(question: &Question<'_>, request: &mut Resend) -> Result<(), Refusal> {
     let plan = plan(question, request)?;
 
     let mut needs_answer = plan.result.has_other_versions || plan.overtaken > 0;
     if let Some(filter) = &mut request.all {
         filter.as_of = plan.result.as_of;
         needs_answer |= plan.destinations.len() > 1;
-        needs_answer |= has_only_wildcards && plan.result.changed > 0;
     }
     if needs_answer {
         question.confirm(&plan.result.text, false)?;

@@ -398,6 +398,7 @@ fn prepare(line: &Message, settings: &Settings) -> JobLine {
 
     JobLine {
         rendered: render::render(settings, &message).ok(),
+        keeps_first: crate::policy::route::keeps_first(settings, &message.kind),
         message,
         named_destination,
     }

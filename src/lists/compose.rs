@@ -558,7 +558,7 @@ impl<'a> Composer<'a> {
             not_before_ms,
             expires_at_ms: self.deadline_ms(not_before_ms, own_deadline_ms),
             recipient: number.for_region(self.region),
-            payload: serde_json::to_string(&content).expect("the content consists of strings"),
+            payload: content.into_payload(),
             ..self.blank.clone()
         };
         Ok((key, message, appointment))

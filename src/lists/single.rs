@@ -251,7 +251,7 @@ impl SingleMessage {
             .map_err(|error| unfit(&error.reason))?;
         content.region = number.is_korean().then(|| Region::KOREA.to_string());
         let payload =
-            serde_json::value::to_raw_value(&content).expect("the content consists of strings");
+            serde_json::value::RawValue::from_string(content.into_payload()).expect("it is JSON");
 
         let class = if self.advertising {
             Class::Advertising

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::channel;
+use super::{channel, opt_out_validity};
 use crate::config::Settings;
 use crate::model::content::{self, Native};
 use crate::model::message::{Class, Message};
@@ -45,7 +45,8 @@ pub(crate) fn keys(message: &Message, region: Region) -> Vec<String> {
     recipient::keys_with_payload(&message.recipient, &message.payload, region)
 }
 
-/// The reason to skip a rendered message, if one of its recipient's opt-outs covers it.
+/// The reason to skip a rendered message, if one of its recipient's opt-outs covers it. One with an
+/// unknown channel covers all channels.
 pub(crate) fn judge_at(
     settings: &Settings,
     opt_outs: &[OptOut],
@@ -54,6 +55,14 @@ pub(crate) fn judge_at(
     if opt_outs.is_empty() {
         return None;
     }
+
+    let opt_outs = &Vec::from_iter(opt_outs.iter().map(|scope| {
+        let mut scope = scope.clone();
+        if opt_out_validity::has_unknown_channel(&scope, settings) {
+            scope.channel.clear();
+        }
+        scope
+    }));
     match settings.neutral_destination(message.destination.as_str()) {
         Some(_) => first_reason(opt_outs, message, &channels(message)),
         None => judge(opt_outs, message),

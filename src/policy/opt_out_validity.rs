@@ -39,7 +39,7 @@ impl RecipientKind {
     }
 }
 
-/// Why an opt-out matches nothing. Quotes no column, because any of them may hold a phone number by
+/// Why an opt-out cannot match as it is written. Quotes no column, because any of them may hold a phone number by
 /// mistake.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub(crate) enum Defect {
@@ -57,6 +57,14 @@ pub(crate) enum Defect {
         channel::NAMES
     )]
     CustomChannel,
+}
+
+/// Whether no message can have the scope's channel, so that nobody knows what the customer has
+/// refused. A channel that an HTTP destination may use is known.
+pub(crate) fn has_unknown_channel(scope: &OptOut, settings: &Settings) -> bool {
+    !channel::is_built_in(&scope.channel)
+        && !channel::is_common(&scope.channel)
+        && defect(RecipientKind::Phone, scope, settings) == Some(Defect::Channel)
 }
 
 /// What is wrong with an opt-out of this scope for this kind of recipient, if anything.

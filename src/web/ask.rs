@@ -13,7 +13,6 @@ use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::actions::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
 use crate::operations::messages::intake::enqueue::PreviewEnqueue;
-use crate::operations::messages::intake::other_sources::FindInOtherSources;
 use crate::operations::messages::queries::look::LookAtNames;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
@@ -57,7 +56,7 @@ requests! {
     ApplicationFiles CheckSourceName
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload
     PreviewList SendList ListBatches ShowBatch
-    MarkHandled NoteUnused Replace WhyStopped FindInOtherSources LookAtNames
+    MarkHandled NoteUnused Replace WhyStopped LookAtNames
     EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ChangeNewJob
 }
 

@@ -90,6 +90,14 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "Compare the two messages, and decide whether to send this one.",
             "두 메시지를 비교한 뒤 보낼지 결정해 주세요.",
         ),
+        (Held, Some(NumberCorrected)) => (
+            "Open its correction, and decide which of the two to send.",
+            "고친 메시지를 열어 둘 중 어느 것을 보낼지 결정해 주세요.",
+        ),
+        (Held, Some(OtherSource)) => (
+            "Send it only if the customer should get it twice.",
+            "고객이 두 번 받아야 하는 메시지일 때만 보내 주세요.",
+        ),
         (Held, Some(Adopted | Reassigned | MayBeSent)) => (
             "Ask your administrator before you send it.",
             "보내기 전에 서버 담당자에게 문의해 주세요.",

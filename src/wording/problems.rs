@@ -243,6 +243,18 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Messages are waiting in {name}",
             "{name}에 아직 접수되지 않은 메시지가 있습니다"
         )),
+        OptOutsInvalid if name == "destination" || name == "channel" => (
+            say!(
+                language,
+                "Some opt-outs have an unclear scope",
+                "범위가 분명하지 않은 수신 거부가 있습니다"
+            ),
+            say!(
+                language,
+                "They may block more messages than these customers wanted. {tell}",
+                "고객이 원한 것보다 많은 메시지가 차단될 수 있습니다. {tell}"
+            ),
+        ),
         OptOutsInvalid => (
             say!(
                 language,

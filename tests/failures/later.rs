@@ -118,6 +118,7 @@ fn f34_delivered_is_believed_although_a_person_said_not_sent() {
     world.ends(&id, "ERROR", 1);
     // It would go again at once, but for the pause.
     assert_eq!(world.command(&["pause", "biz"]).code, 0);
+    world.outwait_requests();
     let settled = world.command(&["settle", &id, "--not-sent", "--note", "they said so"]);
     assert_eq!(
         (settled.code, world.status(&id).as_str()),

@@ -28,6 +28,7 @@ mod one_token_vendor;
 mod proxy;
 mod replaced;
 mod retention;
+mod second_thoughts;
 mod slips;
 #[path = "../support/mod.rs"]
 mod support;

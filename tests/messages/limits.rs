@@ -129,6 +129,7 @@ fn a_retry_counts_once_and_a_resend_is_no_repeat() {
     let id = world.insert("key");
     world.ends(&id, "ERROR", 1);
     world.faults(&[]);
+    world.outwait_requests();
     assert_eq!(
         world
             .command(&["settle", &id, "--not-sent", "--note", "asked"])

@@ -9,6 +9,7 @@ mod support;
 mod advice;
 mod content;
 mod corrections;
+mod doubtful;
 mod events;
 mod inputs;
 mod jobs;

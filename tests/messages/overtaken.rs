@@ -30,6 +30,7 @@ fn settle_warns_only_of_the_same_ordering_key_and_still_sends() {
     level(&world, "five", "rice", "ERROR");
     level(&world, "other", "rice#", "SENT");
 
+    world.outwait_requests();
     let settle = |key| warns(&world, &["settle", key, "--not-sent", "--note", "asked"]);
     assert!(settle("nine"));
     assert!(!settle("five"));

@@ -64,6 +64,7 @@ fn a_cancelled_message_that_may_have_been_sent_still_counts() {
     world.ends(&world.insert("unknown"), "ERROR", 1);
     world.faults(&[]);
     run(&world, &["pause"]);
+    world.outwait_requests();
     run(
         &world,
         &["settle", "unknown", "--not-sent", "--note", "a guess"],

@@ -450,6 +450,11 @@ fn an_unknown_outcome_goes_again_only_after_somebody_has_asked_the_vendor() {
     ] {
         let world = World::new();
         world.add("k", State::Error, |_| {});
+        let earlier = "UPDATE attempt SET started_at_ms = started_at_ms - 180000";
+        world
+            .operator
+            .write(|turn| turn.execute(earlier, []))
+            .expect("written");
         let done = world
             .try_ask(settle("k", fate, note))
             .map(|_| world.state("k"));

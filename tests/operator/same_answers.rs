@@ -124,7 +124,7 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 29] = [
+const COMMANDS_ALONE: [&str; 28] = [
     "opt_out_job",
     "why_stopped",
     "note_unused",
@@ -132,7 +132,6 @@ const COMMANDS_ALONE: [&str; 29] = [
     "preview_job",
     "preview_list_job",
     "replace",
-    "find_in_other_sources",
     "look_at_names",
     "send_job",
     "remove_job",

@@ -152,6 +152,7 @@ fn a_message_that_was_once_unknown_stays_with_its_agent() {
     let agent = world.start();
     wait("its outcome is unknown", || server.count("ERROR") == 1);
     succeeds(world, &["pause"]);
+    world.outwait_requests();
     succeeds(
         world,
         &["settle", "order:1", "--not-sent", "--note", "asked"],

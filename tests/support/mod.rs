@@ -384,6 +384,11 @@ impl World {
         );
     }
 
+    /// Lets the time pass in which a request without a response can still reach the vendor.
+    pub fn outwait_requests(&self) {
+        self.skip(Duration::from_secs(120));
+    }
+
     /// Like [`wait`], for something that the program does after a pause: a second passes for it
     /// with each look.
     #[track_caller]

@@ -84,6 +84,7 @@ fn the_window_ends_during_a_pause_even_if_the_clock_is_set_back() {
     world.ends(&id, "ERROR", 1);
     assert!(reason(&world, &id).contains("idempotency_window"));
     // A person's word resolves the doubt.
+    world.outwait_requests();
     run(&world, &["settle", &id, "--not-sent", "--note", "asked"]);
     resume(&world);
     world.ends(&id, "SENT", 2);

@@ -28,6 +28,7 @@ fn settle_not_sent_fetches_reports_first() {
         agent.stop();
         world.configure(&settings("{ poll = '10m' }"));
         let _agent = is_running.then(|| world.start());
+        world.outwait_requests();
         let settle = || {
             world
                 .command(&["settle", &id, "--not-sent", "--note", "asked"])

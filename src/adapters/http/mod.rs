@@ -9,6 +9,7 @@ mod address;
 mod auth;
 mod body;
 mod certificate;
+mod charset;
 mod encode;
 mod headers;
 mod login;

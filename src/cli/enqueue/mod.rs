@@ -13,7 +13,6 @@ use self::file::from_file;
 use self::wait::wait_for;
 use super::input::Input;
 use super::job::{self, Job, JobArgs, Prints};
-use super::other_sources;
 use super::payload::PayloadArgs;
 use super::print::{errln, outln};
 use super::reach::Context;
@@ -85,9 +84,6 @@ pub(super) struct Args {
     /// Wait until each message is finished or needs attention; exit 1 if any was not sent
     #[arg(long, conflicts_with = "job")]
     wait: bool,
-    /// Do not ask if another source has the same key
-    #[arg(long, requires = "key")]
-    yes: bool,
     /// Print the result for each message as JSON lines
     #[arg(long)]
     json: bool,
@@ -157,10 +153,8 @@ fn enqueue(
         }
         result?;
     } else if let Some(key) = args.key.clone() {
-        let yes = args.yes || dry_run;
         let message = from_flags(context, args)
             .inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, Some(&key))))?;
-        other_sources::confirm(context, &key, yes)?;
 
         let due = match message.not_before_ms {
             Some(ms) if !dry_run => Some(due(context, &message, ms)),

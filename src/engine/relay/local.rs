@@ -146,7 +146,7 @@ fn store(turn: &Turn<'_>, source: &str, new: &Judged) -> rusqlite::Result<Messag
         return Ok(first);
     }
 
-    let ingest = || turn.ingest(source, &new.arrival, new.rendered.as_ref());
+    let ingest = || turn.admit(source, &new.arrival, new.rendered.as_ref(), new.keeps_first);
     if new.arrival.initial.implies_doubt() {
         // The row is from before a restore, and `adopt` has not seen it.
         turn.adopt_late(ingest)

@@ -3,8 +3,8 @@
 //!
 //! A neutral payload is rendered in steps: its template and variables are expanded, the channels
 //! that the destination lacks are dropped, and the advertising marks and the default subject are
-//! added. Any other payload is passed on unchanged, and only inspected for its type and class. A
-//! message is rendered at ingest, and again on release.
+//! added. Any other payload is passed on unchanged, and only inspected for its type, class and
+//! marks. A message is rendered at ingest, and again on release.
 //!
 //! # Invariants
 //!
@@ -47,9 +47,17 @@ pub(crate) fn render(settings: &Settings, input: &Message) -> Result<Rendered, U
     }
 
     let native = Native::parse(&input.payload);
+    let class = strictest(input, native.is_advertising());
+    if class == Class::Advertising
+        && is_to_korea(input, settings.agent.region)
+        && let Some(detail) = native.missing_marks()
+    {
+        return Err(Unfit::new(ReasonCode::AdvertisingMarks.with(detail)));
+    }
+
     Ok(Rendered {
         payload: None,
-        class: strictest(input, native.is_advertising()),
+        class,
         message_type: native.message_type(),
     })
 }
@@ -205,7 +213,8 @@ pub(crate) fn is_needed(
 /// What is known about a message that [`render`] has refused.
 pub(crate) fn invalid(settings: &Settings, input: &Message) -> Rendered {
     let is_advertising = match content::expand(&input.payload, &settings.templates) {
-        Ok(expanded) => expanded.is_some_and(|expanded| expanded.is_advertising),
+        Ok(Some(expanded)) => expanded.is_advertising,
+        Ok(None) => Native::parse(&input.payload).is_advertising(),
         Err(_) if content::is_brand(&input.payload) => true,
         Err(_) => Template::named_in(&input.payload, &settings.templates)
             .is_some_and(|template| template.class == Class::Advertising),
@@ -238,23 +247,13 @@ pub(crate) fn final_texts(settings: &Settings, message: &Message) -> Vec<FinalTe
 
 /// What is wrong with a rendered message, but does not stop it.
 pub(crate) fn warnings(settings: &Settings, message: &Message) -> Vec<String> {
-    let mut warnings = missing_marks(settings, message);
-    warnings.extend(kakao::audience_warning(settings, message));
-    warnings
+    Vec::from_iter(kakao::audience_warning(settings, message))
 }
 
-/// Warnings about a rendered advertisement to a Korean number whose payload is passed on without
-/// the marks.
-fn missing_marks(settings: &Settings, message: &Message) -> Vec<String> {
-    if message.class != Class::Advertising || is_neutral(settings, message) {
-        return Vec::new();
-    }
-
+/// Whether a payload that is passed on unchanged may go to a Korean number.
+fn is_to_korea(message: &Message, region: Region) -> bool {
     let is_abroad = frozen::abroad(frozen::country(&message.payload).as_deref()).is_some();
-    if is_abroad || !may_be_korean(&message.recipient, settings.agent.region) {
-        return Vec::new();
-    }
-    Native::parse(&message.payload).missing_marks()
+    !is_abroad && may_be_korean(&message.recipient, region)
 }
 
 /// Whether any reading of a recipient is a Korean number.

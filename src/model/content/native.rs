@@ -62,14 +62,13 @@ impl Native {
             || has_marked_text(&self.0)
     }
 
-    /// A warning for each text message that lacks a mark of advertising.
-    pub(crate) fn missing_marks(&self) -> Vec<String> {
+    /// Which marks of advertising the first text message lacks that does not have them all.
+    pub(crate) fn missing_marks(&self) -> Option<String> {
         let main_text = self
             .channels()
             .next()
             .and_then(|channel| self.part(channel)["message"].as_str());
 
-        let mut warnings = Vec::new();
         for (position, channel) in self.channels().enumerate() {
             let message_type = MessageType::of_channel(channel);
             if !matches!(
@@ -83,13 +82,13 @@ impl Native {
             let text = self.part(channel)["message"].as_str().or(main_text);
             if let Some(marks) = text.and_then(advertising::missing_marks) {
                 let role = if position > 0 { "fallback " } else { "" };
-                warnings.push(format!(
-                    "this is advertising, but its {role}{} lacks {marks}. A payload in the vendor's format is sent unchanged",
+                return Some(format!(
+                    "this is advertising, but its {role}{} lacks {marks}. Write the marks into a payload in the vendor's format",
                     message_type.as_str()
                 ));
             }
         }
-        warnings
+        None
     }
 
     /// The content for one channel, whether that is the main one or a fallback.

@@ -84,7 +84,9 @@ impl Neutral {
     /// The finished content of a message, or `None` if its payload is vendor-specific. Fails for an
     /// unrendered template.
     pub(crate) fn of(message: &Message) -> Result<Option<Self>, ContentError> {
-        neutral_fields(&message.payload).map(Self::read).transpose()
+        neutral_fields(&message.payload)
+            .map(|fields| Self::read(fields, None))
+            .transpose()
     }
 
     /// Like [`Neutral::of`], for a vendor that has no payload format of its own.
@@ -150,7 +152,12 @@ impl Neutral {
             .map(String::as_str)
     }
 
-    pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+    /// `default` stands in for missing `variables`. With `None`, the texts are then finished, and any
+    /// `#{` in them is a part of a value.
+    pub(super) fn read(
+        mut fields: Fields<'_>,
+        default: Option<Variables>,
+    ) -> Result<Self, ContentError> {
         if fields.text("template")?.is_some() {
             return Err(ContentError::invalid(
                 "the template has not been rendered; release the message to render it",
@@ -181,11 +188,41 @@ impl Neutral {
                 .get_or_insert_default()
                 .extend(brand.variables.clone());
         }
-        if let Some(values) = &values {
+        let is_finished = neutral.kakao_type().is_some() && values.is_none();
+        if let Some(values) = &values.or(default.filter(|_| !is_finished)) {
             neutral.fill(values)?;
         }
 
         neutral.validated()
+    }
+
+    /// A payload that renders as this finished content. A `#{` that came with a value is written so
+    /// that it is not taken for a placeholder.
+    pub(crate) fn into_payload(mut self) -> String {
+        #[derive(Serialize)]
+        struct Payload {
+            #[serde(flatten)]
+            content: Neutral,
+            #[serde(skip_serializing_if = "Variables::is_empty")]
+            variables: Variables,
+        }
+
+        let mut variables = Variables::new();
+        // A Kakao message records that it is finished.
+        if self.kakao_type().is_none() {
+            for text in self.text.iter_mut().chain(&mut self.subject) {
+                if text.contains("#{") {
+                    *text = text.replace("#{", "#{hash}{");
+                    variables.insert("hash".into(), "#".into());
+                }
+            }
+        }
+
+        let payload = Payload {
+            content: self,
+            variables,
+        };
+        serde_json::to_string(&payload).expect("the content consists of strings")
     }
 
     pub(super) fn fill(&mut self, values: &Variables) -> Result<(), ContentError> {

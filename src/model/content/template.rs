@@ -83,7 +83,10 @@ pub(crate) fn expand(
     };
 
     let (content, class) = match fields.text("template")? {
-        None => (Neutral::read(fields)?, Class::Transactional),
+        None => (
+            Neutral::read(fields, Some(variables::Variables::new()))?,
+            Class::Transactional,
+        ),
         Some(name) => {
             let values = variables::read(&mut fields)?.unwrap_or_default();
             fields.finish("only variables beside a template")?;

@@ -19,8 +19,7 @@ pub(crate) type Variables = BTreeMap<String, String>;
 /// A value that is neither a string nor a number counts as missing, so it matters only if a text
 /// uses it.
 pub(super) fn read(parent: &mut Fields<'_>) -> Result<Option<Variables>, ContentError> {
-    // `"variables": null` means that the values are missing, not that the placeholders are literal
-    // text.
+    // `"variables": null` means that the values are missing.
     let is_named = parent.has("variables");
     let Some(fields) = parent.object("variables")? else {
         return Ok(is_named.then(Variables::new));

@@ -87,6 +87,10 @@ codes! {
     LimitTotal = "LIMIT_TOTAL",
     /// The job is new, so its first messages need review.
     NewJob = "NEW_JOB",
+    /// A correction with the message's key has another number.
+    NumberCorrected = "NUMBER_CORRECTED",
+    /// Another source has a message with the same key, number and text.
+    OtherSource = "OTHER_SOURCE",
     /// No route matches the message's kind.
     NoRoute = "NO_ROUTE",
     /// The destination is not in the settings.
@@ -240,8 +244,8 @@ codes! {
     SourceUnusable = "SOURCE_UNUSABLE",
     /// The outbox's schema differs from the expected one.
     SourceDrift = "SOURCE_DRIFT",
-    /// The message's row was changed or deleted while the schema had drifted, or was edited in a
-    /// followed table.
+    /// The message's row was changed or deleted while the schema had drifted, or in a followed
+    /// table.
     RowChanged = "ROW_CHANGED",
     /// A list update skipped an invalid row, which may belong to this message.
     RowInvalid = "ROW_INVALID",

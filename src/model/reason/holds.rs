@@ -43,7 +43,7 @@ impl ReasonCode {
             Hold => Some(HoldKind::Decision),
             RowChanged | RowInvalid => Some(HoldKind::Row),
             NewJob => Some(HoldKind::NewJob),
-            OtherContent => Some(HoldKind::KeyConflict),
+            OtherContent | NumberCorrected | OtherSource => Some(HoldKind::KeyConflict),
             LimitSameText | LimitPerRecipient | LimitTotal => Some(HoldKind::Limit),
 
             Consent | OptOuts | Environment | Deadline | Window | QuietHours | MaxAge | Clock

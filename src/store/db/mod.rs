@@ -45,7 +45,6 @@ pub(crate) use self::connection::open_for_shell;
 pub(crate) use self::connection::{BUSY_TIMEOUT, check_file};
 pub(crate) use self::connection::{
     FORMER_PAGE_BYTES, INBOX_PAGE_BYTES, OUTBOX_PAGE_BYTES, create_with_pages, is_writable,
-    stays_locked,
 };
 pub use self::connection::{Use, create, open};
 use self::connection::{open_unguarded, prepare_own};

@@ -113,6 +113,7 @@ use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::{self, RewriteError};
 use crate::store::db::{self, DbError, FilePlace, Lossy, Use, from_row};
 use crate::store::inbox::queue::behind::Behind::Requests;
+use crate::store::inbox::queue::other_sources::SourcesWithMessages;
 
 /// The open database.
 #[derive(Debug)]
@@ -128,6 +129,7 @@ pub struct Inbox {
     wal_in_doubt: bool,
     /// The region of numbers without a country code.
     pub(crate) region: Region,
+    sources: SourcesWithMessages,
 }
 
 const FILE_REPLACED: &str =
@@ -196,6 +198,7 @@ impl Inbox {
             witness: None,
             wal_in_doubt: false,
             region: Region::default(),
+            sources: SourcesWithMessages::default(),
         })
     }
 
@@ -265,6 +268,7 @@ impl Inbox {
             signals: RefCell::default(),
             changes_before,
             region: self.region,
+            sources: &self.sources,
         })
     }
 
@@ -302,6 +306,7 @@ pub struct Turn<'a> {
     /// SQLite's count of changed rows when the turn began.
     changes_before: u64,
     region: Region,
+    sources: &'a SourcesWithMessages,
 }
 
 impl Deref for Turn<'_> {

@@ -14,11 +14,11 @@ use crate::operations::messages::queries::show::Story;
 use crate::operations::messages::queries::story::Choice;
 use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::resend::{Proof, eligibility, forbidding_bulk_resend};
 use crate::store::inbox::actions::skips::has_matched_cancellation;
 use crate::store::inbox::actions::versions::{self, OtherVersions, Standing};
+use crate::store::inbox::actions::{corrected_number, event_group};
 use crate::store::inbox::results::lost_fallback;
 
 /// Whether a message reuses a key. The key has no fingerprint if the original never reached this
@@ -68,6 +68,11 @@ impl Visit<'_> {
             self.words.say(
                 "Another version was already chosen. If you send this one too, the customer can get both.",
                 "이미 다른 버전을 보내기로 했습니다. 이 메시지도 보내면 고객이 둘 다 받을 수 있습니다.",
+            )
+        } else if self.frees_original(message)? {
+            self.words.say(
+                "If you send this one too, both will go out, and the original to the uncorrected number.",
+                "이 메시지도 보내면 둘 다 발송되며, 원본은 고치기 전 번호로 갑니다.",
             )
         } else if let Some(lost) = self.lost_original(&others)? {
             self.loss_warning(lost)?
@@ -191,6 +196,11 @@ impl Visit<'_> {
                 "The original will still go, without the correction.",
                 "원본은 고치기 전 내용 그대로 발송됩니다.",
             ),
+            (Some((_, id)), _) if self.frees_original(message)? => (
+                id,
+                "The original will then go, to the uncorrected number.",
+                "원본이 고치기 전 번호로 발송됩니다.",
+            ),
             (_, Some(id)) => (
                 id,
                 "Another version of this message will still go.",
@@ -206,6 +216,15 @@ impl Visit<'_> {
 
         let text = self.words.say(english, korean);
         Ok(Some(context! { text, url => self.message_url(&id) }))
+    }
+
+    /// Whether cancelling or releasing this correction lets a version go that was held for it.
+    fn frees_original(&self, message: &Summary) -> Result<bool, Refusal> {
+        let Some(record) = self.record_of(message)?.filter(Record::is_held_conflict) else {
+            return Ok(false);
+        };
+        let freed = corrected_number::freed_by(&*self.operator.read()?, &[record.id])?;
+        Ok(freed.iter().any(corrected_number::has_no_other_hold))
     }
 
     /// The id of another message with this key that is waiting to be sent.

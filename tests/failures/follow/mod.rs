@@ -2,6 +2,7 @@
 //! mirror.
 
 mod columns;
+mod deletions;
 mod descriptors;
 mod field;
 mod files;

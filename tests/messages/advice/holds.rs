@@ -29,7 +29,9 @@ fn hold_prints_the_command_that_undoes_it() {
         ),
     ] {
         let held_before = branch.world.count("HELD");
-        let said = branch.run(&format!("onceward hold {hold}"));
+        // A filter also meets a colleague's holds.
+        let code = i32::from(hold.starts_with("--") && !hold.contains("PENDING"));
+        let said = run(&branch.world, code, &format!("onceward hold {hold}"));
         assert!(branch.world.count("HELD") > held_before, "{said}");
 
         let (_, command) = said.split_once("To undo this: ").expect(&said);
@@ -56,7 +58,7 @@ fn without_a_note_all_operators_holds_are_lifted_and_the_agents_own_stay() {
             branch.row("Cal")
         ),
     ));
-    branch.run("onceward hold --all --note mine");
+    run(&branch.world, 1, "onceward hold --all --note mine");
 
     for name in [branch.row("Bob"), "by:colleague".into()] {
         let said = run(
@@ -175,14 +177,18 @@ fn the_flags_that_status_prints_select_the_same_in_resend_and_handled() {
 }
 
 #[test]
-fn a_bulk_hold_warns_of_the_earlier_holds_that_it_meets() {
+fn a_bulk_hold_fails_for_the_earlier_holds_that_it_meets() {
     let branch = Branch::quiet("K");
     for key in ["unexplained", "explained", "free"] {
         branch.schedule(key, 120);
     }
     branch.run("onceward hold unexplained && onceward hold explained --note theirs");
 
-    let said = branch.run("onceward --config onceward.toml hold --all --kind K");
+    let said = run(
+        &branch.world,
+        1,
+        "onceward --config onceward.toml hold --all --kind K",
+    );
     assert_has(
         &said,
         &[
@@ -198,6 +204,11 @@ fn a_named_hold_warns_that_the_message_keeps_an_earlier_one() {
     let branch = Branch::quiet("K");
     branch.schedule("order", 120);
     branch.run("onceward hold --all --note template");
+    branch.run("onceward hold --all --note template"); // a repeat is no failure
+    assert_has(
+        &run(&branch.world, 1, "onceward hold --all --note disputed"),
+        &["1 match keeps an earlier hold"],
+    );
 
     for (note, earlier) in [("disputed", "another note"), ("template", "the same note")] {
         let line = format!("onceward hold order --note {note}");

@@ -14,8 +14,7 @@ const JOBS: &str = "docs/administrators/other-software.md";
 const ROUTINE: &str = "docs/administrators/routine-changes.md";
 
 /// The blocks that are not run here: a page, words that only this block has, and why.
-const EXCUSED: [(&str, &str, &str); 13] = [
-    (OPERATING, "${PREFIX:?}", "slips.rs runs it"),
+const EXCUSED: [(&str, &str, &str); 12] = [
     (
         "docs/developers/mysql.md",
         "onceward release --job",
@@ -142,6 +141,9 @@ fn inline(page: &str, words: &str) -> String {
 /// Runs a block, each of whose commands must succeed.
 #[track_caller]
 fn follow(branch: &Branch, block: &str) -> String {
+    // On a busy branch, a bulk hold meets a colleague's holds, and exits with 1.
+    let bulk_hold = Regex::new(r"(?m)^onceward hold --(all|batch).*").unwrap();
+    let block = bulk_hold.replace_all(block, "{ $0\n} || [ $$? = 1 ]");
     branch.run(&format!("set -e\n{block}"))
 }
 
@@ -298,7 +300,10 @@ fn cancel_one(block: &str) {
 fn lift_holds_over_the_api(block: &str) {
     let branch = Branch::busy("GRADE_RENEWAL");
     let intended = branch.schedule("GRADE_RENEWAL:17", 120);
-    branch.run("onceward hold --all --kind GRADE_RENEWAL --note 'wrong price'");
+    follow(
+        &branch,
+        "onceward hold --all --kind GRADE_RENEWAL --note 'wrong price'",
+    );
 
     let quoted = Vec::from_iter(block.split('\'').skip(1).step_by(2));
     let response = branch.post_to_api(
@@ -341,6 +346,7 @@ fn unknown_outcomes(branch: &mut Branch) -> [String; 3] {
 fn settle_each(block: &str) {
     let mut branch = Branch::busy("ORDER_READY");
     let [_, _, never_received] = unknown_outcomes(&mut branch);
+    branch.world.outwait_requests();
 
     follow(&branch, block);
     branch.sends(&[&never_received]);

@@ -156,25 +156,26 @@ fn other_long_dashes_are_names_as_before() {
 }
 
 #[test]
-fn a_pattern_of_only_wildcards_asks_a_person_and_warns_a_script() {
+fn a_pattern_of_only_wildcards_counts_as_no_filter() {
     for (status, line, after) in [
         ("HELD", "cancel --all --key *", "CANCELLED"),
+        ("HELD", "cancel --all --source outbox --key *", "CANCELLED"),
         ("HELD", "release --all --key ** --kind *", "PENDING"),
-        ("FAILED", "resend --key *", "PENDING"),
+        ("FAILED", "resend --all --key *", "PENDING"),
     ] {
         let world = two(status);
         let before = states(&world);
-        assert!(asks(&world, &words(line), || ""), "{line}");
+        assert_has(&world.exits(64, &words(line)), &["--yes"]);
         assert_eq!(states(&world), before, "{line}");
 
-        let done = world.command(&words(line));
-        done.exited(0);
-        assert_has(&done.error, &["a pattern of only *"]);
+        world.exits(0, &words(&format!("{line} --yes")));
         assert_eq!(world.count(after), 2, "{line}");
     }
 
-    let said = two("HELD").exits(0, &words("cancel --all --key A*"));
-    assert!(!said.contains("Warning"), "{said}");
+    let world = two("HELD");
+    world.exits(0, &words("cancel --all --key A*"));
+    world.exits(0, &words("release --all --key * --state HELD"));
+    assert_eq!([world.count("CANCELLED"), world.count("PENDING")], [1, 1]);
 }
 
 #[test]
@@ -283,23 +284,4 @@ fn a_closed_pipe_stays_quiet() {
             .unwrap();
         assert_eq!(String::from_utf8_lossy(&done.stderr), "", "{line}");
     }
-}
-
-#[test]
-fn the_manuals_variable_stops_the_shell_if_it_is_empty() {
-    let manual = include_str!("../../../docs/operators/operating.md");
-    let line = manual
-        .lines()
-        .find(|line| line.contains("${PREFIX:?}*"))
-        .unwrap();
-    let world = two("HELD");
-
-    assert_has(
-        &run(&world, 0, &format!("(PREFIX=; {line}) || echo stopped")),
-        &["stopped"],
-    );
-    assert_eq!(world.count("HELD"), 2);
-
-    run(&world, 0, &format!("PREFIX=A; {line}"));
-    assert_eq!([world.count("CANCELLED"), world.count("HELD")], [1, 1]);
 }

@@ -1,12 +1,8 @@
 //! Which version of a key an action takes, and the warnings about a correction.
 
-use std::time::{Duration, Instant};
-
-use rusqlite::Connection;
-
 use super::branch::{Branch, INVALID, REJECTED};
 use super::{assert_has, on_terminal, run};
-use crate::support::{SOON, World, wait};
+use crate::support::{World, wait};
 
 #[test]
 fn an_id_sends_what_a_filter_skips() {
@@ -134,7 +130,12 @@ fn a_restore_does_not_send_an_original_whose_correction_waits() {
     let mut branch = Branch::quiet("K");
     let original = branch.schedule("corrected", 120);
     let other = branch.schedule("other", 120);
-    branch.order("corrected", &branch.customer(""), "Corrected");
+    let customer = "SELECT recipient FROM inbox WHERE dedup_key = 'corrected'";
+    branch.order(
+        "corrected",
+        &branch.world.rows("inbox", customer),
+        "Corrected",
+    );
     branch.run("onceward backup backup");
     branch.restore();
 
@@ -177,8 +178,6 @@ fn careless_correction(branch: &Branch) -> String {
     branch.order("sale", &customer, "Big sale")
 }
 
-const BY_HAND: &str = "onceward enqueue --key sale --kind K --to 01040000001 --text Corrected";
-
 #[test]
 fn a_careless_correction_gets_warnings_and_a_script_goes_on() {
     let branch = Branch::quiet("K");
@@ -195,13 +194,6 @@ fn a_careless_correction_gets_warnings_and_a_script_goes_on() {
         &["광고가 아닙니다", "먼저 발송"],
     );
     assert_has(&branch.run("onceward release --replace sale"), &warnings);
-
-    assert_has(&branch.run(BY_HAND), &["also in 1 other source: orders"]);
-    assert!(
-        !branch
-            .run(&BY_HAND.replace("sale", "'sal*'"))
-            .contains("other source")
-    );
 }
 
 #[test]
@@ -220,11 +212,6 @@ fn a_terminal_is_asked_about_a_careless_correction() {
         on_terminal(world, "onceward release --replace sale --yes", "n").code,
         0
     );
-
-    assert_eq!(on_terminal(world, BY_HAND, "n").code, 1);
-    assert_eq!(world.rows("outbox", "SELECT count(*) FROM outbox"), "0");
-    assert_eq!(on_terminal(world, BY_HAND, "y").code, 0);
-    assert_eq!(on_terminal(world, &format!("{BY_HAND} --yes"), "n").code, 0);
 }
 
 #[test]
@@ -314,12 +301,13 @@ fn a_withdrawn_correction_does_not_revive_one_that_its_job_never_printed() {
 
     let by_hand = format!("onceward enqueue --key order --kind K --to {stale} --text Shipped");
     run(&branch.world, 1, &by_hand);
-    wait("it is held", || branch.world.count("HELD") == 1);
+    wait("both are held", || branch.world.count("HELD") == 2);
     print(&stranger);
     print(&first);
 
     let said = branch.run("onceward release --all --replace --yes && onceward resume");
     assert_has(&said, &["1 message was skipped"]);
+    branch.run(&format!("onceward release {original}"));
     branch.sends(&[&original]);
 }
 
@@ -362,39 +350,27 @@ fn a_terminal_is_asked_before_a_corrected_message_is_resent() {
     assert_eq!(copies(), "1");
 }
 
-/// Gives the world an application's outbox, which has a message with this key.
-fn add_source(world: &World, name: &str, key: &str) -> Connection {
-    let path = world.path(&format!("{name}.db"));
-    let application = Connection::open(&path).unwrap();
-    application.busy_timeout(SOON).unwrap();
-    application.execute_batch("CREATE TABLE sale (id)").unwrap();
-    world.exits(0, &["source", "add", name, path.to_str().unwrap()]);
-
-    let insert = "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (?1, 'K', '01040000001', '{}')";
-    application.execute(insert, [key]).unwrap();
-    application
-}
-
 #[test]
-fn enqueue_waits_for_no_locked_source_and_warns_of_all_that_it_can_see() {
-    // So many that their timeouts cannot be mistaken for a busy machine.
-    const LOCKED: u32 = 6;
-    let world = World::new();
-    let locked = Vec::from_iter((0..LOCKED).map(|at| {
-        let key = if at == 0 { "sale" } else { "other" };
-        add_source(&world, &format!("locked{at}"), key)
-    }));
-    let _waiting = add_source(&world, "waiting", "sale");
-    assert_eq!(world.count("PENDING"), i64::from(LOCKED), "not the last");
-    for application in &locked {
-        application.execute_batch("BEGIN EXCLUSIVE").unwrap();
+fn a_job_that_repeats_a_cancelled_correction_does_not_hold_the_original_again() {
+    let branch = Branch::quiet("K");
+    let [first, second] = ["", ""].map(|digits| branch.customer(digits));
+    let print = |to: &str| branch.job("shipped", &[("order", to, "Shipped")]);
+    branch.run("onceward pause");
+    print(&first);
+    let original = branch.newest("order");
+    branch.run("onceward release --job shipped");
+
+    print(&second);
+    let correction = branch.newest("order");
+    assert_eq!(branch.world.status(&original), "HELD");
+    let browser = branch.log_in();
+    for action in ["cancel", "release"] {
+        let question = browser.get(&format!("/{action}?id={correction}"));
+        assert_has(&question, &["to the uncorrected number"]);
     }
 
-    let begun = Instant::now();
-    let said = run(&world, 0, BY_HAND);
-    assert!(begun.elapsed() < Duration::from_secs(5) * LOCKED);
-    assert_has(
-        &said,
-        &["2 other sources: locked0 (PENDING), waiting (PENDING)"],
-    );
+    branch.run(&format!("onceward cancel {correction}"));
+    print(&second);
+    branch.run("onceward resume");
+    branch.sends(&[&original]);
 }

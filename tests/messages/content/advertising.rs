@@ -10,10 +10,10 @@ const OPT_OUT: [&str; 5] = ["suppress", "add", "01000000001", "--class", "ADVERT
 /// Inserts advertising under the default class, TRANSACTIONAL.
 fn insert_undeclared(shop: &Shop, batch: &str) -> Vec<String> {
     let payloads = [
-        json!({"type": "sms", "content": {"sms": {"message": "(광고)할인"}}}),
-        json!({"type": "lms", "content": {"lms": {"subject": "(광고)", "message": "할인"}}}),
+        json!({"type": "sms", "content": {"sms": {"message": "(광고)할인 080-123-4567"}}}),
+        json!({"type": "lms", "content": {"lms": {"subject": "(광고)", "message": "(광고)할인 080-123-4567"}}}),
         json!({"type": "at", "content": {"at": {"senderkey": "k", "templatecode": "t", "message": "a"}},
-               "resend": {"first": "sms"}, "recontent": {"sms": {"message": "(광고)할인"}}}),
+               "resend": {"first": "sms"}, "recontent": {"sms": {"message": "(광고)할인 080-123-4567"}}}),
         json!({"text": "(광고)할인"}),
         json!({"template": "sale"}),
     ];

@@ -132,12 +132,11 @@ fn the_missing_marks_of_a_native_advertisement_are_named() {
     assert!(!enqueue(FALLBACK, &["--dry-run"]).contains("lacks"));
 
     let [dry, real] = [enqueue("할인", &["--dry-run"]), enqueue("할인", &[])];
-    let id: String = shop
-        .world
-        .ask("outbox", "SELECT message_id FROM outbox")
-        .unwrap();
-    assert_eq!(shop.sent_sms(&id), "할인");
-    for said in [dry, real, shop.run(&["show", &id])] {
+    assert_eq!(
+        shop.world.rows("outbox", "SELECT count(*) FROM outbox"),
+        "0"
+    );
+    for said in [dry, real] {
         assert!(
             ["lacks", "(광고)", "opt-out number"]
                 .iter()

@@ -25,6 +25,7 @@ fn each_change_is_one_event_that_never_changes() {
     world.ends(&id, "ERROR", 1);
     let before = events(&world);
     world.faults(&[]);
+    world.outwait_requests();
     run(&world, &["settle", &id, "--not-sent", "--note", "asked"]);
     world.ends(&id, "SENT", 2);
 

@@ -561,6 +561,7 @@ fn a_message_that_was_released_despite_doubt_is_not_cancelled_by_a_new_time() {
     world.skip(2 * HOUR);
     wait("its outcome is unknown", || world.count("ERROR") == 1);
     world.exits(0, &["pause", "ALL"]);
+    world.outwait_requests();
     world.exits(
         0,
         &[

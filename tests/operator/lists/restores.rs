@@ -294,6 +294,7 @@ fn a_removal_that_loses_to_an_unknown_outcome_still_keeps_the_row_from_going() {
             "inbox",
             "SELECT message_id FROM inbox WHERE status = 'ERROR'",
         );
+        world.outwait_requests();
         let settle = ["settle", &id, "--not-sent", "--note", "asked"];
         world.exits(0, &settle);
         update(&world, &WITHOUT_2);

@@ -172,6 +172,11 @@ fn rows_that_are_not_ingested_are_erased_despite_a_crash() {
         run(&world, &ERASE);
         assert_eq!(traces(&world), 0, "{point}");
         let _agent = world.start();
+        // If both were ingested before the erasure, the erased message has held it as a correction.
+        wait("it is ingested", || !world.status(&other).is_empty());
+        if world.status(&other) == "HELD" {
+            world.exits(0, &["release", &other]);
+        }
         world.ends(&other, "SENT", 1);
         assert_eq!(
             [world.told(&claimed), world.told(&pending)],

@@ -28,6 +28,7 @@ fn only_an_intact_id_settles_and_a_listed_id_is_never_sent_again() {
             .command(&["settle", id, "--not-sent", "--note", "asked"])
             .code
     };
+    world.outwait_requests();
     assert_eq!(resend("ow-requeued"), 0);
     let seoul = jiff::tz::TimeZone::get("Asia/Seoul").unwrap();
     let now = onceward::internal::clock::local(world.now_ms(), &seoul)
@@ -88,6 +89,7 @@ fn a_wrong_file_a_wrong_flag_or_a_proposal_changes_nothing() {
             .out
             .contains("1 proposed")
     );
+    world.outwait_requests();
     run(
         &world,
         &[

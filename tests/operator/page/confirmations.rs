@@ -248,7 +248,7 @@ fn the_comparison_shows_every_difference_from_the_version_that_it_shows() {
         "b",
         &[("payload", "'[]'"), ("expires_at_ms", "4000000000000")],
     );
-    wait("it is held", || world.count("HELD") == 2);
+    wait("it is held too", || world.count("HELD") == 3);
     let id = world.rows("inbox", "SELECT message_id FROM inbox WHERE parent = 'b'");
     assert_has(
         &browser.get(&format!("/message?id={id}")),

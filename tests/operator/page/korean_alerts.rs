@@ -108,7 +108,7 @@ fn the_bad_morning_needs_only_the_alerts_and_the_page() {
 
     world.vendor.refuse(true).unwrap();
     let original = queue(world, "order", "0003", TEXT);
-    queue(world, "order", "0004", TEXT);
+    queue(world, "order", "0003", r#"'{"text": "고친 내용"}'"#);
     fail_job(world);
     world.write("works", "");
 

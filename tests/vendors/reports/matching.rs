@@ -89,6 +89,7 @@ fn any_report_stops_a_retry_and_proves_nothing_about_one_that_was_made() {
     world.faults(&["reset,once"]);
     let _agent = world.start();
     let requeue = |id: &str| {
+        world.outwait_requests();
         assert_eq!(
             world
                 .command(&["settle", id, "--not-sent", "--note", "asked"])

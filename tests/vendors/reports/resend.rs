@@ -35,6 +35,7 @@ fn only_proven_failures_are_copied_and_only_once() {
     succeeds(&world, &["settle", "by hand", "--failed"]);
     let retried = failing("retried", "reset", "ERROR");
     world.faults(&["code=2000"]);
+    world.outwait_requests();
     succeeds(
         &world,
         &["settle", "retried", "--not-sent", "--note", "a guess"],

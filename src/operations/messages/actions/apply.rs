@@ -24,7 +24,7 @@ use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason::Holds;
+use crate::model::reason::{Holds, ReasonCode};
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::policy::Policy;
@@ -97,6 +97,10 @@ pub struct Changed {
     /// For a replacement: the reasons to confirm it. `text` explains them.
     #[serde(default)]
     pub cautions: Vec<Caution>,
+    /// Number of originals that a decision on their correction has freed, or would in a dry run.
+    /// They go to their own number.
+    #[serde(default)]
+    pub freed_originals: u32,
     /// Whether a reminder goes before its planned time. `text` warns of that.
     #[serde(default)]
     pub has_early_reminders: bool,
@@ -332,6 +336,12 @@ impl Changes<'_> {
                 let before = Holds::parse(Some(&one.holds));
                 let after = Holds::parse(one.change.reason.as_deref());
                 versions.causes.borrow_mut().count(&before, &after);
+                if before.has(ReasonCode::OtherContent) && one.change.to == Status::Pending {
+                    versions
+                        .released_corrections
+                        .borrow_mut()
+                        .push(one.change.id);
+                }
             }
             match outcome {
                 Written::Done if one.is_partial => done.still_held += 1,

@@ -36,6 +36,8 @@ pub(super) struct Canceller<'a> {
     started: u32,
     /// The ids of the held key conflicts that were left alone, by row.
     conflicts: BTreeMap<i64, String>,
+    /// The held key conflicts that were cancelled.
+    pub(super) corrections: Vec<i64>,
 }
 
 /// A message that the command has selected.
@@ -64,6 +66,7 @@ impl<'a> Canceller<'a> {
             in_doubt: 0,
             started: 0,
             conflicts: BTreeMap::new(),
+            corrections: Vec::new(),
         }
     }
 
@@ -270,6 +273,9 @@ impl<'a> Canceller<'a> {
         for (record, effect) in outcomes {
             let is_target = record.id == target.record.id;
             let id = record.message.message_id.as_str();
+            if effect.is_some() && record.is_held_conflict() {
+                self.corrections.push(record.id);
+            }
             match effect {
                 None => {
                     self.conflicts.insert(record.id, id.to_owned());
@@ -307,6 +313,11 @@ impl<'a> Canceller<'a> {
                 }
             }
         }
+    }
+
+    /// Whether the command has reached this message.
+    pub(super) fn has_reached(&self, id: i64) -> bool {
+        self.seen.contains(&id)
     }
 
     pub(super) fn finish(self, done: &mut Changed) {

@@ -120,6 +120,7 @@ impl Change {
                 let missing = operator
                     .act_once_ingested(missing, source, |arrived| run.named(arrived, source))?;
                 run.named(&missing, source)?;
+                run.free_originals()?;
             }
             _ => {
                 return Err(Refusal::new(

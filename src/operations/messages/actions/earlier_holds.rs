@@ -1,7 +1,7 @@
-//! Warns a `hold` of the messages that an operator has held before. A message has room for one
+//! Tells a `hold` of the messages that an operator has held before. A message has room for one
 //! operator's hold, so these keep the earlier one.
 
-use super::apply::{Changed, for_each_match};
+use super::apply::{Changed, REFUSED_MAX, for_each_match};
 use super::lift::OperatorHold;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
@@ -33,6 +33,8 @@ fn with_note(note: Option<&str>) -> OperatorHold {
 pub(super) struct EarlierHolds {
     with_same_note: u32,
     with_other_note: u32,
+    /// The ids of the first of those with another note.
+    named: Vec<String>,
 }
 
 impl EarlierHolds {
@@ -55,6 +57,9 @@ impl EarlierHolds {
                     found.with_same_note += 1;
                 } else if OperatorHold::default().is_among(&record.holds()) {
                     found.with_other_note += 1;
+                    if found.named.len() < REFUSED_MAX {
+                        found.named.push(record.message.message_id.to_string());
+                    }
                 }
             }
             Ok(())
@@ -62,11 +67,22 @@ impl EarlierHolds {
         Ok(found)
     }
 
+    /// Counts the messages with another note as unchanged, so that the command fails. The same note
+    /// means that a command is repeated.
+    pub(super) fn refuse(&self, changed: &mut Changed) {
+        for id in &self.named {
+            let why =
+                "it keeps an earlier hold. If it must not go, cancel it, or tell whoever held it";
+            changed.refuse(id, why.into());
+        }
+        changed.left += self.with_other_note - self.named.len() as u32;
+    }
+
     pub(super) fn summarize(&self, changed: &mut Changed) {
         if self.with_other_note > 0 {
             let many = words::count(self.with_other_note, "match keeps", "matches keep");
             changed.text += &format!(
-                " Warning: {many} an earlier hold with another note instead, and will go when that is lifted."
+                " {many} an earlier hold with another note instead, and will go when that is lifted."
             );
         }
 

@@ -18,7 +18,8 @@ const CAUSES_MAX: usize = 20;
 pub(crate) enum Lift {
     All,
     /// Only the hold of a restore or a failover, where a message has one, because that was put on
-    /// all messages without regard to why they waited. Otherwise all.
+    /// all messages without regard to why they waited. Otherwise all, except that of a corrected
+    /// number.
     InBulk,
     Only(ReasonCode),
     Operators(OperatorHold),
@@ -48,7 +49,8 @@ impl Lift {
             Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => holds
                 .without(ReasonCode::Adopted)
                 .without(ReasonCode::MayBeSent),
-            Self::InBulk | Self::All => Holds::default(),
+            Self::InBulk => holds.only(|code| code == ReasonCode::NumberCorrected),
+            Self::All => Holds::default(),
         }
     }
 }

@@ -43,6 +43,7 @@ use crate::operations::messages::queries::queue::nothing_selected;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Queue, Refusal, Request};
 use crate::policy::Policy;
+use crate::store::inbox::actions::corrected_number;
 use crate::store::inbox::actions::skips::Failure;
 use crate::store::inbox::{self, By, Move, Record};
 
@@ -131,6 +132,39 @@ impl<'a> Run<'a> {
                 changes.named_under(versions, names, source, changed)
             }),
         }
+    }
+
+    /// Frees the originals that were held for the corrections on which the named messages have
+    /// decided. This comes last, because the command may also name those originals.
+    pub(super) fn free_originals(&mut self) -> Result<(), Refusal> {
+        let mut decided = self.versions.released_corrections.take();
+        decided.append(&mut self.canceller.corrections);
+        if decided.is_empty() {
+            return Ok(());
+        }
+
+        let mut freed = corrected_number::freed_by(&*self.operator.read()?, &decided)?;
+        if !self.change.dry_run && !freed.is_empty() {
+            let by = self.by.clone();
+            freed = self
+                .operator
+                .write(move |turn| turn.free_corrected(&decided, &by))?;
+        }
+
+        freed.retain(|one| {
+            corrected_number::has_no_other_hold(one) && !self.canceller.has_reached(one.id)
+        });
+        self.changed.freed_originals = freed.len() as u32;
+
+        let verb = if self.change.dry_run { "would" } else { "will" };
+        let originals = match &freed[..] {
+            [] => return Ok(()),
+            [one] => format!("The original, {},", one.message.message_id),
+            many => format!("{} originals", many.len()),
+        };
+        self.changed.text +=
+            &format!(" {originals} {verb} then leave the hold, and go to the uncorrected number.");
+        Ok(())
     }
 
     /// Applies the action to all matching messages, in the inbox and in outboxes.
@@ -479,6 +513,7 @@ impl<'a> Run<'a> {
     pub(super) fn finish(mut self) -> Changed {
         let states = self.states();
         self.canceller.finish(&mut self.changed);
+        self.earlier_holds.refuse(&mut self.changed);
 
         let Changed {
             changed,

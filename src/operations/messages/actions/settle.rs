@@ -5,18 +5,23 @@ use std::cell::{Cell, RefCell};
 use serde::{Deserialize, Serialize};
 
 use super::apply::{Changed, Changes};
-use super::denial::{Denial, Reasons};
+use super::denial::{Denial, Reasons, unverified};
 use super::edit_check::EditCheck;
 use super::sendable::{check_expiry, check_sendable};
 use super::vendor_check::VendorCheck;
+use crate::base::clock;
+use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
-use crate::model::reason::{ReasonCode, markers};
+use crate::model::reason::{self, ReasonCode, markers};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::inbox::actions::overtaken;
-use crate::store::inbox::{By, Did, Move, Record};
+use crate::store::inbox::{self, By, Did, Move, Record};
+
+/// For how long a request without a response can still reach the vendor.
+const LATE_ARRIVAL_MS: i64 = 120_000;
 
 /// Settles messages whose outcome is unknown.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -181,6 +186,7 @@ impl Settle {
             edits.allows(record, &operator.settings)?;
             vendors.allows_sending(record)?;
             destination = check_sendable(record, operator)?;
+            check_cannot_arrive(record, operator)?;
         }
 
         let how = self
@@ -198,4 +204,35 @@ impl Settle {
             destination,
         })
     }
+}
+
+/// Fails while a request that got no response may still be on its way. Until it arrives, the vendor
+/// truthfully denies having it.
+fn check_cannot_arrive(record: &Record, operator: &Operator) -> Result<(), Remark> {
+    let read = || -> Result<_, Refusal> { Ok(inbox::attempts(&*operator.read()?, record.id)?) };
+    let attempts = read().map_err(|refusal| unverified(refusal.text))?;
+
+    let unanswered = attempts
+        .iter()
+        .filter(|one| one.outcome == "UNKNOWN" && one.http_status.is_none())
+        .map(|one| one.started_at_ms + (one.connect_us + one.answer_us) / 1_000);
+    // Such a request has no record. It had ended when the next agent found it.
+    let has_died = reason::code(record.reason.as_deref()) == Some(ReasonCode::AgentDied);
+    let ends = unanswered.chain(has_died.then_some(record.updated_at_ms));
+
+    // An end far in the future only shows that the clock has been corrected since.
+    let now_ms = clock::wall_ms();
+    let recent = ends.filter(|end_ms| (now_ms - end_ms).abs() < LATE_ARRIVAL_MS);
+    let Some(end_ms) = recent.max() else {
+        return Ok(());
+    };
+
+    // Times are shown to the minute, so round up.
+    let until_ms = end_ms + LATE_ARRIVAL_MS + 59_999;
+    let time = format::time(until_ms, now_ms, &operator.settings.agent.timezone);
+    Err(remark!(
+        "MAY_STILL_ARRIVE",
+        "its request got no response, and can still reach the vendor. Ask the vendor again after {time}, and then repeat this",
+        "응답이 없던 요청이 아직 업체에 도착할 수 있습니다. {time} 이후에 업체에 다시 확인하고 답변을 기록해 주세요"
+    ))
 }

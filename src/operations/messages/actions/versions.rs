@@ -46,6 +46,8 @@ pub(crate) struct Versions {
     pub(super) causes: RefCell<Causes>,
     /// The planned messages whose lookup was inconclusive.
     pub(super) unverified: RefCell<HashSet<i64>>,
+    /// The held key conflicts that were released so far.
+    pub(super) released_corrections: RefCell<Vec<i64>>,
     /// By source and key: the messages that may go.
     chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
     warnings: RefCell<Vec<String>>,
@@ -60,6 +62,7 @@ impl Versions {
             bulk: None,
             causes: RefCell::default(),
             unverified: RefCell::default(),
+            released_corrections: RefCell::default(),
             chosen: RefCell::default(),
             warnings: RefCell::default(),
             cautions: RefCell::default(),

@@ -247,7 +247,10 @@ pub(crate) fn correction_gone(inbox: &Connection, record: &Record) -> Result<Opt
 
     let mut others = OtherVersions::of(inbox, record)?.all;
     others.retain(|(other, standing)| {
-        other.is_conflict() && !matches!(standing, Standing::OnHold | Standing::Failed)
+        // A correction gets this hold only after its release.
+        let is_chosen = other.holds().has(ReasonCode::NumberCorrected)
+            || !matches!(standing, Standing::OnHold | Standing::Failed);
+        other.is_conflict() && is_chosen
     });
     Ok(others.pop().map(|(other, _)| other))
 }

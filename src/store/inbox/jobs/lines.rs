@@ -179,6 +179,8 @@ pub(crate) struct JobLine {
     pub(crate) message: Message,
     pub(crate) rendered: Option<Rendered>,
     pub(crate) named_destination: Option<DestinationName>,
+    /// Whether its route has `on_conflict = "keep_first"`.
+    pub(crate) keeps_first: bool,
 }
 
 impl Turn<'_> {
@@ -213,7 +215,7 @@ impl Turn<'_> {
             message: line.message.clone(),
             initial,
         };
-        let message_id = self.ingest(OWN, &arrival, line.rendered.as_ref())?;
+        let message_id = self.admit(OWN, &arrival, line.rendered.as_ref(), line.keeps_first)?;
         let id = self.last_row()?;
         if id == last_known {
             return Ok(());

@@ -9,6 +9,8 @@
 //!   person can tell. So it is stored HELD, under a key that is derived from both the key and the
 //!   content.
 //!
+//! A producer's message can also put one on hold: see [`Turn::admit`].
+//!
 //! # Invariant
 //!
 //! **Ingesting the same row again changes nothing,** for as long as its key is retained. The relay
@@ -103,7 +105,38 @@ pub(crate) struct Known {
     pub fingerprint: String,
 }
 
+/// What an ingest has done with a message.
+#[derive(Clone, Copy, PartialEq)]
+enum Stored {
+    New,
+    Conflict,
+    Duplicate,
+}
+
 impl Turn<'_> {
+    /// Ingests a message that a producer has just delivered. Unlike [`Turn::ingest`], it also holds
+    /// what the message makes doubtful: its original if that has another number, or itself if
+    /// another source has it. `keeps_first` is its route's rule.
+    pub(crate) fn admit(
+        &self,
+        source: &str,
+        arrival: &Arrival,
+        rendered: Option<&Rendered>,
+        keeps_first: bool,
+    ) -> rusqlite::Result<MessageId> {
+        let relation = Relation::of_arrival(&arrival.message);
+        let (id, stored) = self.store(source, arrival, rendered, relation.as_ref())?;
+
+        match (stored, relation.map(|relation| relation.role)) {
+            (Stored::New, None) => self.hold_if_in_other_source(source, &arrival.message, &id)?,
+            (Stored::Conflict, _) | (Stored::New, Some(Role::SharedConflict)) if !keeps_first => {
+                self.hold_for_corrected_number(&id)?;
+            }
+            _ => {}
+        }
+        Ok(id)
+    }
+
     /// Ingests a message, and returns its id in the inbox. Idempotent.
     ///
     /// Without `rendered`, the message is rendered when it is released or claimed.
@@ -125,11 +158,22 @@ impl Turn<'_> {
         rendered: Option<&Rendered>,
         relation: Option<&Relation>,
     ) -> rusqlite::Result<MessageId> {
+        Ok(self.store(source, arrival, rendered, relation)?.0)
+    }
+
+    fn store(
+        &self,
+        source: &str,
+        arrival: &Arrival,
+        rendered: Option<&Rendered>,
+        relation: Option<&Relation>,
+    ) -> rusqlite::Result<(MessageId, Stored)> {
         let Arrival { message, initial } = arrival;
+        self.sources.note(source);
         self.restore_key(source, &message.message_id, &message.dedup_key)?;
 
         if self.insert(source, message, initial, rendered, relation)? {
-            return Ok(message.message_id.clone());
+            return Ok((message.message_id.clone(), Stored::New));
         }
 
         let Some(known) = known_key(self, source, &message.dedup_key)? else {
@@ -139,7 +183,7 @@ impl Turn<'_> {
                 ..message.clone()
             };
             self.insert(source, &message, initial, rendered, relation)?;
-            return Ok(message.message_id);
+            return Ok((message.message_id, Stored::New));
         };
 
         let content = fingerprint::of(message);
@@ -148,7 +192,7 @@ impl Turn<'_> {
         let is_same_list_row =
             batches::is_same_row(&message.dedup_key, &known.message_id, &message.message_id);
         if is_same_list_row || !fingerprint::tells_apart(&content, &known.fingerprint) {
-            return self.absorb(known, initial);
+            return Ok((self.absorb(known, initial)?, Stored::Duplicate));
         }
 
         self.ingest_conflict(source, arrival, rendered, &known, &content)
@@ -162,12 +206,12 @@ impl Turn<'_> {
         rendered: Option<&Rendered>,
         known: &Known,
         content: &str,
-    ) -> rusqlite::Result<MessageId> {
+    ) -> rusqlite::Result<(MessageId, Stored)> {
         let Arrival { message, initial } = arrival;
 
         let dedup_key = conflict_key(&message.dedup_key, content);
         if let Some(same_conflict) = known_key(self, source, &dedup_key)? {
-            return self.absorb(same_conflict, initial);
+            return Ok((self.absorb(same_conflict, initial)?, Stored::Duplicate));
         }
 
         let initial = initial.of_conflict_with(&known.message_id);
@@ -190,7 +234,7 @@ impl Turn<'_> {
         if predates_adoption(self, known.id)? {
             self.add_doubt(self.last_row()?, Cause::Unrecorded)?;
         }
-        Ok(conflict.message_id)
+        Ok((conflict.message_id, Stored::Conflict))
     }
 
     /// Handles a duplicate. The relay writes the known message's status back to the new row.

@@ -8,6 +8,8 @@ use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
+use crate::store::inbox::actions::event_group::may_have_derived;
+use crate::store::inbox::has_key;
 use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage};
 use crate::store::inbox::queue::claim::URGENCIES;
 use crate::store::inbox::sources::IS_SHARED;
@@ -100,7 +102,13 @@ impl Turn<'_> {
         arrival: &Arrival,
         rendered: Option<&Rendered>,
     ) -> rusqlite::Result<MessageId> {
-        let id = self.ingest(source, arrival, rendered)?;
+        let key = &arrival.message.dedup_key;
+        let follows_corrections =
+            may_have_derived(self, source, key)? && !has_key(self, source, key)?;
+        let id = self.admit(source, arrival, rendered, false)?;
+        if follows_corrections {
+            self.hold_for_earlier_corrections(source, key)?;
+        }
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
 
         // Restores `limit_state` after a hand-back, so that a release still overrides the limit and

@@ -1,6 +1,10 @@
-//! Finds the messages whose rows the application has changed since they were copied, or that
-//! release 0.4.0 has marked as disputed. A deleted row is no edit, because pruning deletes the rows
-//! of scheduled messages too.
+//! Finds the messages whose rows the application has changed or deleted since they were copied, or
+//! that release 0.4.0 has marked as disputed.
+//!
+//! Pruning deletes the rows of scheduled messages too, but takes the oldest first. So a deletion
+//! counts only if an older row remains.
+
+use std::collections::HashSet;
 
 use rusqlite::{Result, params};
 
@@ -10,11 +14,21 @@ use super::row::{Identity, Purpose};
 use super::{Log, LogRow, Mirror, TABLE};
 use crate::store::db::DbError;
 
-/// A message whose row was changed or disputed.
+/// How many of the table's first rows are searched for one that is older than a deleted row.
+const OLDEST_ROWS: u32 = 64;
+
+/// A message whose row was changed, deleted or disputed.
 pub(crate) struct Edit {
+    /// The row's id in the log.
+    id: i64,
     recorded: Identity,
-    /// The changed row. `None` if the message is only disputed.
-    row: Option<LogRow>,
+    change: Change,
+}
+
+enum Change {
+    Edited(Box<LogRow>),
+    Deleted,
+    Disputed,
 }
 
 impl Edit {
@@ -24,9 +38,10 @@ impl Edit {
 
     /// What happened to the row, for the reason of the message's hold.
     pub(crate) fn describe(&self) -> String {
-        match self.row {
-            Some(_) => format!("its row in {TABLE} was edited"),
-            None => format!("a later row in {TABLE} has an invalid action for it"),
+        match self.change {
+            Change::Edited(_) => format!("its row in {TABLE} was edited"),
+            Change::Deleted => format!("its row in {TABLE} was deleted, and older rows were not"),
+            Change::Disputed => format!("a later row in {TABLE} has an invalid action for it"),
         }
     }
 }
@@ -38,15 +53,24 @@ impl Mirror {
         let cursor = Cursor::read(self.connection()).map_err(|error| self.failed(error))?;
         let mut rows = log.rows(&Vec::from_iter(records.iter().map(|(id, ..)| *id)))?;
 
+        let deleted = deleted(log, &records, &rows)?;
+
         let mut edits = Vec::new();
         for (id, recorded, is_disputed) in records {
             let at = rows
                 .iter()
                 .position(|row| row.id == id && is_edit(&recorded, row, &cursor));
-            let row = at.map(|at| rows.swap_remove(at));
-            if row.is_some() || is_disputed {
-                edits.push(Edit { recorded, row });
-            }
+            let change = match at {
+                Some(at) => Change::Edited(Box::new(rows.swap_remove(at))),
+                None if deleted.contains(&id) => Change::Deleted,
+                None if is_disputed => Change::Disputed,
+                None => continue,
+            };
+            edits.push(Edit {
+                id,
+                recorded,
+                change,
+            });
         }
         Ok(edits)
     }
@@ -59,7 +83,12 @@ impl Mirror {
             let rules = CopyRules::NONE;
             let mut copier = Copier::new(self, Cursor::read(&tx)?, &rules);
 
-            for Edit { recorded, row } in edits {
+            for Edit {
+                id,
+                recorded,
+                change,
+            } in edits
+            {
                 let Identity {
                     key,
                     created_at_ms,
@@ -70,14 +99,25 @@ impl Mirror {
                     [key],
                 )?;
 
-                let Some(row) = row else { continue };
+                let record = "(dedup_key, created_at_ms, log_id, digest) = (?1, ?2, ?3, ?4)";
+                let row = match change {
+                    Change::Edited(row) => row,
+                    Change::Disputed => continue,
+                    // The record stays, so that the row is recognised if a restore brings it back.
+                    Change::Deleted => {
+                        tx.execute(
+                            &format!("UPDATE log_row SET is_message = 0 WHERE {record}"),
+                            params![key, created_at_ms, id, digest],
+                        )?;
+                        continue;
+                    }
+                };
                 if row.purpose() == Purpose::Message && row.key() == *key {
                     copier.row(row)?;
                 }
 
                 // A row that was only cleared has no record of its own, and is still recognised by
                 // this one.
-                let record = "(dedup_key, created_at_ms, log_id, digest) = (?1, ?2, ?3, ?4)";
                 if row.is_cleared() {
                     tx.execute(
                         &format!("UPDATE OR REPLACE log_row SET digest = ?5 WHERE {record}"),
@@ -112,6 +152,37 @@ impl Mirror {
             })?
             .collect()
     }
+}
+
+/// The ids of the `records` that are missing from `rows`, although an older row remains. Deleting one
+/// of two equal rows withdraws nothing.
+fn deleted(
+    log: &mut dyn Log,
+    records: &[(i64, Identity, bool)],
+    rows: &[LogRow],
+) -> Result<Vec<i64>, DbError> {
+    let ids: HashSet<i64> = rows.iter().map(|row| row.id).collect();
+    let (kept, mut missing): (Vec<_>, Vec<_>) =
+        records.iter().partition(|(id, ..)| ids.contains(id));
+    let kept: HashSet<i64> = kept.iter().map(|(_, one, _)| one.digest).collect();
+    missing.retain(|(_, one, _)| !kept.contains(&one.digest));
+    if missing.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    let first = log.page(0, OLDEST_ROWS)?.rows;
+    let mut oldest = Vec::from_iter(
+        first
+            .iter()
+            .map(|row| (row.id, row.identity().created_at_ms)),
+    );
+    oldest.retain(|(_, created_at_ms)| *created_at_ms != 0);
+
+    missing.retain(|(id, one, _)| {
+        let is_older = |(other, ms): &(i64, i64)| other < id && *ms < one.created_at_ms;
+        oldest.iter().any(is_older)
+    });
+    Ok(missing.iter().map(|(id, ..)| *id).collect())
 }
 
 /// Whether `row` is an edited version of the recorded one. The same id does not prove that, because

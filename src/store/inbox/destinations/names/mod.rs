@@ -54,6 +54,9 @@ pub(crate) struct Names {
     /// The names that had `bulk_resend = false` when they were last configured.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     without_bulk_resend: BTreeSet<String>,
+    /// Every name that a destination of this agent has had.
+    #[serde(default)]
+    ever: BTreeSet<String>,
 }
 
 /// What became of a former name. Another destination may be using the name now.
@@ -112,8 +115,11 @@ impl Names {
     pub(crate) fn under(inbox: &Connection, settings: &Settings) -> rusqlite::Result<Self> {
         let names = Self::read(inbox)?;
         let configured = Configured::all(settings);
-        let changes = names.changes(&stored(inbox)?, &configured);
-        Ok(names.after(&changes, &configured))
+        let stored = stored(inbox)?;
+        let changes = names.changes(&stored, &configured);
+        Ok(names
+            .including(&stored, &configured)
+            .after(&changes, &configured))
     }
 
     /// The name that a destination has now. It is `name` unless a rename is certain.
@@ -143,8 +149,15 @@ impl Names {
     }
 
     /// Adds a copy of each opt-out for every destination that has, or may have, had the name in its
-    /// scope.
+    /// scope. An opt-out with a name that none has ever had covers all destinations.
     pub(crate) fn extend_opt_outs(&self, scopes: &mut Vec<OptOut>) {
+        for scope in scopes.iter_mut().filter(|_| !self.ever.is_empty()) {
+            let mut known = self.ever.iter().chain(self.former.keys());
+            if !known.any(|name| scope.covers_destination(name)) {
+                scope.destination.clear();
+            }
+        }
+
         let mut inherited = Vec::new();
         for (name, former) in &self.former {
             let scoped_to_name = scopes
@@ -232,6 +245,15 @@ impl Names {
         changes
     }
 
+    /// Adds these destinations to those that the agent has had.
+    fn including(mut self, stored: &Stored, configured: &[Configured]) -> Self {
+        let earlier = stored.keys().chain(self.configured.keys());
+        self.ever.extend(earlier.cloned());
+        self.ever
+            .extend(configured.iter().map(|one| one.name.clone()));
+        self
+    }
+
     /// The names after these changes.
     fn after(&self, changes: &Changes, configured: &[Configured]) -> Self {
         let configured: BTreeMap<_, _> = configured
@@ -285,7 +307,7 @@ impl Names {
         Self {
             configured,
             former,
-            without_bulk_resend: self.without_bulk_resend.clone(),
+            ..self.clone()
         }
     }
 }

@@ -51,9 +51,9 @@ impl Turn<'_> {
     /// Detects and applies renames. Call this at startup, before anything else uses a destination's
     /// name.
     pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
-        let before = Names::read(self)?;
         let stored = stored(self)?;
         let configured = Configured::all(settings);
+        let before = Names::read(self)?.including(&stored, &configured);
         let changes = before.changes(&stored, &configured);
 
         // Removed destinations keep their rows, so consider only those configured at the last
@@ -115,16 +115,20 @@ impl Turn<'_> {
 
         let names = before.after(&changes, &configured);
         if names.former != before.former || !changes.renames.is_empty() {
-            self.store_names(&names)?;
+            self.store_names(&names)
+        } else if before.configured.is_empty() {
+            Ok(()) // `note_names` makes the first record
+        } else {
+            self.store_names(&before)
         }
-        Ok(())
     }
 
     /// Stores the configured destinations for the next start to compare. Call this in the turn that
     /// stores the accounts.
     pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
-        let mut names = Names::read(self)?;
-        names.configured = Configured::all(settings)
+        let configured = Configured::all(settings);
+        let mut names = Names::read(self)?.including(&stored(self)?, &configured);
+        names.configured = configured
             .into_iter()
             .map(|one| (one.name, one.profile))
             .collect();

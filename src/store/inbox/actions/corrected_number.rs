@@ -1,0 +1,125 @@
+//! A message must not go to a number that a correction has called into question.
+//!
+//! When a key conflict with another number arrives, the waiting versions of its key are held with
+//! `NUMBER_CORRECTED`. A correction that is inserted again is a duplicate, and holds nothing.
+//!
+//! # Invariant
+//!
+//! **Only a decision on a named message lifts this hold.** A person releases the held message, or
+//! cancels or releases its correction. A bulk action, an erasure and an expiry say nothing about which
+//! number is right.
+
+use std::collections::{BTreeMap, HashSet};
+
+use rusqlite::{Connection, Result};
+
+use super::event_group::{self, Lineage};
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::{By, Did, Record, Turn, named, records};
+
+impl Record {
+    /// The recipient as E.164, or as it is written if it is no valid number.
+    pub(in crate::store::inbox) fn number(&self) -> &str {
+        self.phone.as_deref().unwrap_or(&self.message.recipient)
+    }
+}
+
+/// The messages that lose this hold by a decision on these corrections, which are inbox rows. The
+/// result is the same before and after that decision.
+pub(crate) fn freed_by(inbox: &Connection, decided: &[i64]) -> Result<Vec<Record>> {
+    let mut events = BTreeMap::<_, Vec<Record>>::new();
+    for correction in records(inbox, decided)? {
+        let key = Lineage::of(inbox, &correction)?.event_key().to_owned();
+        let event = (correction.source.clone(), key);
+        events.entry(event).or_default().push(correction);
+    }
+
+    let decided: HashSet<&i64> = decided.iter().collect();
+    let mut freed = Vec::new();
+    for ((source, key), corrections) in events {
+        let mut members = event_group::members(inbox, &source, &key)?;
+        members.retain(|member| !decided.contains(&member.id));
+
+        for held in &members {
+            let differs = |other: &Record| other.number() != held.number();
+            if held.holds().has(ReasonCode::NumberCorrected)
+                && corrections.iter().any(differs)
+                && !members
+                    .iter()
+                    .any(|other| other.is_held_conflict() && differs(other))
+            {
+                freed.push(held.clone());
+            }
+        }
+    }
+    Ok(freed)
+}
+
+/// Whether a message that is [`freed_by`] a decision returns to the queue.
+pub(crate) fn has_no_other_hold(record: &Record) -> bool {
+    record
+        .holds()
+        .without(ReasonCode::NumberCorrected)
+        .is_empty()
+}
+
+impl Turn<'_> {
+    /// Holds the waiting versions whose number differs from that of the new correction `id`.
+    pub(in crate::store::inbox) fn hold_for_corrected_number(&self, id: &MessageId) -> Result<()> {
+        let found = records(self, &named(self, id.as_str(), None)?)?.pop();
+        found.map_or(Ok(()), |correction| self.hold_for(&correction))
+    }
+
+    /// Applies the held corrections of a key to its original, which a shared outbox has delivered
+    /// after them, because it was scheduled for later.
+    pub(in crate::store::inbox) fn hold_for_earlier_corrections(
+        &self,
+        source: &str,
+        key: &str,
+    ) -> Result<()> {
+        let members = event_group::members(self, source, key)?;
+        members.iter().try_for_each(|member| self.hold_for(member))
+    }
+
+    fn hold_for(&self, correction: &Record) -> Result<()> {
+        // The number of an erased one is unknown.
+        if !correction.is_held_conflict() || correction.wiped {
+            return Ok(());
+        }
+
+        let lineage = Lineage::of(self, correction)?;
+        let mut versions =
+            event_group::released_members(self, &correction.source, lineage.event_key())?;
+        // No release can send a message to an invalid number.
+        versions.retain(|version| {
+            version.number() != correction.number()
+                && !version.is_held_conflict()
+                && !version.holds().has(ReasonCode::InvalidRecipient)
+        });
+
+        let ids = Vec::from_iter(versions.iter().map(|version| version.id));
+        let reason =
+            ReasonCode::NumberCorrected.with("a correction with its key has another number");
+        self.hold(&ids, &reason)
+    }
+
+    /// Lifts the hold of the messages that are [`freed_by`] these corrections, and returns those
+    /// messages as they were. Their other holds stay.
+    pub(crate) fn free_corrected(&self, decided: &[i64], by: &By) -> Result<Vec<Record>> {
+        let freed = freed_by(self, decided)?;
+        for record in &freed {
+            let holds = record.holds().without(ReasonCode::NumberCorrected);
+            let status = holds.status();
+            let reason = (status != Status::Pending).then(|| holds.to_string());
+            self.move_on(record.id, record.status, status, reason.as_deref())?;
+            self.revise_if_holds_changed(record)?;
+
+            let id = record.message.message_id.as_str();
+            let (before, after) = (record.status.as_str(), status.as_str());
+            self.audit(&by.doing(Did::Release), id, Some(before), Some(after))?;
+        }
+        Ok(freed)
+    }
+}

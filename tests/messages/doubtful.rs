@@ -1,0 +1,273 @@
+//! What the agent can know to be wrong does not go by default, and the correct use beside it does.
+
+use rusqlite::Connection;
+
+use crate::support::{SOON, World, reason, wait};
+
+const OLD: &str = "01020000001";
+const NEW: &str = "01020000002";
+const BIZPPURIO: &str =
+    "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'shop'
+    password = 'file:password'\nfrom = '0212345678'\nrate = ''";
+
+/// Inserts a message, and returns its id once it is in the inbox.
+fn insert(world: &World, key: &str, to: &str, payload: &str, more: &[(&str, &str)]) -> String {
+    let last = "SELECT message_id FROM inbox ORDER BY id DESC LIMIT 1";
+    let before = world.rows("inbox", last);
+    let (to, payload) = (format!("'{to}'"), format!("'{payload}'"));
+    let columns = [&[("recipient", &to[..]), ("payload", &payload)], more].concat();
+    world.insert_with(key, &columns);
+
+    wait("it is ingested", || world.rows("inbox", last) != before);
+    world.rows("inbox", last)
+}
+
+/// An original, and a correction of its number. Both are held.
+fn corrected(world: &World, key: &str) -> (String, String) {
+    let original = insert(world, key, OLD, "{}", &[]);
+    let correction = insert(world, key, NEW, "{}", &[]);
+    assert!(reason(world, &original).starts_with("NUMBER_CORRECTED: "));
+    assert_eq!(
+        [world.status(&original), world.status(&correction)],
+        ["HELD"; 2]
+    );
+    (original, correction)
+}
+
+fn paused(settings: &str) -> World {
+    let world = World::with(settings);
+    world.exits(0, &["pause"]);
+    world
+}
+
+#[test]
+fn a_decision_on_a_corrected_number_sends_only_what_was_chosen() {
+    let world = paused("");
+    let _agent = world.start();
+    let [replaced, cancelled, both, kept, neither] =
+        ["a", "b", "c", "d", "e"].map(|key| corrected(&world, key));
+
+    let said = world.exits(0, &["release", "--replace", &replaced.1]);
+    assert!(!said.contains("uncorrected"), "{said}");
+    for (action, (original, correction)) in [("cancel", &cancelled), ("release", &both)] {
+        let plan = world.exits(0, &[action, correction, "--dry-run"]);
+        assert!(
+            plan.contains(&format!("The original, {original}, would")),
+            "{plan}"
+        );
+        assert_eq!(world.status(original), "HELD");
+        assert!(
+            world
+                .exits(0, &[action, correction])
+                .contains("uncorrected number")
+        );
+    }
+    world.exits(0, &["release", &kept.0]);
+    world.exits(0, &["cancel", &neither.1, &neither.0]);
+
+    // The application repeats the corrections that were decided.
+    for key in ["b", "d"] {
+        world.insert_with(key, &[("recipient", &format!("'{NEW}'"))]);
+    }
+    insert(&world, "last", OLD, "{}", &[]);
+    world.exits(0, &["resume"]);
+
+    for id in [&replaced.1, &cancelled.0, &both.0, &both.1, &kept.0] {
+        world.ends(id, "SENT", 1);
+    }
+    for id in [&replaced.0, &cancelled.1, &neither.0, &neither.1] {
+        world.ends(id, "CANCELLED", 0);
+    }
+    world.ends(&kept.1, "HELD", 0);
+}
+
+#[test]
+fn only_a_decision_on_every_correction_frees_the_original() {
+    let world = paused("");
+    let _agent = world.start();
+    let erased = corrected(&world, "erased");
+    world.exits(0, &["erase", "--to", NEW, "--yes"]);
+    let in_bulk = corrected(&world, "cancelled in bulk");
+    world.exits(0, &["cancel", "--all", "--to", NEW]);
+
+    let twice = corrected(&world, "twice");
+    let second = insert(&world, "twice", "01020000003", "{}", &[]);
+    world.exits(0, &["cancel", &twice.1]);
+    assert_eq!(world.status(&twice.0), "HELD");
+    world.exits(0, &["hold", &twice.0, "--note", "wait"]);
+    world.exits(0, &["cancel", &second]);
+    assert_eq!(reason(&world, &twice.0), "HOLD: wait");
+
+    let released = corrected(&world, "released in bulk");
+    world.exits(0, &["release", "--all", "--yes"]);
+    world.exits(0, &["resume"]);
+    world.ends(&released.1, "SENT", 1);
+    for (original, _) in [erased, in_bulk, released] {
+        world.ends(&original, "HELD", 0);
+    }
+}
+
+#[test]
+fn another_text_or_spelling_or_keep_first_holds_no_original() {
+    let world = paused("");
+    let first =
+        "[[route]]\nkind = 'FIRST'\ndestination = 'gateway'\non_conflict = 'keep_first'\n[[route]]";
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write("onceward.toml", &settings.replace("[[route]]", first));
+    let _agent = world.start();
+
+    for (key, to, kind) in [
+        ("text", "+82 10-2000-0001", "'K'"),
+        ("first", NEW, "'FIRST'"),
+    ] {
+        let original = insert(&world, key, OLD, "{}", &[("kind", kind)]);
+        let correction = insert(&world, key, to, r#"{"a":1}"#, &[("kind", kind)]);
+        assert_eq!(world.status(&correction), "HELD");
+        assert_eq!(world.status(&original), "PENDING");
+    }
+}
+
+#[test]
+fn a_message_that_another_source_has_is_held() {
+    let world = paused("");
+    let path = world.path("shop.db");
+    let shop = Connection::open(&path).unwrap();
+    shop.busy_timeout(SOON).unwrap();
+    shop.execute_batch("CREATE TABLE sale (id)").unwrap();
+    world.exits(0, &["source", "add", "shop", path.to_str().unwrap()]);
+    let _agent = world.start();
+
+    let cases = [
+        ("same", "+821020000001", r#"{ "a": 1 }"#, "HELD"),
+        ("number", NEW, r#"{"a":1}"#, "PENDING"),
+        ("text", OLD, r#"{"a":2}"#, "PENDING"),
+        ("cancelled", OLD, r#"{"a":1}"#, "PENDING"),
+    ];
+    for (key, to, payload, status) in cases {
+        let first = insert(&world, key, OLD, r#"{"a":1}"#, &[]);
+        if key == "cancelled" {
+            world.exits(0, &["cancel", &first]);
+        }
+
+        let id = format!("shop-{key}");
+        let sql = "INSERT INTO outbox (message_id, dedup_key, kind, recipient, payload) VALUES (?1, ?2, 'SHOP', ?3, ?4)";
+        shop.execute(sql, [&id, key, to, payload]).unwrap();
+        wait("it is ingested", || !world.status(&id).is_empty());
+        assert_eq!(world.status(&id), status, "{key}");
+        assert_eq!(reason(&world, &id).contains(&first), status == "HELD");
+    }
+
+    world.exits(0, &["release", "shop-same"]);
+    world.exits(0, &["resume"]);
+    wait("it goes", || world.status("shop-same") == "SENT");
+}
+
+#[test]
+fn an_unfilled_placeholder_and_an_unmarked_native_advertisement_are_parked() {
+    let world = paused(BIZPPURIO);
+    let _agent = world.start();
+    let native = |text: &str, more: &str| {
+        format!(r#"{{"type":"sms","content":{{"sms":{{"message":"{text}"}}}}{more}}}"#)
+    };
+    let with_value = r##"{"text":"#{a}","variables":{"a":"#{b}"}}"##;
+    let (ad, notice) = ("'ADVERTISING'", "'TRANSACTIONAL'");
+
+    let cases = [
+        (
+            r##"{"text":"Hi #{name}"}"##.into(),
+            notice,
+            "MISSING_VARIABLE",
+        ),
+        (with_value.into(), notice, ""),
+        (native("Hi #{name}", ""), notice, ""),
+        (native("Sale", ""), ad, "ADVERTISING_MARKS"),
+        (native("(광고)Sale", ""), notice, "ADVERTISING_MARKS"),
+        (native("(광고)Sale 080-123-4567", ""), ad, ""),
+        (native("Sale", r#","country":"1""#), ad, ""),
+    ];
+    for (at, (payload, class, code)) in cases.iter().enumerate() {
+        let to = if payload.contains("country") {
+            "2125550100"
+        } else {
+            OLD
+        };
+        let more = [("destination", "'biz'"), ("class", *class)];
+        let id = insert(&world, &at.to_string(), to, payload, &more);
+
+        let status = if code.is_empty() { "PENDING" } else { "PARKED" };
+        assert_eq!(world.status(&id), status, "{payload}");
+        assert!(reason(&world, &id).starts_with(code), "{payload}");
+    }
+}
+
+#[test]
+fn a_cell_of_a_list_may_look_like_a_placeholder() {
+    let world = World::with(BIZPPURIO);
+    world.write("list.csv", &format!("Phone,Code\n{OLD},#{{A1}}\n"));
+    let list = world.path("list.csv").display().to_string();
+    let text = "Your code is #{Code}";
+    world.exits(
+        0,
+        &[
+            "send", &list, "--batch", "codes", "--dest", "biz", "--text", text, "--yes",
+        ],
+    );
+
+    let _agent = world.start();
+    wait("it goes", || world.count("SENT") == 1);
+    let sent = world.rows("inbox", "SELECT rendered_payload ->> 'text' FROM inbox");
+    assert_eq!(sent, "Your code is #{A1}");
+}
+
+#[test]
+fn an_unknown_part_of_an_opt_outs_scope_covers_all() {
+    let world =
+        World::with("[[destination]]\nname = 'gone'\ntype = 'http'\nurl = 'http://VENDOR/gone'");
+    world.start().stop();
+    world.configure("");
+    let _agent = world.start();
+
+    let cases = [
+        ("sms", "", "", "SKIPPED"),
+        ("", "sms,kakao", "", "SKIPPED"),
+        ("typo", "kakao", "", "SENT"),
+        ("typo", "", "ADVERTISING", "SENT"),
+        ("gone", "", "", "SENT"),
+        ("", "pager", "", "SENT"),
+    ];
+    for (at, (destination, channel, class, status)) in cases.into_iter().enumerate() {
+        let to = format!("0102000010{at}");
+        let sql = format!(
+            "INSERT INTO suppress (recipient, destination, channel, class) VALUES ('{to}', '{destination}', '{channel}', '{class}')"
+        );
+        world.open("outbox").execute_batch(&sql).unwrap();
+        let id = insert(&world, &to, &to, r#"{"type":"sms"}"#, &[]);
+        world.ends(&id, status, u32::from(status == "SENT"));
+    }
+    assert!(
+        world
+            .command(&["status"])
+            .unwrapped()
+            .contains("unknown destination")
+    );
+}
+
+#[test]
+fn a_request_without_a_response_cannot_be_settled_as_not_sent_for_two_minutes() {
+    let world = World::new();
+    world.faults(&["id=lost,reset", "id=answered,status=500"]);
+    let _agent = world.start();
+    for id in ["lost", "answered"] {
+        world.insert_with(id, &[("message_id", &format!("'{id}'"))]);
+        wait("it is unknown", || world.status(id) == "ERROR");
+    }
+    world.exits(0, &["pause"]);
+    let settle = |code, id| world.exits(code, &["settle", id, "--not-sent", "--note", "asked"]);
+
+    assert!(settle(1, "lost").contains("Ask the vendor again after "));
+    assert_eq!(world.status("lost"), "ERROR");
+    settle(0, "answered");
+
+    world.outwait_requests();
+    settle(0, "lost");
+}
