@@ -11,6 +11,7 @@ mod content;
 mod corrections;
 mod doubtful;
 mod events;
+mod going_live;
 mod inputs;
 mod jobs;
 mod keep_first;

@@ -91,6 +91,8 @@ codes! {
     NumberCorrected = "NUMBER_CORRECTED",
     /// Another source has a message with the same key, number and text.
     OtherSource = "OTHER_SOURCE",
+    /// The message was queued for the mock vendor, and its destination is no longer that mock.
+    MockVendor = "MOCK_VENDOR",
     /// No route matches the message's kind.
     NoRoute = "NO_ROUTE",
     /// The destination is not in the settings.

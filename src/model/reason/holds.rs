@@ -40,7 +40,7 @@ impl ReasonCode {
         use ReasonCode::*;
         match self {
             Adopted | MayBeSent => Some(HoldKind::Doubt),
-            Hold => Some(HoldKind::Decision),
+            Hold | MockVendor => Some(HoldKind::Decision),
             RowChanged | RowInvalid => Some(HoldKind::Row),
             NewJob => Some(HoldKind::NewJob),
             OtherContent | NumberCorrected | OtherSource => Some(HoldKind::KeyConflict),

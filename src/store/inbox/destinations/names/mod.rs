@@ -24,6 +24,7 @@
 //!   new name, so no query has to know about renames. Names from outside, such as those in opt-outs
 //!   and outbox rows, go through `Names`.
 
+mod mocks;
 mod relabel;
 #[cfg(test)]
 mod tests;
@@ -57,6 +58,9 @@ pub(crate) struct Names {
     /// Every name that a destination of this agent has had.
     #[serde(default)]
     ever: BTreeSet<String>,
+    /// The destinations that were, or could have been, the mock vendor at the last start or reload.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    mocks: mocks::Candidates,
 }
 
 /// What became of a former name. Another destination may be using the name now.

@@ -48,12 +48,12 @@ const COPY_PAUSE: &str = "
     ON CONFLICT (name) DO UPDATE SET paused_at_ms = excluded.paused_at_ms, paused_note = excluded.paused_note WHERE paused_at_ms IS NULL";
 
 impl Turn<'_> {
-    /// Detects and applies renames. Call this at startup, before anything else uses a destination's
+    /// Detects and applies renames, and the end of a test mode. Call this at startup, before anything else uses a destination's
     /// name.
     pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
         let stored = stored(self)?;
         let configured = Configured::all(settings);
-        let before = Names::read(self)?.including(&stored, &configured);
+        let mut before = Names::read(self)?.including(&stored, &configured);
         let changes = before.changes(&stored, &configured);
 
         // Removed destinations keep their rows, so consider only those configured at the last
@@ -113,6 +113,8 @@ impl Turn<'_> {
             }
         }
 
+        before.mocks = self.follow_mocks(settings, &before.mocks, &changes.renames)?;
+
         let names = before.after(&changes, &configured);
         if names.former != before.former || !changes.renames.is_empty() {
             self.store_names(&names)
@@ -128,6 +130,7 @@ impl Turn<'_> {
     pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
         let configured = Configured::all(settings);
         let mut names = Names::read(self)?.including(&stored(self)?, &configured);
+        names.mocks = super::mocks::candidates(settings, &names.mocks);
         names.configured = configured
             .into_iter()
             .map(|one| (one.name, one.profile))

@@ -1,0 +1,82 @@
+//! Holds the messages that waited for the mock vendor, once their destination is a real one. They are
+//! probably tests, with invented numbers.
+//!
+//! Away from its default address, the mock is recognised only while it runs. So an address stays a
+//! mock's once it was seen to be, and a former address is examined again, in case the mock has
+//! started since.
+
+use std::collections::BTreeMap;
+
+use rusqlite::Result;
+use serde::{Deserialize, Serialize};
+
+use crate::config::Settings;
+use crate::model::reason::ReasonCode;
+use crate::net::sandbox_mark;
+use crate::store::inbox::Turn;
+
+/// By destination.
+pub(super) type Candidates = BTreeMap<String, Candidate>;
+
+/// An address that the mock vendor could have.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Candidate {
+    origin: String,
+    is_mock: bool,
+}
+
+pub(super) fn candidates(settings: &Settings, before: &Candidates) -> Candidates {
+    let mut found = Candidates::new();
+    for destination in &settings.destinations {
+        let origin = destination.origin();
+        // The mock has neither TLS nor a password in its URL.
+        if !origin.starts_with("http://") || origin.contains('@') {
+            continue;
+        }
+
+        let was_mock = before
+            .values()
+            .any(|one| one.is_mock && one.origin == origin);
+        let candidate = Candidate {
+            origin: origin.to_owned(),
+            is_mock: was_mock || destination.is_practice(),
+        };
+        found.insert(destination.name.clone(), candidate);
+    }
+    found
+}
+
+impl Turn<'_> {
+    /// Holds the waiting messages of each former mock, and returns the candidates of these settings.
+    /// The `renames` must have been applied.
+    pub(super) fn follow_mocks(
+        &self,
+        settings: &Settings,
+        before: &Candidates,
+        renames: &BTreeMap<String, String>,
+    ) -> Result<Candidates> {
+        let now = candidates(settings, before);
+        for (name, former) in before {
+            let name = renames.get(name).unwrap_or(name);
+            let is_unchanged = |one: &Candidate| one.is_mock || one.origin == former.origin;
+            if now.get(name).is_some_and(is_unchanged)
+                || !(former.is_mock || sandbox_mark::is_on(&former.origin))
+            {
+                continue;
+            }
+
+            let ids: Vec<i64> = self
+                .prepare(
+                    "SELECT id FROM inbox WHERE status = 'PENDING' AND destination = ?1
+                     UNION ALL SELECT id FROM inbox WHERE status = 'HELD' AND destination = ?1
+                     UNION ALL SELECT id FROM inbox WHERE status = 'PARKED' AND destination = ?1",
+                )?
+                .query_map([name], |row| row.get(0))?
+                .collect::<Result<_>>()?;
+            let reason = ReasonCode::MockVendor
+                .with("it was queued while its destination was the mock vendor");
+            self.hold(&ids, &reason)?;
+        }
+        Ok(now)
+    }
+}

@@ -1,0 +1,46 @@
+//! A destination gets another URL while messages wait.
+
+use crate::support::{World, ports, reason, wait};
+
+#[test]
+fn only_the_messages_that_waited_for_the_mock_vendor_are_held() {
+    for (is_mock, is_stopped) in [(true, false), (true, true), (false, false)] {
+        let (world, address) = (World::new(), ports::reserve());
+        let live = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+        let before = live.replace(&world.vendor.address().to_string(), &address.to_string());
+        world.write("onceward.toml", &before);
+        world.exits(0, &["pause"]);
+
+        let mut sandbox = None;
+        if is_mock {
+            let listen = ["sandbox", "--listen", &address.to_string()];
+            sandbox = Some(world.spawn(world.program(&listen)));
+            wait("the mock is recognised", || {
+                world.command(&["status"]).unwrapped().contains("test mode")
+            });
+        }
+        let mut agent = world.start();
+        let test = world.insert("test");
+        wait("it waits", || world.status(&test) == "PENDING");
+
+        // As after a reboot, which the mock does not survive.
+        if is_stopped {
+            drop(sandbox.take());
+            agent.stop();
+            agent = world.start();
+            assert_eq!(world.status(&test), "PENDING");
+        }
+
+        world.write("onceward.toml", &live);
+        world.exits(0, &["reload"]);
+        world.exits(0, &["resume"]);
+        world.ends(&world.insert("order"), "SENT", 1);
+        if is_mock {
+            world.ends(&test, "HELD", 0);
+            assert!(reason(&world, &test).starts_with("MOCK_VENDOR: "));
+            world.exits(0, &["release", &test]);
+        }
+        world.ends(&test, "SENT", 1);
+        agent.stop();
+    }
+}
