@@ -3,11 +3,11 @@
 
 use std::borrow::Cow;
 
-use super::HttpSettings;
 use super::auth::Request;
 use super::headers::Source;
 use super::session::token_lost;
 use super::template::{Attempt, Escaping, General, RenderError, Template, Variables};
+use super::{HttpSettings, charset};
 use crate::adapters::{DestinationSettings, Prepared, Unfit, not_sent};
 use crate::base::{clock, json};
 use crate::model::content::{Limits, Neutral, Number, Sms};
@@ -82,9 +82,11 @@ impl<'a> Encoder<'a> {
         };
         let encoder = self.with_body(body.as_bytes());
         // Only a check. Each attempt renders the URL, which may sign that attempt's body.
-        if let Some(template) = self.settings.url_template() {
-            encoder.render(message, template, Template::fill)?;
-        }
+        let url: Cow<'_, str> = match self.settings.url_template() {
+            Some(template) => encoder.render(message, template, Template::fill)?.into(),
+            None => self.url.into(),
+        };
+        charset::check(self.settings, &url, &body)?;
 
         let mut headers = self.id_headers(message)?;
         for (name, template) in self.headers_of_post() {

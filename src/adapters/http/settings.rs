@@ -37,6 +37,8 @@ pub(crate) struct HttpSettings {
     pub idempotency_window: Duration,
     /// The body's media type.
     pub content_type: String,
+    /// The charset that its requests announce, if that is not UTF-8.
+    pub(super) other_charset: Option<String>,
     /// The body's template. `None` sends the payload unchanged.
     pub body: Option<Template>,
     /// What a response means.
@@ -84,7 +86,8 @@ impl HttpSettings {
             RuleKind::Accepted,
         ];
 
-        let settings = Self {
+        let mut settings = Self {
+            other_charset: None,
             body: read_body(section, &content_type, scope),
             reference_header: section.get("reference_header", "'X-Reference'", header_name_or_none),
             reference_bytes_max: section.get("reference_bytes_max", "32", reference_limit),
@@ -106,6 +109,8 @@ impl HttpSettings {
             content_type,
             neutral,
         };
+
+        settings.other_charset = super::charset::of_settings(&settings);
 
         if section.are_sound(&["body", "url", "headers", "auth"]) {
             settings.check_variables_are_used(section);

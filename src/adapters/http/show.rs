@@ -99,8 +99,12 @@ pub(super) fn notes(encoder: Encoder<'_>, message: &Message) -> Vec<String> {
 }
 
 pub(super) fn text_warnings(encoder: Encoder<'_>) -> Vec<String> {
-    let settings = encoder.settings;
-    about_text(&settings.content_type, encoder.url, settings.body.as_ref())
+    encoder
+        .settings
+        .body
+        .as_ref()
+        .map(about_text)
+        .unwrap_or_default()
 }
 
 fn observed<'a>(mut encoder: Encoder<'a>, observer: &'a Arc<Observer>) -> Encoder<'a> {

@@ -3,10 +3,10 @@
 
 use super::auth::Scheme;
 use super::matching::RuleKind;
-use super::template::warnings::{about, about_literal, prints_urlencoded, urlencodes_twice};
+use super::template::warnings::{about, about_literal, maps_urlencode, urlencodes_twice};
 use super::template::{Input, Recognised, Scope, Target, Template};
 use super::{HttpSettings, rule_warnings};
-use crate::base::text::pattern::{captures, is_match};
+use crate::base::text::pattern::is_match;
 
 pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
     let mut warnings = Vec::new();
@@ -15,7 +15,6 @@ pub(super) fn all(settings: &HttpSettings, url: &str) -> Vec<String> {
     warnings.extend(rule_warnings::all(settings));
     warnings.extend(literal_braces(settings, url));
     warnings.extend(misread_bodies(settings));
-    warnings.extend(other_charsets(settings));
     warnings.extend(encoded_twice(settings));
 
     if settings.certificate.is_some() && !url.starts_with("https://") {
@@ -147,40 +146,6 @@ fn misread_bodies(settings: &HttpSettings) -> Vec<String> {
     warnings
 }
 
-fn other_charsets(settings: &HttpSettings) -> Vec<String> {
-    let login = settings.auth.iter().find_map(Scheme::login);
-    let declarations = [
-        ("`content_type`", Some(settings.content_type.as_str())),
-        (
-            "`auth.login.content_type`",
-            login.map(|login| login.content_type.as_str()),
-        ),
-        (
-            "the XML declaration in `body`",
-            settings.body.as_ref().map(Template::source),
-        ),
-    ];
-
-    let mut warnings = Vec::new();
-    for (place, text) in declarations {
-        let found = captures!(
-            r#"(?i)^(?:[\w.+/-]+\s*;.*\bcharset|\s*<\?xml[^>]*\bencoding)\s*=\s*["']?([\w.:-]+)"#,
-            text.unwrap_or_default()
-        );
-        if let Some(charset) = found
-            .and_then(|found| found.get(1))
-            .map(|name| name.as_str())
-            && !is_match!(r"(?i)^utf-?8$", charset)
-        {
-            warnings.push(format!(
-                "{place} names the charset {charset}, but the body is always UTF-8, so Korean text would arrive damaged. \
-                 Write UTF-8, and ask the vendor whether it takes that"
-            ));
-        }
-    }
-    warnings
-}
-
 fn encoded_twice(settings: &HttpSettings) -> Vec<String> {
     let of_login = settings
         .auth
@@ -193,9 +158,9 @@ fn encoded_twice(settings: &HttpSettings) -> Vec<String> {
         let is_form = template.target() == Target::Form;
         let is_url = template.target() == Target::Url;
 
-        if is_form && prints_urlencoded(template) {
+        if is_form && maps_urlencode(template) {
             warnings.push(
-                "a form encodes each value itself, so `urlencode` encodes it twice. Remove that filter".into(),
+                "a form encodes each value itself, so `urlencode` inside `map` encodes it twice. Remove that filter".into(),
             );
         } else if !is_url && !template.signs && urlencodes_twice(template) {
             warnings.push("a template applies `urlencode` twice. Remove one".into());

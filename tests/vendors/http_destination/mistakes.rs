@@ -128,7 +128,6 @@ fn check_names_the_remedy_for_a_body_that_would_be_misread() {
             "replace(",
         ),
         (FORM, "{{ 'a=' ~ kind }}&b=1", "set block"),
-        (FORM, "charset=euc-kr&a={{ kind }}", "always UTF-8"),
         (FORM, "a={{ [kind] | map('urlencode') | join }}", "twice"),
         (
             "text/plain",
@@ -153,14 +152,41 @@ fn check_names_the_remedy_for_a_body_that_would_be_misread() {
 
 #[test]
 fn a_dry_run_warns_of_settings_that_damage_the_text() {
-    let settings = r"content_type = 'application/x-www-form-urlencoded; charset=UTF-16'
+    let settings = r"content_type = 'application/x-www-form-urlencoded'
         body = 'a=Hi\n{{ kind }}'";
     let world = world_with(settings, "");
 
     for said in [dry_run(&world, 0, "{}"), world.exits(0, &["check"])] {
-        assert!(
-            said.contains("two characters") && said.contains("always UTF-8"),
-            "{said}"
-        );
+        assert!(said.contains("two characters"), "{said}");
+    }
+}
+
+#[test]
+fn only_ascii_is_sent_under_the_name_of_another_charset() {
+    const FORM: &str = "application/x-www-form-urlencoded";
+    for (content_type, start, is_refused) in [
+        (&format!("{FORM}; charset=euc-kr")[..], "a=", true),
+        (FORM, "charset=euc-kr&a=", true),
+        (
+            "text/xml",
+            r#"<?xml version="1.0" encoding="euc-kr"?>"#,
+            true,
+        ),
+        (&format!("{FORM}; charset=UTF-8"), "a=", false),
+    ] {
+        let world = World::with(&format!(
+            "content_type = '{content_type}'\nbody = '{start}{{{{ payload.text }}}}'"
+        ));
+        let _agent = world.start();
+        let ascii = world.insert_with("ascii", &[("payload", r#"'{"text":"50% off"}'"#)]);
+        let korean = world.insert_with("korean", &[("payload", r#"'{"text":"할인"}'"#)]);
+
+        world.ends(&ascii, "SENT", 1);
+        if is_refused {
+            world.ends(&korean, "PARKED", 0);
+            assert!(world.exits(0, &["show", &korean]).contains("euc-kr"));
+        } else {
+            world.ends(&korean, "SENT", 1);
+        }
     }
 }

@@ -54,19 +54,8 @@ fn each_suspect_setting_gets_one_warning_and_a_sound_one_none() {
         ),
         (
             "",
-            "content_type = 'application/x-www-form-urlencoded; charset=EUC-KR'",
-            "always UTF-8",
-        ),
-        ("", "content_type = 'text/plain; Charset=\"UTF-8\"'", ""),
-        (
-            "",
-            "content_type = 'text/xml'\nbody = '<?xml version=\"1.0\" encoding=\"euc-kr\"?>{{ kind }}'",
-            "always UTF-8",
-        ),
-        (
-            "",
             &format!("{FORM}\nbody = 'm={{{{ kind | urlencode }}}}'"),
-            "twice",
+            "",
         ),
         (
             "",

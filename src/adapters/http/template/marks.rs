@@ -21,7 +21,7 @@ pub(super) enum Kind {
     Literal,
     /// A value that still has to be escaped.
     Text,
-    /// A value that is already in the target's syntax: JSON, or a percent-encoded part of a URL.
+    /// A value that is already in the target's syntax: JSON, or a percent-encoded part of a URL or a form.
     Encoded,
     /// A number, a boolean or null in JSON.
     Scalar,

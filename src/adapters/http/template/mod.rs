@@ -325,7 +325,7 @@ impl Template {
     fn finish(&self, marked: &str) -> Result<String, String> {
         let each_value = |escape: fn(&str) -> String| {
             String::from_iter(marks::pieces(marked).map(|piece| match piece.kind {
-                Kind::Literal => piece.text,
+                Kind::Literal | Kind::Encoded => piece.text,
                 _ => escape(&piece.text).into(),
             }))
         };

@@ -209,7 +209,7 @@ fn is_prose(marked: &str, target: Target) -> bool {
 
     pieces(marked).all(|piece| match piece.kind {
         Kind::Literal => !piece.text.contains(|one| syntax.contains(one)),
-        Kind::Encoded => target == Target::Url,
+        Kind::Encoded => matches!(target, Target::Url | Target::Form),
         Kind::Text | Kind::Scalar => true,
     })
 }

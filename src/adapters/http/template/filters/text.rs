@@ -26,8 +26,8 @@ pub(super) fn urlencode(setup: Setup) -> impl Fn(Value) -> Result<Value, Error> 
         let text = printable(&value, target)?.to_string();
         let encoded = utf8_percent_encode(&text, ENCODED).to_string();
         Ok(match target {
-            // A digest needs the encoded text.
-            Target::Url => Value::from_safe_string(mark(Kind::Encoded, &encoded)),
+            // A digest needs the encoded text, and the mark keeps it from being encoded again.
+            Target::Url | Target::Form => Value::from_safe_string(mark(Kind::Encoded, &encoded)),
             _ => encoded.into(),
         })
     }

@@ -289,3 +289,18 @@ fn filters_refuse_what_they_would_garble() {
     );
     refused("{{ payload.name | safe }}", payload, "unknown filter");
 }
+
+#[test]
+fn a_form_encodes_the_result_of_urlencode_only_inside_another_value() {
+    let block = "{% set f %}a={{ payload.text | urlencode }}{% endset %}";
+    for (printed, expected) in [
+        ("d={{ payload.text | urlencode }}", "d=1%2B1"),
+        ("d={{ 'x ' ~ payload.text | urlencode }}", "d=x%201%2B1"),
+        ("{{ f }}", "a=1%2B1"),
+        ("d={{ f[:] }}", "d=a%3D1%252B1"),
+        ("d={{ payload.text | urlencode | hex }}", "d=3125324231"),
+    ] {
+        let body = render(&format!("{block}{printed}"), FORM, r#"{"text":"1+1"}"#);
+        assert_eq!(body.as_deref(), Ok(expected), "{printed}");
+    }
+}

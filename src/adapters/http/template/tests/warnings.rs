@@ -1,7 +1,7 @@
 //! Which templates get a warning.
 
 use super::{FORM, HEADER, JSON, MULTIPART, PLAIN, URL, XML, compile};
-use crate::adapters::http::template::warnings::{about, has_variable_path, prints_urlencoded};
+use crate::adapters::http::template::warnings::{about, has_variable_path};
 
 /// An empty `expected` means no warning.
 #[track_caller]
@@ -374,15 +374,6 @@ fn a_query_that_is_not_sent_as_it_is_signed_gets_a_warning() {
         "",
         &[(URL, "/?a={{ kind }}&s={{ ('a=' ~ kind) | md5 | hex }}")],
     );
-}
-
-#[test]
-fn a_form_inside_a_form_may_encode_its_values() {
-    for (printed, is_twice) in [("f", true), ("f[:]", false), ("f | base64", false)] {
-        let block = "{% set f %}a={{ kind | urlencode }}{% endset %}";
-        let template = compile(&format!("{block}d={{{{ {printed} }}}}"), FORM).unwrap();
-        assert_eq!(prints_urlencoded(&template), is_twice, "{printed}");
-    }
 }
 
 #[test]

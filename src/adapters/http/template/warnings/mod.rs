@@ -1,7 +1,6 @@
 //! Templates that render, but that the vendor will probably not read as they were meant. These are
 //! guesses, so they only warn. No text here quotes the template, which may have a credential.
 
-mod charset;
 mod form;
 mod lines;
 mod nested;
@@ -11,10 +10,11 @@ mod placeholders;
 use minijinja::machinery::ast::{Expr, Stmt};
 
 use self::outline::Outline;
-use super::syntax::{Tree, as_filter, as_path, expressions_of, inner_statements, operands};
+use super::syntax::{Tree, as_path, expressions_of, operands};
 use super::usage::Call;
 use super::variables::GENERAL;
 use super::{Target, Template, wrong_dates};
+use crate::base::text::pattern::is_match;
 
 /// The warnings about a template, each to follow the name of its setting.
 pub(in crate::adapters::http) fn about(template: &Template) -> Vec<String> {
@@ -40,7 +40,6 @@ pub(in crate::adapters::http) fn about(template: &Template) -> Vec<String> {
     warnings.extend(form::joined_fields(&outline, target));
     warnings.extend(lines::misplaced(&outline, target));
     warnings.extend(lines::typed(&outline, target));
-    warnings.extend(charset::in_field(&outline.printed));
 
     // Together, so that a placeholder meets the value that the vendor gets for it.
     let texts = [&outline.printed]
@@ -65,50 +64,25 @@ pub(in crate::adapters::http) fn about(template: &Template) -> Vec<String> {
 
 /// Like [`about`], for a URL or a header that is no template.
 pub(in crate::adapters::http) fn about_literal(text: &str) -> Option<String> {
-    placeholders::stray(text).or_else(|| charset::in_field(text))
+    placeholders::stray(text)
 }
 
 /// The warnings that a dry run repeats, because its request looks right without them.
-pub(in crate::adapters::http) fn about_text(
-    content_type: &str,
-    url: &str,
-    body: Option<&Template>,
-) -> Vec<String> {
-    let mut texts = vec![content_type.to_owned(), url.to_owned()];
+pub(in crate::adapters::http) fn about_text(body: &Template) -> Vec<String> {
+    let outline = Outline::of(&body.tree());
     let mut warnings = Vec::new();
-
-    if let Some(body) = body {
-        let outline = Outline::of(&body.tree());
-        warnings.extend(lines::typed(&outline, body.target));
-        warnings.extend(lines::misplaced(&outline, body.target));
-        texts.push(outline.printed);
-    }
-    warnings.extend(texts.iter().find_map(|text| charset::announced(text)));
+    warnings.extend(lines::typed(&outline, body.target));
+    warnings.extend(lines::misplaced(&outline, body.target));
 
     Vec::from_iter(warnings.iter().map(|what| format!("the request {what}")))
 }
 
-/// Whether a template prints the result of `urlencode`. It may use that filter only for a text that
-/// it signs or encodes.
-pub(in crate::adapters::http) fn prints_urlencoded(template: &Template) -> bool {
-    fn prints_it(statement: &Stmt<'_>) -> bool {
-        match statement {
-            Stmt::EmitExpr(print) => {
-                as_filter(&print.expr).is_some_and(|one| one.name == "urlencode")
-            }
-            Stmt::SetBlock(_) | Stmt::FilterBlock(_) => false,
-            _ => inner_statements(statement).into_iter().any(prints_it),
-        }
-    }
-
-    // `block[:]` makes a block one value, which can be a form of its own.
-    let is_whole_slice = |one: &Expr<'_>| matches!(one, Expr::Slice(slice) if slice.start.is_none() && slice.stop.is_none());
-
-    let tree = template.tree();
-    if template.signs || encodes_only(&tree) || tree.expressions().into_iter().any(is_whole_slice) {
-        return prints_it(tree.root());
-    }
-    tree.applies("urlencode")
+/// Whether a template applies `urlencode` inside `map`, whose joined result is a value like any other.
+/// It may do so for a text that it signs or encodes.
+pub(in crate::adapters::http) fn maps_urlencode(template: &Template) -> bool {
+    !template.signs
+        && !encodes_only(&template.tree())
+        && is_match!(r#"\bmap\(\s*["']urlencode"#, &template.source)
 }
 
 /// Whether a template applies `urlencode` to the result of `urlencode`.
