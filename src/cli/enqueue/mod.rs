@@ -84,6 +84,9 @@ pub(super) struct Args {
     /// Wait until each message is finished or needs attention; exit 1 if any was not sent
     #[arg(long, conflicts_with = "job")]
     wait: bool,
+    /// Do not ask. This command has no questions
+    #[arg(long = "yes", requires = "key")]
+    _yes: bool,
     /// Print the result for each message as JSON lines
     #[arg(long)]
     json: bool,

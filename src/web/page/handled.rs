@@ -54,7 +54,7 @@ impl Visit<'_> {
             destination: problem.destination().map(Into::into),
             ..Filter::default()
         };
-        let ids = self.with_problem(problem.kind, &filter.into())?;
+        let ids = self.with_problem(problem.kind, &filter)?;
         let page = Page::of_ids(self.operator, &ids, None, ROWS_PER_CARD)?;
 
         let mut rows = Vec::new();

@@ -32,7 +32,7 @@ impl Visit<'_> {
             states: vec![Status::Held],
             ..filter
         };
-        self.any(&held.into(), |record| {
+        self.any(&held, |record| {
             OperatorHold::default().is_among(&record.holds())
                 && way_to_send(record, self.operator) == Some(Action::Release)
         })

@@ -226,7 +226,7 @@ fn a_selection_takes_only_the_messages_that_were_meant() {
         let now_ms = clock::wall_ms();
         desk.add_rejected("since", &[&format!("updated_at_ms = {now_ms}")]);
         for (until_ms, expected) in [(now_ms - 1, 0), (now_ms, 1)] {
-            let all = Some(Filter::default().into());
+            let all = Some(Filter::default());
             let handled = MarkHandled {
                 all,
                 until_ms: Some(until_ms),
