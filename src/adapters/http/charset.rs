@@ -29,10 +29,10 @@ fn declared(text: &str) -> Option<String> {
     (!is_match!(r"(?i)^utf-?8$", &found[1])).then(|| found[1].to_owned())
 }
 
-/// Finds a field such as `charset=euc-kr`.
+/// Finds a field such as `charset=euc-kr`. UTF-16 there usually names the coding of the SMS itself.
 fn in_field(text: &str) -> Option<String> {
     let found = captures!(
-        r#"(?i)(?:char|enc|coding)\w*["']?\s*[=:>]\s*["']?(euc[-_]?kr|(?:cp|ms)949|ks_?c_?5601|gbk|gb2312|utf-?16)"#,
+        r#"(?i)(?:char|enc|coding)\w*["']?\s*[=:>]\s*["']?(euc[-_]?kr|(?:cp|ms)949|ks_?c_?5601|gbk|gb2312)"#,
         text
     )?;
     Some(found[1].to_owned())

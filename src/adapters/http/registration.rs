@@ -32,7 +32,11 @@ pub(crate) const TYPE: AdapterType = AdapterType {
 };
 
 const LACKS_ACCEPTED: &str = "`accepted` is not set: without it, a refusal with status 200 would count as SENT. Write a rule for the \
-    vendor's success response, such as accepted = { status = [200], json = \"/code\", equals = [\"OK\"] }, and run `onceward reload`";
+    vendor's success response, such as accepted = { status = [200], json = \"/code\", equals = [\"OK\"] }, and run `onceward reload`. \
+    If the vendor refuses only by its status, write accepted = { status = [\"2xx\"] }";
+
+const ENCODES_TWICE: &str = "`body` would encode a value twice, because a form encodes each value itself. Remove `urlencode`, and \
+    run `onceward reload`";
 
 impl HttpSettings {
     /// A `body` template is written for a vendor's API, many of which refuse with status 200. So
@@ -64,7 +68,9 @@ impl Adapter for HttpSettings {
                 .lookup
                 .as_ref()
                 .map(|lookup| lookup.never_received_after),
-            must_stay_closed: self.missing_rule(),
+            must_stay_closed: self
+                .missing_rule()
+                .or(self.encodes_twice.then_some(ENCODES_TWICE)),
             reveals_exchange: true,
             idempotency: Some(Idempotency {
                 header: self.idempotency_header.clone(),

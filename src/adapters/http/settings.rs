@@ -39,6 +39,8 @@ pub(crate) struct HttpSettings {
     pub content_type: String,
     /// The charset that its requests announce, if that is not UTF-8.
     pub(super) other_charset: Option<String>,
+    /// Whether its body is a form that would percent-encode a value twice.
+    pub(super) encodes_twice: bool,
     /// The body's template. `None` sends the payload unchanged.
     pub body: Option<Template>,
     /// What a response means.
@@ -88,6 +90,7 @@ impl HttpSettings {
 
         let mut settings = Self {
             other_charset: None,
+            encodes_twice: false,
             body: read_body(section, &content_type, scope),
             reference_header: section.get("reference_header", "'X-Reference'", header_name_or_none),
             reference_bytes_max: section.get("reference_bytes_max", "32", reference_limit),
@@ -110,6 +113,10 @@ impl HttpSettings {
             neutral,
         };
 
+        settings.encodes_twice = settings
+            .body
+            .as_ref()
+            .is_some_and(super::template::warnings::form_encodes_twice);
         settings.other_charset = super::charset::of_settings(&settings);
 
         if section.are_sound(&["body", "url", "headers", "auth"]) {

@@ -3,7 +3,7 @@
 
 use super::auth::Scheme;
 use super::matching::RuleKind;
-use super::template::warnings::{about, about_literal, maps_urlencode, urlencodes_twice};
+use super::template::warnings::{about, about_literal, urlencodes_twice};
 use super::template::{Input, Recognised, Scope, Target, Template};
 use super::{HttpSettings, rule_warnings};
 use crate::base::text::pattern::is_match;
@@ -158,11 +158,7 @@ fn encoded_twice(settings: &HttpSettings) -> Vec<String> {
         let is_form = template.target() == Target::Form;
         let is_url = template.target() == Target::Url;
 
-        if is_form && maps_urlencode(template) {
-            warnings.push(
-                "a form encodes each value itself, so `urlencode` inside `map` encodes it twice. Remove that filter".into(),
-            );
-        } else if !is_url && !template.signs && urlencodes_twice(template) {
+        if !is_url && !template.signs && urlencodes_twice(template) {
             warnings.push("a template applies `urlencode` twice. Remove one".into());
         }
 

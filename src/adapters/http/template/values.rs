@@ -94,6 +94,18 @@ pub(super) fn concat(state: &State, parts: &[Value], target: Target) -> Result<V
             continue;
         }
 
+        // In a form, the joined text is one value, such as a nested form. It keeps both encodings.
+        let is_urlencoded = |text: &str| pieces(text).all(|piece| piece.kind == Kind::Encoded);
+        let nested;
+        let part =
+            if target == Target::Form && part.is_safe() && part.as_str().is_some_and(is_urlencoded)
+            {
+                nested = plain(part, target)?;
+                &nested
+            } else {
+                part
+            };
+
         if part.is_safe() && !has_marks {
             has_marks = true;
             if !text.is_empty() {

@@ -1,7 +1,7 @@
 //! Which templates get a warning.
 
 use super::{FORM, HEADER, JSON, MULTIPART, PLAIN, URL, XML, compile};
-use crate::adapters::http::template::warnings::{about, has_variable_path};
+use crate::adapters::http::template::warnings::{about, form_encodes_twice, has_variable_path};
 
 /// An empty `expected` means no warning.
 #[track_caller]
@@ -374,6 +374,24 @@ fn a_query_that_is_not_sent_as_it_is_signed_gets_a_warning() {
         "",
         &[(URL, "/?a={{ kind }}&s={{ ('a=' ~ kind) | md5 | hex }}")],
     );
+}
+
+#[test]
+fn a_form_may_pass_on_an_encoded_value_only_to_a_nested_form_or_an_encoding() {
+    for (printed, is_twice) in [
+        ("kind | urlencode", false),
+        ("kind | upper | urlencode", false),
+        ("kind | urlencode | base64", false),
+        ("kind | urlencode | md5 | hex", false),
+        ("'a=' ~ kind | urlencode", false),
+        ("(kind | urlencode)[:]", false),
+        ("'Dear ' ~ kind | urlencode", true),
+        ("kind | urlencode | replace('%20', '+')", true),
+        ("[kind] | map('urlencode') | join(',')", true),
+    ] {
+        let template = compile(&format!("d={{{{ {printed} }}}}"), FORM).unwrap();
+        assert_eq!(form_encodes_twice(&template), is_twice, "{printed}");
+    }
 }
 
 #[test]

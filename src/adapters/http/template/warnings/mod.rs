@@ -10,7 +10,7 @@ mod placeholders;
 use minijinja::machinery::ast::{Expr, Stmt};
 
 use self::outline::Outline;
-use super::syntax::{Tree, as_path, expressions_of, operands};
+use super::syntax::{Tree, as_filter, as_path, as_string, expressions_of, joined_parts, operands};
 use super::usage::Call;
 use super::variables::GENERAL;
 use super::{Target, Template, wrong_dates};
@@ -77,12 +77,32 @@ pub(in crate::adapters::http) fn about_text(body: &Template) -> Vec<String> {
     Vec::from_iter(warnings.iter().map(|what| format!("the request {what}")))
 }
 
-/// Whether a template applies `urlencode` inside `map`, whose joined result is a value like any other.
-/// It may do so for a text that it signs or encodes.
-pub(in crate::adapters::http) fn maps_urlencode(template: &Template) -> bool {
-    !template.signs
-        && !encodes_only(&template.tree())
-        && is_match!(r#"\bmap\(\s*["']urlencode"#, &template.source)
+/// Whether a form passes the result of `urlencode` on to a filter or to `~`, which gives a value that
+/// is encoded again. That is right for a nested form, and for a text that is signed or encoded.
+pub(in crate::adapters::http) fn form_encodes_twice(template: &Template) -> bool {
+    let tree = template.tree();
+    if template.target != Target::Form || template.signs || encodes_only(&tree) {
+        return false;
+    }
+
+    let is_urlencode = |one: &&Expr<'_>| as_filter(one).is_some_and(|one| one.name == "urlencode");
+    let is_field = |one: &&Expr<'_>| as_string(one).is_some_and(|text| text.contains('='));
+    let is_whole_slice = |one: &Expr<'_>| matches!(one, Expr::Slice(slice) if slice.start.is_none() && slice.stop.is_none());
+    let expressions = tree.expressions();
+    if expressions
+        .iter()
+        .any(|one| is_whole_slice(one) || is_field(one))
+    {
+        return false;
+    }
+
+    let passes_on = |one: &Expr<'_>| {
+        let is_text_filter =
+            as_filter(one).is_some_and(|one| !["base64", "hex"].contains(&one.name));
+        (is_text_filter || joined_parts(one).is_some()) && operands(one).iter().any(is_urlencode)
+    };
+    expressions.into_iter().any(passes_on)
+        || is_match!(r#"\bmap\(\s*["']urlencode"#, &template.source)
 }
 
 /// Whether a template applies `urlencode` to the result of `urlencode`.
