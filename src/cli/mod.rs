@@ -146,7 +146,7 @@ enum Command {
     Enqueue(enqueue::Args),
     /// Send a message to each row of a spreadsheet
     Send(lists::SendArgs),
-    /// Queue the messages or reminders that a SQL file selects from a database
+    /// Add the messages, reminders or opt-outs that a SQL file selects from a database
     Job(job::command::Args),
     /// Show the progress of lists queued with `send`
     Batch(lists::BatchArgs),

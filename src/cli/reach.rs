@@ -25,6 +25,7 @@ use super::logging;
 use super::print::errln;
 use crate::base::{clock, user};
 use crate::config::{Settings, SettingsError};
+use crate::jobs::OptOutJob;
 use crate::operations::access::who;
 use crate::operations::sources::status;
 use crate::operations::{
@@ -35,11 +36,12 @@ use crate::service::agent::Agent;
 const INGEST_STALL_TIMEOUT: Duration = Duration::from_secs(2);
 const RESTART: &str = ". The running agent is older than this command, so restart it";
 /// The actions that work without an agent, although the settings forbid sending.
-const EMERGENCY_ACTIONS: [&str; 4] = [
+const EMERGENCY_ACTIONS: [&str; 5] = [
     Pause::NAME,
     SwitchAllServers::NAME,
     AddOptOuts::NAME,
     ImportOptOuts::NAME,
+    OptOutJob::NAME,
 ];
 
 /// The settings that a command runs with.
@@ -104,12 +106,13 @@ impl Context {
             let operator = Operator::new(self.settings.clone(), None);
             return request.answer(&operator, &who::this_user());
         }
+        // `load_despite_mistakes` has printed them.
         if let Some(mistakes) = &self.mistakes
             && !(mistakes.only_forbids_sending() && EMERGENCY_ACTIONS.contains(&R::NAME))
         {
             return Err(Refusal::new(
                 Kind::Settings,
-                format!("{mistakes}\nFix the settings first."),
+                "this action needs valid settings. Fix the settings first",
             ));
         }
 

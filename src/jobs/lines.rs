@@ -257,8 +257,12 @@ fn enqueue_messages(
 
     // `Run::watch` stores this in the run's last turn.
     run.job.is_new &= review.new.is_empty();
-    run.setup.query.clone_from(&session.query);
-    run.setup.fraction.clone_from(&session.fraction);
+    // A run with only invalid lines does not show whether the keys have changed.
+    let shows_keys = review.invalid == 0 || review.known > 0 || !review.new.is_empty();
+    if shows_keys || !session.has_other_setup_than(&run.setup) {
+        run.setup.query.clone_from(&session.query);
+        run.setup.fraction.clone_from(&session.fraction);
+    }
     run.job.oldest_key_ms = review.oldest_key_ms;
     run.findings = review.findings();
     run.findings

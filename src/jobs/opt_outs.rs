@@ -49,7 +49,7 @@ pub(crate) struct OptOutsReport {
     pub(crate) warnings: Vec<String>,
 }
 
-/// The invalid cells: each masked, and why it is invalid.
+/// The invalid cells: each masked, with its row, and why it is invalid.
 type Invalid = BTreeMap<Digest, (String, String)>;
 
 impl Request for OptOutJob {
@@ -58,23 +58,26 @@ impl Request for OptOutJob {
     type Answer = Succeeded<OptOutsReport>;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
+        // This can take seconds, and may be repeated, so other jobs need not wait for it.
+        let imported = match &self.run.output {
+            Ok(output) => self.import(operator, &output.0, who),
+            Err(why) => Err(Refusal::new(Kind::No, why.clone())),
+        };
         if self.dry_run {
-            let output = self.run.output.as_ref();
-            let output = output.map_err(|why| Refusal::new(Kind::No, why.clone()))?;
-            let (mut report, invalid) = self.import(operator, &output.0, who)?;
+            let (mut report, invalid) = imported?;
             report.errors = invalid.values().map(describe).collect();
 
             let job = jobs::named(&*operator.read()?, &self.run.name)?;
             return Ok(findings(&report).preview(job.as_ref(), report));
         }
 
-        Run::watch(operator, &self.run, jobs::SUPPRESS, |run, output| {
-            let (mut report, invalid) = self.import(operator, output, who)?;
+        Run::watch(operator, &self.run, jobs::SUPPRESS, |run, _| {
+            let (mut report, invalid) = imported?;
             for (digest, cell) in &invalid {
                 if !run.reported.contains(digest) {
                     report.errors.push(describe(cell));
                 }
-                let cause = format!("a number {}", cell.1);
+                let cause = format!("a value {}", cell.1);
                 let input = UnusedInput::new(&run.origin(), None, OPT_OUTS, &cause);
                 run.invalid.insert(*digest, input);
             }
@@ -105,20 +108,26 @@ impl OptOutJob {
 
         let mut report = OptOutsReport::default();
         let mut invalid = Invalid::new();
-        let mut reject = |text: &str, why: &str| {
+        let mut reject = |row: Option<u32>, text: &str, why: &str| {
             report.invalid += 1;
             if invalid.len() < INVALID_MAX {
-                invalid.insert(digest_of(text), (words::masked(text), why.to_owned()));
+                let place = row.map(|row| format!("row {row}, ")).unwrap_or_default();
+                let masked = place + &words::masked(text);
+                invalid.insert(digest_of(text), (masked, why.to_owned()));
             }
         };
 
         let mut numbers = Vec::new();
-        for cell in sheet.rows_from(2).flat_map(|row| row.cells) {
-            for finding in numbers_in(cell.text, operator.settings.agent.region) {
-                match finding {
-                    Finding::Recipient(number) => numbers.push(number),
-                    Finding::Rejected(why) => reject(cell.text, &why),
-                    Finding::Skipped | Finding::Excluded => {}
+        for row in sheet.rows_from(2) {
+            // The heading is no row of the query's result.
+            let place = Some(row.number - 1);
+            for cell in row.cells {
+                for finding in numbers_in(cell.text, operator.settings.agent.region) {
+                    match finding {
+                        Finding::Recipient(number) => numbers.push(number),
+                        Finding::Rejected(why) => reject(place, cell.text, &why),
+                        Finding::Skipped | Finding::Excluded => {}
+                    }
                 }
             }
         }
@@ -133,7 +142,7 @@ impl OptOutJob {
         };
         let done = request.answer(operator, who)?;
         for (index, why) in &done.bad {
-            reject(&request.recipients[*index], why);
+            reject(None, &request.recipients[*index], why);
         }
 
         report.new = done.changed;

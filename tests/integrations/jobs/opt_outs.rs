@@ -173,6 +173,7 @@ fn an_invalid_number_stops_no_other_and_is_reported_once() {
         said.contains("3 opt-outs added, 1 already known, 1 rejected"),
         "{said}"
     );
+    assert!(said.contains("row 4, "), "{said}");
     shop.alerts("opt-outs are missing");
     assert_eq!(shop.job(0, &JOB).lines().count(), 1);
     assert_eq!(
@@ -239,14 +240,46 @@ fn the_manual_lifts_exactly_what_only_the_job_has_added() {
     shop.job(0, &JOB);
     add("010-2000-0003");
 
-    let sql = excerpt("Opt-outs", "outbox.db \"", "\"");
-    let numbers = shop.world.rows("outbox", sql);
-    let mut remove = vec!["suppress", "remove", "--class", "ADVERTISING"];
-    remove.extend(numbers.lines());
-    shop.world.exits(0, &remove);
+    let by_application = "INSERT INTO suppress (recipient, class, note) VALUES ('+82 10-2000-0004', 'ADVERTISING', 'app')";
+    database
+        .execute_batch("INSERT INTO members VALUES (7, '010-2000-0004', 'N')")
+        .unwrap();
+    shop.job(0, &JOB);
+    let outbox = shop.world.open("outbox");
+    outbox.execute_batch(by_application).unwrap();
+
+    let path = excerpt("Opt-outs", "/var/lib/onceward/", " ");
+    assert_eq!(
+        shop.world.path("state").join(path),
+        shop.world.database("outbox")
+    );
+    outbox
+        .execute_batch(excerpt("Opt-outs", "outbox.db \"", "\""))
+        .unwrap();
 
     assert_eq!(
         opt_outs(&shop),
-        "0002|ADVERTISING|phone 0003|ADVERTISING|phone"
+        "0002|ADVERTISING|phone 0003|ADVERTISING|phone 0004|ADVERTISING|app"
     );
+    let said = shop.world.exits(0, &["suppress", "list", "010-2000-0001"]);
+    assert!(said.contains("has not opted out"), "{said}");
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn it_records_opt_outs_while_the_settings_forbid_sending() {
+    let (mut shop, _database) = on_sqlite();
+    shop.agent.terminate();
+    shop.agent.wait_for_end();
+    let settings = std::fs::read_to_string(shop.world.path("onceward.toml")).unwrap();
+    let wrong = settings.replacen(
+        "[agent]",
+        "[agent]\nallowed_recipients = ['01000000009']",
+        1,
+    );
+    shop.world.write("onceward.toml", &wrong);
+    shop.world.exits(78, &["check"]);
+
+    shop.job(0, &JOB);
+    assert_eq!(opt_outs(&shop), "0001|ADVERTISING|job:withdrawals");
 }

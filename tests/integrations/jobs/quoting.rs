@@ -116,8 +116,16 @@ fn finish_order(shop: &Shop, database: &Connection, id: u32) -> String {
 #[ignore = "needs sqlite3"]
 fn the_first_success_after_an_edit_holds_its_new_messages() {
     let (shop, database) = established();
+    let stored = "SELECT value FROM meta WHERE key = 'setup of job ready'";
+    let before = shop.world.rows("inbox", stored);
     write_job(&shop, "SELECT missing FROM orders");
     shop.job(1, &["ready"]);
+    let without_number = READY
+        .replace("READY:", "DONE:")
+        .replace(r#""phone""#, "NULL");
+    write_job(&shop, &without_number);
+    assert!(shop.job(0, &["ready"]).contains("1 rejected"));
+    assert_eq!(shop.world.rows("inbox", stored), before);
 
     write_job(&shop, &READY.replace("READY:", "DONE:"));
     let preview = shop.job(0, &["ready", "--dry-run"]);
