@@ -48,7 +48,7 @@ impl<'a> AgentStream<'a> {
             if is_frozen || clock::mono() >= self.deadline {
                 return Err(io::Error::new(
                     ErrorKind::TimedOut,
-                    "timed out; it may be frozen, or have too many connections",
+                    "timed out; it may be frozen, or have too many connections or open files",
                 ));
             }
 

@@ -44,7 +44,13 @@ pub(crate) fn is_in_text(text: &str) -> bool {
 /// Whether question marks stand for a word, or for letters inside one. Those of a real question end
 /// a word or the text.
 fn has_lost_letters(text: &str) -> bool {
-    let stand_for_a_word = is_match!(r"^\?\?|[\s(\[\],]\?\?+(\s*[^\s?]|\s+\?)|:\s*\?\?", text);
+    let end_a_question = is_match!(r"[요까죠] \?\?+ [^?]|[A-Za-z] \?\?+ [A-Z]", text)
+        && !is_match!(
+            r"(?i)\b(dear|hi|hello|mrs?|ms|dr|to|for|from|with) \?|\?+ ?(님|씨|고객|회원)",
+            text
+        );
+    let stand_for_a_word =
+        !end_a_question && is_match!(r"^\?\?|[\s(\[\],]\?\?+(\s*[^\s?]|\s+\?)|:\s*\?\?", text);
     let stand_in_a_word = is_match!(r"\?(님|씨)|(^|\s)[A-Za-z]+\?[a-z]+([\s,.!]|$)", text);
     stand_for_a_word || stand_in_a_word
 }
@@ -112,6 +118,8 @@ mod tests {
             "고객명: ??? 주문번호 1",
             "[가게]??? 회원님",
             "Name:???",
+            "Hi ??? Your order has shipped",
+            "안녕하세요 ??? 고객님",
             "Dear M?ller",
             "Shipped.\\nTracking: 1",
             "base64:type15:6rmA",
@@ -126,6 +134,8 @@ mod tests {
             "Viel Spaß…",
             "오시나요??? 답장 주세요",
             "Vraiment ???",
+            "Really ??? Call us",
+            "오시나요 ??? 답장 주세요",
             "a\nb",
             "Zoë",
             "/a?b=1",

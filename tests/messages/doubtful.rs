@@ -128,6 +128,46 @@ fn another_text_or_spelling_or_keep_first_holds_no_original() {
 }
 
 #[test]
+fn an_original_that_returns_to_the_queue_after_its_correction_is_held() {
+    let world = World::new();
+    world.faults(&["first=1,status=500"]);
+    let _agent = world.start();
+    let original = insert(&world, "a", OLD, "{}", &[]);
+    wait("it is unknown", || world.status(&original) == "ERROR");
+    insert(&world, "a", NEW, "{}", &[]);
+
+    world.exits(0, &["settle", &original, "--not-sent", "--note", "asked"]);
+    wait("it is held", || world.status(&original) == "HELD");
+    assert!(reason(&world, &original).starts_with("NUMBER_CORRECTED: "));
+
+    world.exits(0, &["release", &original]);
+    wait("it goes", || world.status(&original) == "SENT");
+}
+
+#[test]
+fn a_resend_sends_an_event_from_only_one_source() {
+    let world = World::new();
+    let path = world.path("shop.db");
+    let shop = Connection::open(&path).unwrap();
+    shop.busy_timeout(SOON).unwrap();
+    shop.execute_batch("CREATE TABLE sale (id)").unwrap();
+    world.exits(0, &["source", "add", "shop", path.to_str().unwrap()]);
+    world.faults(&["status=400"]);
+    let _agent = world.start();
+
+    insert(&world, "a", OLD, "{}", &[]);
+    wait("it is rejected", || world.count("FAILED") == 1);
+    let sql = "INSERT INTO outbox (message_id, dedup_key, kind, recipient, payload) VALUES ('second', 'a', 'SHOP', ?1, '{}')";
+    shop.execute(sql, [OLD]).unwrap();
+    wait("both are rejected", || world.count("FAILED") == 2);
+
+    world.faults(&[]);
+    world.exits(0, &["resend", "--all", "--state", "FAILED", "--yes"]);
+    wait("one copy is sent", || world.count("SENT") == 1);
+    assert_eq!(world.count("HELD"), 1);
+}
+
+#[test]
 fn a_message_that_another_source_has_is_held() {
     let world = paused("");
     let path = world.path("shop.db");

@@ -44,3 +44,23 @@ fn only_the_messages_that_waited_for_the_mock_vendor_are_held() {
         agent.stop();
     }
 }
+
+#[test]
+fn a_test_that_is_not_yet_ingested_is_held_too() {
+    let (world, address) = (World::new(), ports::reserve());
+    let live = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let before = live.replace(&world.vendor.address().to_string(), &address.to_string());
+    world.write("onceward.toml", &before);
+    let _sandbox = world.spawn(world.program(&["sandbox", "--listen", &address.to_string()]));
+    wait("the mock is recognised", || {
+        world.command(&["status"]).unwrapped().contains("test mode")
+    });
+    world.start().stop();
+
+    let test = world.insert("test");
+    world.write("onceward.toml", &live);
+    let _agent = world.start();
+
+    world.ends(&world.insert("order"), "SENT", 1);
+    world.ends(&test, "HELD", 0);
+}

@@ -70,3 +70,20 @@ fn another_agents_version_is_not_replaced() {
     );
     assert_eq!(worlds[1].status(&robert), "HELD");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_corrected_number_that_is_due_later_holds_the_original() {
+    let server = Server::start();
+    let world = agents(1, server.port, "").remove(0);
+    world.start().stop();
+    insert(&server, "Bob", 0);
+    server.sql(
+        "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, not_before_ms)
+         VALUES ('a', 'K', '01000000002', '\"Robert\"', onceward.now_ms() + 3600000)",
+    );
+
+    let _agent = world.start();
+    wait_for_correction(&world, &server);
+    world.ends(&id_of(&server, "Bob"), "HELD", 0);
+}

@@ -256,7 +256,8 @@ fn key_conflict(key: &str, original_id: &str) -> String {
     format!(
         "message {original_id} already has this key, with different content. The new message is HELD: see `onceward queue \
          --key{after_flag}{key}`. If it corrects a message that has not reached the customer, `onceward release --replace \
-         {before_name}{key}` sends it instead. If several versions are held, name its id"
+         {before_name}{key}` sends it instead. If several versions are held, name its id. If the number differs, a waiting original is \
+         held too"
     )
 }
 

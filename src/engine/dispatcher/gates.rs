@@ -40,10 +40,11 @@ use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against
 /// the limits, so it must stay last.
-const GATES: [Gate; 13] = [
+const GATES: [Gate; 14] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
+    not_corrected_in_flight,
     requests_were_read,
     doubt_allows_it,
     copy_is_still_needed,
@@ -247,6 +248,18 @@ fn not_cancelled_in_flight(
 ) -> rusqlite::Result<Decision> {
     let is_cancelled = planner.turn.apply_late_cancel(candidate.waiting.id)?;
     Ok(Decision::recorded_if(is_cancelled))
+}
+
+/// Holds a message whose number was corrected after an earlier attempt had begun.
+fn not_corrected_in_flight(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    let Waiting { id, message, .. } = &candidate.waiting;
+    let is_held = planner
+        .turn
+        .apply_late_correction(*id, &message.message_id)?;
+    Ok(Decision::recorded_if(is_held))
 }
 
 /// Blocks the message while its outbox may have an unread request to cancel or reschedule it.

@@ -70,21 +70,26 @@ pub(crate) fn beside_namesakes(
     });
 
     let mut go_on = vec![backups.command("backup --offsite")];
+    let (mut without, mut korean_without) = (String::new(), String::new());
     if is_suspended {
-        go_on.insert(0, backups.command("adopt"));
+        let adopt = backups.command("adopt");
+        without = format!("If they cannot be restored, `{adopt}` goes on without them. ");
+        korean_without =
+            format!("복원할 수 없다면 수신 거부 없이 계속하기 위해 다음을 실행하세요: `{adopt}`. ");
+        go_on.insert(0, adopt);
     }
 
     Advice {
         english: format!(
             "{OLD_MACHINE}. {UNLESS_NEW}. \
              {IF_ALONE}, and this server replaces that one, get its opt-outs and keys back: {stop}. Then run `{restore}`. \
-             None of that applies to a new branch that only has the same name. For such a branch, name a repository of its own in restic.env, and run `{}`",
+             {without}None of that applies to a new branch that only has the same name. For such a branch, name a repository of its own in restic.env, and run `{}`",
             go_on.join("` and `")
         ),
         korean: format!(
             "외부 백업 저장소에 이 서버와 이름이 같은 다른 서버의 데이터가 있습니다. {KOREAN_OLD_MACHINE} {KOREAN_UNLESS_NEW} \
              {KOREAN_IF_ALONE} 이 서버가 그 서버를 대체한다면, 수신 거부를 되찾기 위해 애플리케이션과 에이전트를 중지한 뒤 다음을 실행하세요: `{restore}`. \
-             이름만 같은 새 지점이라면 위 내용은 해당하지 않습니다. restic.env에 별도의 저장소를 지정하고 다음을 실행하세요: `{}`.",
+             {korean_without}이름만 같은 새 지점이라면 위 내용은 해당하지 않습니다. restic.env에 별도의 저장소를 지정하고 다음을 실행하세요: `{}`.",
             go_on.join("`, `")
         ),
     }

@@ -205,7 +205,7 @@ impl Survey<'_> {
                     format!("{name} is in test mode"),
                 )
                 .because("the mock vendor delivers no real messages")
-                .advise("Remove `url` from the settings to use the real vendor");
+                .advise("To use the real vendor, remove `url` from the settings. With type = \"http\", enter the vendor's URL instead");
             }
 
             self.overdue_results(name)?;

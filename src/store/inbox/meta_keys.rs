@@ -95,6 +95,8 @@ keys! {
     AccountOf = "account of " => Dropped,
     AccountSince = "account since " => Backup,
     LastPause = "last pause of " => Newer,
+    /// When the destination stopped being the mock vendor.
+    MockUntil = "mock until " => Backup,
     Failovers = "failovers" => Backup,
     ResultsExamined = "results examined" => Backup,
     LimitsClock = "limits clock" => Merged,

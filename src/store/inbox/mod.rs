@@ -269,6 +269,7 @@ impl Inbox {
             changes_before,
             region: self.region,
             sources: &self.sources,
+            former_mocks: RefCell::default(),
         })
     }
 
@@ -307,6 +308,8 @@ pub struct Turn<'a> {
     changes_before: u64,
     region: Region,
     sources: &'a SourcesWithMessages,
+    /// The values of `Meta::MockUntil`, once an ingest has read them.
+    former_mocks: RefCell<Option<Vec<(String, String)>>>,
 }
 
 impl Deref for Turn<'_> {

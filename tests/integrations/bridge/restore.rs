@@ -89,7 +89,7 @@ fn a_running_bridge_does_not_feed_a_replaced_outbox() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn a_fallback_to_a_plain_connection_is_logged() {
+fn a_certificate_of_another_ca_leads_to_no_plain_connection() {
     let (world, server) = (World::new(), Server::start());
     enable_tls(&server);
     let stranger =
@@ -112,10 +112,11 @@ fn a_fallback_to_a_plain_connection_is_logged() {
         .spawn();
     let _bridge = Bridge(bridge.expect("run `cargo build --package onceward-bridge` first"));
     let log = || std::fs::read_to_string(world.path("log")).expect("a log");
-    wait("it has tried the database, and then the broker", || {
+    wait("it has tried the database", || {
         log().contains("stay in the queue")
     });
-    assert!(log().contains("without TLS"), "{}", log());
+    assert!(log().contains("check `ca_file`"), "{}", log());
+    assert!(!log().contains("without TLS"), "{}", log());
 }
 
 fn psql(database: &str, sql: &str) -> String {

@@ -360,3 +360,19 @@ fn each_way_to_send_again_warns_once_a_later_message_has_gone() {
         assert!(paths.iter().all(warns));
     }
 }
+
+#[test]
+fn send_all_does_not_free_the_original_of_a_corrected_number() {
+    let page = Page::with(|world| drop(world.exits(0, &["pause"])));
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let original = world.insert_with("a", &[("recipient", "'01020000003'")]);
+    wait("it waits", || world.status(&original) == "PENDING");
+    world.insert_with("a", &[("recipient", "'01020000004'")]);
+    wait("both are held", || world.count("HELD") == 2);
+
+    let question = browser.get("/release?show=HELD");
+    confirm(&browser, "/release?show=HELD", &question);
+
+    assert_eq!(world.count("PENDING"), 1);
+    assert_eq!(world.status(&original), "HELD");
+}

@@ -103,6 +103,8 @@ impl Change {
         who: &str,
         lift: Lift,
     ) -> Result<Run<'a>, Refusal> {
+        // The page names the matches of a filter.
+        let is_bulk = matches!(lift, Lift::InBulk);
         let mut run = Run::new(self, operator, who, lift);
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(filter)?,
@@ -120,7 +122,9 @@ impl Change {
                 let missing = operator
                     .act_once_ingested(missing, source, |arrived| run.named(arrived, source))?;
                 run.named(&missing, source)?;
-                run.free_originals()?;
+                if !is_bulk {
+                    run.free_originals()?;
+                }
             }
             _ => {
                 return Err(Refusal::new(

@@ -17,7 +17,7 @@ use super::event_group::{self, Lineage};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::{By, Did, Record, Turn, named, records};
+use crate::store::inbox::{By, Fact, Record, Turn, named, records};
 
 impl Record {
     /// The recipient as E.164, or as it is written if it is no valid number.
@@ -65,6 +65,10 @@ pub(crate) fn has_no_other_hold(record: &Record) -> bool {
         .is_empty()
 }
 
+fn reason() -> String {
+    ReasonCode::NumberCorrected.with("a correction with its key has another number")
+}
+
 impl Turn<'_> {
     /// Holds the waiting versions whose number differs from that of the new correction `id`.
     pub(in crate::store::inbox) fn hold_for_corrected_number(&self, id: &MessageId) -> Result<()> {
@@ -83,6 +87,28 @@ impl Turn<'_> {
         members.iter().try_for_each(|member| self.hold_for(member))
     }
 
+    /// Holds a message that has returned to the queue, if its number was corrected while it was in
+    /// flight or had an unknown outcome. Returns whether it did.
+    pub(crate) fn apply_late_correction(&self, id: i64, message_id: &MessageId) -> Result<bool> {
+        if !Fact::NumberCorrected.is_true_of(self, message_id.as_str())? {
+            return Ok(false);
+        }
+        self.retract(Fact::NumberCorrected, message_id.as_str())?;
+
+        let Some(record) = records(self, &[id])?.pop() else {
+            return Ok(false);
+        };
+        let key = Lineage::of(self, &record)?.event_key().to_owned();
+        let members = event_group::members(self, &record.source, &key)?;
+        let is_questioned = members
+            .iter()
+            .any(|one| one.is_held_conflict() && one.number() != record.number());
+        if is_questioned {
+            self.hold(&[id], &reason())?;
+        }
+        Ok(is_questioned)
+    }
+
     fn hold_for(&self, correction: &Record) -> Result<()> {
         // The number of an erased one is unknown.
         if !correction.is_held_conflict() || correction.wiped {
@@ -99,10 +125,18 @@ impl Turn<'_> {
                 && !version.holds().has(ReasonCode::InvalidRecipient)
         });
 
+        for version in &versions {
+            if matches!(version.status, Status::Sending | Status::Error) {
+                self.establish(
+                    Fact::NumberCorrected,
+                    version.message.message_id.as_str(),
+                    "",
+                )?;
+            }
+        }
+
         let ids = Vec::from_iter(versions.iter().map(|version| version.id));
-        let reason =
-            ReasonCode::NumberCorrected.with("a correction with its key has another number");
-        self.hold(&ids, &reason)
+        self.hold(&ids, &reason())
     }
 
     /// Lifts the hold of the messages that are [`freed_by`] these corrections, and returns those
@@ -110,15 +144,7 @@ impl Turn<'_> {
     pub(crate) fn free_corrected(&self, decided: &[i64], by: &By) -> Result<Vec<Record>> {
         let freed = freed_by(self, decided)?;
         for record in &freed {
-            let holds = record.holds().without(ReasonCode::NumberCorrected);
-            let status = holds.status();
-            let reason = (status != Status::Pending).then(|| holds.to_string());
-            self.move_on(record.id, record.status, status, reason.as_deref())?;
-            self.revise_if_holds_changed(record)?;
-
-            let id = record.message.message_id.as_str();
-            let (before, after) = (record.status.as_str(), status.as_str());
-            self.audit(&by.doing(Did::Release), id, Some(before), Some(after))?;
+            self.lift_hold(record, ReasonCode::NumberCorrected, by)?;
         }
         Ok(freed)
     }

@@ -4,9 +4,10 @@ use rusqlite::params;
 
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
 use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::shared::pauses::LastPause;
-use crate::store::inbox::{By, Turn, records};
+use crate::store::inbox::{By, Did, Record, Turn, records};
 
 /// A status change that an operator or a lookup requests.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -79,6 +80,24 @@ impl Turn<'_> {
         }
 
         Ok(true)
+    }
+
+    /// Lifts one hold that a held message has. Its other holds stay.
+    pub(in crate::store::inbox) fn lift_hold(
+        &self,
+        record: &Record,
+        code: ReasonCode,
+        by: &By,
+    ) -> rusqlite::Result<()> {
+        let holds = record.holds().without(code);
+        let status = holds.status();
+        let reason = (status != Status::Pending).then(|| holds.to_string());
+        self.move_on(record.id, record.status, status, reason.as_deref())?;
+        self.revise_if_holds_changed(record)?;
+
+        let id = record.message.message_id.as_str();
+        let (before, after) = (record.status.as_str(), status.as_str());
+        self.audit(&by.doing(Did::Release), id, Some(before), Some(after))
     }
 
     /// Pauses a destination, or all of them with `ALL`.

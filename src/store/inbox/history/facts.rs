@@ -46,6 +46,8 @@ crate::base::named::named_enum! {
         Printed = "PRINTED",
         /// A job that had printed this key conflict has since printed its key with other content.
         NoLongerPrinted = "NO_LONGER_PRINTED",
+        /// A correction with another number has arrived while it could not be held.
+        NumberCorrected = "NUMBER_CORRECTED",
         /// A vendor may know it by the id in the value.
         FormerId = "FORMER_ID",
         /// It had a hold other than a restore's when an update last removed it from its list.

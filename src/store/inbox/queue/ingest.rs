@@ -128,7 +128,10 @@ impl Turn<'_> {
         let (id, stored) = self.store(source, arrival, rendered, relation.as_ref())?;
 
         match (stored, relation.map(|relation| relation.role)) {
-            (Stored::New, None) => self.hold_if_in_other_source(source, &arrival.message, &id)?,
+            (Stored::New, None) => {
+                self.hold_if_in_other_source(source, &arrival.message.dedup_key, &id)?;
+                self.hold_if_for_mock(source, &arrival.message, &id)?;
+            }
             (Stored::Conflict, _) | (Stored::New, Some(Role::SharedConflict)) if !keeps_first => {
                 self.hold_for_corrected_number(&id)?;
             }

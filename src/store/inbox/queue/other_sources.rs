@@ -63,13 +63,12 @@ fn read_sources(inbox: &Connection) -> Result<Vec<String>> {
 impl Turn<'_> {
     /// Holds the new message `id` if another source has the same one, unless that has ended and
     /// certainly did not go.
-    pub(super) fn hold_if_in_other_source(
+    pub(in crate::store::inbox) fn hold_if_in_other_source(
         &self,
         source: &str,
-        message: &Message,
+        key: &str,
         id: &MessageId,
     ) -> Result<()> {
-        let key = &message.dedup_key;
         for other in self.sources.others_with(self, source, key)? {
             let Some(new) = records(self, &named(self, id.as_str(), Some(source))?)?.pop() else {
                 return Ok(());

@@ -56,6 +56,9 @@ impl Turn<'_> {
             let why = format!("it {what} in the source {}", wrong.source);
             self.hold(&[right.id], &ReasonCode::Hold.with(why))?;
         }
+        if !has_request {
+            self.end_hold_for_twin(right.id, &wrong, by)?;
+        }
 
         // The table still has the text of an erased customer.
         if right.wiped != wrong.wiped {
@@ -63,6 +66,20 @@ impl Turn<'_> {
             self.erase(readable, &by.doing(Did::Erase))?;
         }
         Ok(is_cancelled)
+    }
+
+    /// Lifts the hold that a message got because of its twin, which can no longer go.
+    fn end_hold_for_twin(&self, id: i64, twin: &Record, by: &By) -> Result<()> {
+        let Some(record) = records(self, &[id])?.pop() else {
+            return Ok(());
+        };
+        // The hold could also name a message of a third source.
+        let twin_id = twin.message.message_id.as_str();
+        let names_twin = record.reason.iter().any(|text| text.contains(twin_id));
+        if names_twin && record.status.is_waiting() && record.holds().has(ReasonCode::OtherSource) {
+            self.lift_hold(&record, ReasonCode::OtherSource, by)?;
+        }
+        Ok(())
     }
 
     fn cancel_twin(&self, record: &Record, kept: &Record, by: &By) -> Result<bool> {

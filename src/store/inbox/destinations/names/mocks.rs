@@ -10,10 +10,17 @@ use std::collections::BTreeMap;
 use rusqlite::Result;
 use serde::{Deserialize, Serialize};
 
+use crate::base::clock::DAY_MS;
 use crate::config::Settings;
-use crate::model::reason::ReasonCode;
+use crate::model::message::{Message, MessageId};
+use crate::model::reason::{Holds, ReasonCode};
 use crate::net::sandbox_mark;
-use crate::store::inbox::Turn;
+use crate::store::inbox::{Meta, Turn, named, set_meta};
+
+/// For how long after going live a message that is ingested can be such a test. Later, an old time
+/// more likely comes from a wrong clock or an import. A scheduled message has no such limit, because
+/// a shared outbox keeps it until it is due.
+const INGEST_MAX_MS: i64 = DAY_MS;
 
 /// By destination.
 pub(super) type Candidates = BTreeMap<String, Candidate>;
@@ -46,6 +53,10 @@ pub(super) fn candidates(settings: &Settings, before: &Candidates) -> Candidates
     found
 }
 
+fn reason() -> String {
+    ReasonCode::MockVendor.with("it was queued while its destination was the mock vendor")
+}
+
 impl Turn<'_> {
     /// Holds the waiting messages of each former mock, and returns the candidates of these settings.
     /// The `renames` must have been applied.
@@ -73,10 +84,43 @@ impl Turn<'_> {
                 )?
                 .query_map([name], |row| row.get(0))?
                 .collect::<Result<_>>()?;
-            let reason = ReasonCode::MockVendor
-                .with("it was queued while its destination was the mock vendor");
-            self.hold(&ids, &reason)?;
+            self.hold(&ids, &reason())?;
+            set_meta(self, Meta::MockUntil.of(name), &self.now_ms.to_string())?;
+            self.former_mocks.take();
         }
         Ok(now)
+    }
+
+    /// Holds a new message that waited in its outbox while its destination was the mock.
+    pub(in crate::store::inbox) fn hold_if_for_mock(
+        &self,
+        source: &str,
+        message: &Message,
+        id: &MessageId,
+    ) -> Result<()> {
+        let mut former = self.former_mocks.borrow_mut();
+        let former = match &mut *former {
+            Some(former) => former,
+            unread => unread.insert(Meta::MockUntil.all(self)?),
+        };
+
+        let is_scheduled = message.not_before_ms > message.created_at_ms;
+        let limit_ms = if is_scheduled {
+            i64::MAX
+        } else {
+            INGEST_MAX_MS
+        };
+        let was_for_mock = former.iter().any(|(name, until)| {
+            let until_ms = until.parse().unwrap_or(0);
+            name == message.destination.as_str()
+                && message.created_at_ms < until_ms
+                && (0..limit_ms).contains(&(self.now_ms - until_ms))
+        });
+        if was_for_mock {
+            for row in named(self, id.as_str(), Some(source))? {
+                self.add_holds(row, &Holds::parse(Some(&reason())))?;
+            }
+        }
+        Ok(())
     }
 }
