@@ -74,7 +74,7 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
         "--outbox",
         "env:DATABASE",
     ];
-    let inserts = [&untrusting[..], &["--ca-file", &certificate]].concat();
+    let inserts = [&untrusting[..], &["--broker-ca-file", &certificate]].concat();
 
     // Nobody has made the queues yet.
     let bridge = start(&publishes);
