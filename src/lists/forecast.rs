@@ -17,12 +17,12 @@ use crate::settings::limits::Quota;
 use crate::store::inbox::queue::limits;
 
 /// A message that will be claimed.
-struct Going {
+struct Going<'a> {
     key: RowKey,
     content: Option<u64>,
     time_ms: i64,
-    /// The row, if the file has it.
-    row: Option<Checked>,
+    /// The row, if the file has it. A copy would take 60 MiB more for the largest list.
+    row: Option<&'a Checked>,
 }
 
 /// How many messages each limit will hold.
@@ -58,7 +58,7 @@ impl Plan<'_> {
     /// Fills in the report's `days`, `hours` and `held`.
     pub(super) fn forecast(&mut self, inbox: &Connection) -> rusqlite::Result<Excess> {
         let mut going = self.going();
-        let is_held = |one: &mut Going| one.row.is_some_and(|row| self.is_held_afterwards(&row));
+        let is_held = |one: &mut Going<'_>| one.row.is_some_and(|row| self.is_held_afterwards(row));
         let mut held = going.extract_if(.., is_held).count() as u32;
 
         let settings = &self.settings.limits;
@@ -139,12 +139,12 @@ impl Plan<'_> {
     }
 
     /// The batch's messages that are queued after this upload, in the order in which they are due.
-    fn going(&self) -> Vec<Going> {
-        let of_row = |row: &Checked| Going {
+    fn going<'a>(&'a self) -> Vec<Going<'a>> {
+        let of_row = |row: &'a Checked| Going {
             key: row.key,
             content: Some(row.content),
             time_ms: self.due_ms(row),
-            row: Some(*row),
+            row: Some(row),
         };
         let is_queued = |known: &Known| {
             known.status == Some(Status::Pending)
@@ -152,14 +152,14 @@ impl Plan<'_> {
                 || known.is_held_only_for_its_row()
         };
 
-        let mut earlier: BTreeMap<RowKey, Going> = BTreeMap::new();
+        let mut earlier: BTreeMap<RowKey, Going<'_>> = BTreeMap::new();
         for (key, known) in self.members {
             if known.status == Some(Status::Pending) {
                 let going = Going {
                     key: *key,
                     content: known.content,
                     time_ms: known.timing.not_before_ms.max(self.now_ms),
-                    row: self.in_file.get(key).copied(),
+                    row: self.in_file.get(key),
                 };
                 earlier.insert(*key, going);
             }
