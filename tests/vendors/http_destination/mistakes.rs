@@ -143,7 +143,9 @@ fn check_names_the_remedy_for_a_body_that_would_be_misread() {
         world.configure(&format!(
             "content_type = '{content_type}'\nbody = \"{body}\""
         ));
-        if !world.exits(0, &["check"]).contains(remedy) {
+        // A form that would encode twice keeps its destination closed.
+        let code = i32::from(content_type == FORM && remedy == "twice");
+        if !world.exits(code, &["check"]).contains(remedy) {
             missed.push(body);
         }
     }
