@@ -7,8 +7,8 @@ require 'active_support/time'
 class CreateOncewardLog < ActiveRecord::Migration[6.1]
   def change
     create_table :onceward_log do |t|
-      t.bigint :created_at_ms, :not_before_ms
-      t.text :dedup_key, :kind, :recipient, :action
+      t.bigint :created_at_ms, :not_before_ms, :expires_at_ms
+      t.text :dedup_key, :kind, :recipient, :action, :class
       t.json :payload
     end
   end
@@ -30,4 +30,19 @@ class OncewardLog < ActiveRecord::Base
   self.table_name = 'onceward_log'
   attribute :created_at_ms, Milliseconds.new, default: -> { Time.now }
   attribute :not_before_ms, Milliseconds.new
+  attribute :expires_at_ms, Milliseconds.new
+
+  # An accessor for the column `class` would replace Ruby's own method, and crash the model.
+  def self.instance_method_already_implemented?(name)
+    name.to_s == 'class' || super
+  end
+
+  def message_class
+    self[:class]
+  end
+
+  # Set this to 'ADVERTISING' in each advertisement.
+  def message_class=(value)
+    self[:class] = value
+  end
 end

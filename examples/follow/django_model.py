@@ -29,6 +29,9 @@ class OncewardLog(models.Model):
     payload: models.JSONField[object, object] = models.JSONField(null=True, blank=True)
     action: models.TextField[str, str] = models.TextField(blank=True)
     not_before_ms: MillisecondsField = MillisecondsField(null=True, blank=True)
+    expires_at_ms: MillisecondsField = MillisecondsField(null=True, blank=True)
+    # Set this to "ADVERTISING" in each advertisement.
+    message_class: models.TextField[str | None, str | None] = models.TextField(db_column="class", null=True, blank=True)
 
     class Meta:
         db_table = "onceward_log"

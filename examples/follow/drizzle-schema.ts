@@ -11,4 +11,6 @@ export const oncewardLog = sqliteTable('onceward_log', {
   payload: text({ mode: 'json' }),
   action: text({ enum: ['cancel', 'reschedule'] }),
   notBefore: integer('not_before_ms', { mode: 'timestamp_ms' }),
+  expiresAt: integer('expires_at_ms', { mode: 'timestamp_ms' }),
+  class: text({ enum: ['TRANSACTIONAL', 'ADVERTISING'] }),
 });

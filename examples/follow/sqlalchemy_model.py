@@ -27,8 +27,11 @@ class OncewardLog(Base):
     payload: Mapped[object | None] = mapped_column(JSON)
     action: Mapped[str | None]
     not_before_ms: Mapped[int | None]
+    expires_at_ms: Mapped[int | None]
+    # Set this to "ADVERTISING" in each advertisement.
+    message_class: Mapped[str | None] = mapped_column("class")
 
-    @validates("created_at_ms", "not_before_ms")
+    @validates("created_at_ms", "not_before_ms", "expires_at_ms")
     def _milliseconds(self, _column: str, value: date | int | None) -> int | None:
         """A date means its start. Without a time zone, the time is local."""
         if isinstance(value, date) and not isinstance(value, datetime):

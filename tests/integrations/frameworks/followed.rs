@@ -80,7 +80,8 @@ impl Recipe {
         app
     }
 
-    /// Inserts, repeats, cancels and reschedules beside the agent, before and after a migration.
+    /// Inserts, repeats, advertises, cancels and reschedules beside the agent, before and after a
+    /// migration.
     fn assert_works(&self) {
         let app = self.install();
         let began_ms = app.now_ms();
@@ -88,7 +89,7 @@ impl Recipe {
         let agent = app.start();
         let results = |round| {
             format!(
-                "{round}-cancelled=CANCELLED {round}-later=PENDING {round}-moved=SENT {round}-sent=SENT"
+                "{round}-cancelled=CANCELLED {round}-later=PENDING {round}-moved=SENT {round}-offer=PENDING {round}-sent=SENT"
             )
         };
 
@@ -100,6 +101,14 @@ impl Recipe {
             "2099-01-01 00:00:00",
             "the language's own date"
         );
+        let marked = "SELECT dedup_key || ' ' || class || ' ' || datetime(expires_at_ms / 1000, 'unixepoch', '+9 hours')
+                        FROM inbox WHERE class = 'ADVERTISING' OR expires_at_ms IS NOT NULL";
+        assert_eq!(
+            app.rows("inbox", marked),
+            "1-offer ADVERTISING 2099-01-02 00:00:00",
+            "the class and the deadline"
+        );
+
         app.shell(self.alter);
         app.shell(&format!("{} 2-", self.scenario));
         app.expect(&format!("{} {}", results(1), results(2)));
@@ -112,7 +121,7 @@ impl Recipe {
         let timed = format!("created_at_ms BETWEEN {began_ms} AND {}", app.now_ms());
         assert_eq!(
             app.query(&format!("SELECT count(*) FROM onceward_log WHERE {timed}")),
-            "14"
+            "16"
         );
         assert_eq!(
             app.rows("inbox", "SELECT DISTINCT payload ->> 'text' FROM inbox"),

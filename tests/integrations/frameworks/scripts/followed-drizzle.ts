@@ -23,5 +23,7 @@ for (const key of ['sent', 'sent', 'later', 'moved', 'cancelled']) {
   const notBefore = key === 'sent' ? null : new Date(2099, 0, 1);
   await db.insert(oncewardLog).values({ dedupKey: prefix + key, notBefore, ...content });
 }
+const offer = { class: 'ADVERTISING', notBefore: new Date(2099, 0, 1), expiresAt: new Date(2099, 0, 2) } as const;
+await db.insert(oncewardLog).values({ dedupKey: `${prefix}offer`, ...offer, ...content });
 await db.insert(oncewardLog).values({ dedupKey: `${prefix}moved`, action: 'reschedule', notBefore: new Date() });
 await db.insert(oncewardLog).values({ dedupKey: `${prefix}cancelled`, action: 'cancel' });

@@ -18,6 +18,8 @@ async function scenario(prefix: string): Promise<void> {
     const not_before_ms = key === 'sent' ? null : new Date(2099, 0, 1);
     await db('onceward_log').insert({ dedup_key: prefix + key, not_before_ms, ...content });
   }
+  const offer = { class: 'ADVERTISING', not_before_ms: new Date(2099, 0, 1), expires_at_ms: new Date(2099, 0, 2) };
+  await db('onceward_log').insert({ dedup_key: `${prefix}offer`, ...offer, ...content });
   await db('onceward_log').insert({ dedup_key: `${prefix}moved`, action: 'reschedule', not_before_ms: Date.now() });
   await db('onceward_log').insert({ dedup_key: `${prefix}cancelled`, action: 'cancel' });
 }

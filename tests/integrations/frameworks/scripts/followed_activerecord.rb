@@ -28,6 +28,9 @@ when 'scenario'
   %w[sent sent later moved cancelled].each do |key|
     OncewardLog.create!(dedup_key: prefix + key, not_before_ms: times[key], **CONTENT)
   end
+  offer = { message_class: 'ADVERTISING', not_before_ms: Date.new(2099, 1, 1), expires_at_ms: Date.new(2099, 1, 2) }
+  stored = OncewardLog.create!(dedup_key: "#{prefix}offer", **offer, **CONTENT).reload
+  abort 'the class cannot be read back' unless stored.message_class == 'ADVERTISING'
   OncewardLog.create!(dedup_key: "#{prefix}moved", action: 'reschedule', not_before_ms: Time.current)
   OncewardLog.create!(dedup_key: "#{prefix}cancelled", action: 'cancel')
 else

@@ -29,6 +29,8 @@ def scenario(prefix: str) -> None:
     times = {"sent": None, "later": date(2099, 1, 1)}
     for key in ["sent", "sent", "later", "moved", "cancelled"]:
         OncewardLog.objects.create(dedup_key=prefix + key, not_before_ms=times.get(key, now_ms() + 86_400_000), **CONTENT)
+    offer = {"message_class": "ADVERTISING", "not_before_ms": date(2099, 1, 1), "expires_at_ms": date(2099, 1, 2)}
+    OncewardLog.objects.create(dedup_key=prefix + "offer", **offer, **CONTENT)
     OncewardLog.objects.create(dedup_key=prefix + "moved", action="reschedule", not_before_ms=datetime.now(UTC))
     OncewardLog.objects.create(dedup_key=prefix + "cancelled", action="cancel")
 

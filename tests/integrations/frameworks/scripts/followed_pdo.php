@@ -21,6 +21,8 @@ function scenario(PDO $db, string $prefix): void
     foreach (['sent', 'sent', 'later', 'moved', 'cancelled'] as $key) {
         onceward_log($db, $prefix . $key, ...CONTENT, notBeforeMs: $key === 'sent' ? null : new DateTimeImmutable('2099-01-01 Asia/Seoul'));
     }
+    $start = new DateTimeImmutable('2099-01-01 Asia/Seoul');
+    onceward_log($db, "{$prefix}offer", ...CONTENT, notBeforeMs: $start, expiresAtMs: $start->modify('+1 day'), class: 'ADVERTISING');
     onceward_log($db, "{$prefix}moved", action: 'reschedule', notBeforeMs: time() * 1000);
     onceward_log($db, "{$prefix}cancelled", action: 'cancel');
 }

@@ -19,6 +19,8 @@ with Session(create_engine("sqlite:///app.db")) as session:
     times = {"sent": None, "later": date(2099, 1, 1)}
     for key in ["sent", "sent", "later", "moved", "cancelled"]:
         session.add(OncewardLog(dedup_key=prefix + key, not_before_ms=times.get(key, now_ms + 86_400_000), **CONTENT))
+    offer = {"message_class": "ADVERTISING", "not_before_ms": date(2099, 1, 1), "expires_at_ms": date(2099, 1, 2)}
+    session.add(OncewardLog(dedup_key=prefix + "offer", **offer, **CONTENT))
     session.add(OncewardLog(dedup_key=prefix + "moved", action="reschedule", not_before_ms=datetime.now()))
     session.add(OncewardLog(dedup_key=prefix + "cancelled", action="cancel"))
     session.commit()
