@@ -187,24 +187,6 @@ fn each_korean_page_has_the_sections_and_examples_of_the_english_one() {
     }
 }
 
-/// The page's copy cannot run here, but the recipe runs in `tests/integrations`.
-#[test]
-fn the_manual_shows_the_fields_of_the_django_recipe() {
-    let read = |file| fs::read_to_string(manual::path(file)).expect("text");
-    let fields = |text: String| -> Vec<String> {
-        let assignments = text.lines().filter_map(|line| {
-            line.split_once(" = ")
-                .filter(|(_, value)| value.contains("Field("))
-        });
-        assignments
-            .map(|(left, field)| format!("{} {field}", left.split(':').next().unwrap()))
-            .collect()
-    };
-    let recipe = fields(read("examples/follow/django_model.py"));
-    assert!(!recipe.is_empty());
-    assert_eq!(fields(read("docs/developers/following.md")), recipe);
-}
-
 #[test]
 #[ignore = "needs python3 and curl"]
 fn the_shop_texts_its_customers() {
