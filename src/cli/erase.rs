@@ -30,6 +30,13 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
 
     if args.json {
         print::json(&done)?;
+    } else if done.messages == 0 && done.complete {
+        outln!(
+            "No message has this number. Check the number, unless you are repeating an erasure."
+        );
+        for leftover in &done.leftovers {
+            outln!("- {}", leftover.text);
+        }
     } else {
         let (erase, cancel) = if done.erased {
             ("Erased", "cancelled")

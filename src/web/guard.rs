@@ -42,7 +42,7 @@ impl Token {
         }
 
         // The page has logins of its own.
-        if page::is_at(head.path()) || matches!(head.path(), "/healthz" | "/readyz") {
+        if page::takes(head) || matches!(head.path(), "/healthz" | "/readyz") {
             return Ok(());
         }
 

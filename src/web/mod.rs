@@ -401,7 +401,7 @@ fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str, on_socket: b
         // A command asks with an empty body whether this release takes a large run.
         Some(_) if on_socket && head.path() == LargeRun::PATH => ask::json(200, &()),
         Some(name) if on_socket => ask::by_name(operator, name, body, who),
-        _ if page::is_at(head.path()) => page::answer(operator, head, body),
+        _ if page::takes(head) => page::answer(operator, head, body),
         _ => api::answer(operator, head, body, who),
     }
 }

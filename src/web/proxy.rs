@@ -64,7 +64,7 @@ pub(super) fn admit(url: &PublicUrl, head: &Head) -> Result<(), Answer> {
         return Err(Answer::text(421, text));
     }
 
-    if !page::is_at(head.path()) {
+    if !page::takes(head) {
         let text = "The public address serves only the web page and vendors' webhooks.\n";
         return Err(Answer::text(404, text));
     }

@@ -15,8 +15,10 @@
 pub(crate) mod buttons;
 pub(crate) mod corrections;
 pub(crate) mod messages;
+pub(crate) mod notes;
 pub(crate) mod outages;
 pub(crate) mod problems;
 pub(crate) mod reasons;
 pub(crate) mod rejections;
 pub(crate) mod removals;
+mod undelivered;

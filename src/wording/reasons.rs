@@ -3,7 +3,7 @@
 //! A new code needs a translation here, which the compiler checks, and a row in
 //! `docs/reference/reason-codes.md`, which a test checks.
 
-use super::removals;
+use super::{removals, undelivered};
 use crate::base::text::language::{Language, say};
 use crate::model::reason::{Reason, ReasonCode, Settlement};
 use crate::store::inbox::lists::removal::Removal;
@@ -117,10 +117,12 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Lookup => ("The vendor confirmed the result", "업체에 조회해 결과를 확인했습니다"),
         NeverReceived => ("The vendor has no record of it", "조회 결과 업체에 접수된 내역이 없습니다"),
         Delivered => ("It was delivered", "고객에게 도착했습니다"),
-        Undelivered => ("It was not delivered", "고객에게 전달되지 않았습니다"),
+        Undelivered => undelivered::explain(reason.detail).unwrap_or(("It was not delivered", "고객에게 전달되지 않았습니다")),
         DeliveryUncertain => ("The vendor has no result yet", "업체에서도 아직 결과를 확인하지 못했습니다"),
         NoResult => ("The vendor has not said whether it arrived. Ask the vendor", "하루가 지나도 도착 결과가 오지 않았습니다. 업체에 문의해 주세요"),
         UnknownReport => ("Ask the vendor for the result", "자세한 결과는 업체에 문의해 주세요"),
+        // Releases before 0.16.0 stored two of these as SPAM.
+        Spam | RecipientBlocked if reason.detail.contains("opted out") => ("The customer has opted out", "수신을 거부한 고객입니다"),
         Spam => ("It was blocked as spam", "스팸으로 차단되었습니다"),
         RecipientBlocked => ("The customer blocks such messages", "고객이 수신을 차단했습니다"),
         Blocklisted => ("The vendor has blocked the number", "업체에서 차단한 번호입니다"),

@@ -47,7 +47,7 @@ fn nothing_is_sent_by_a_slip_or_a_passing_error_before_or_after_a_restore() {
         &["suppress", "remove", OPTED_OUT, "—class", "ADVERTISING"],
     );
     world.exits(
-        1,
+        0,
         &[
             "settle",
             "opted-out",
@@ -61,5 +61,6 @@ fn nothing_is_sent_by_a_slip_or_a_passing_error_before_or_after_a_restore() {
     world.ends(&queue("later", OPTED_OUT), "SKIPPED", 0);
     world.ends(&queue("other", "01020001002"), "SENT", 1);
     world.exits(0, &["drain", "--timeout", "1m"]);
-    assert_eq!(unknown.map(|id| world.requests(&id)), [1, 1]);
+    world.ends(&unknown[0], "SKIPPED", 1);
+    world.ends(&unknown[1], "FAILED", 1);
 }

@@ -1,5 +1,5 @@
 //! Members withdraw their consent in the shop's database, which a job reads. That meets a pause, a
-//! kill, a restore, an erasure and a long outage.
+//! kill, a restore, a lifted opt-out, an erasure and a long outage.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -50,6 +50,11 @@ fn no_member_who_has_withdrawn_gets_a_coupon() {
     let agent = world.start();
     run_job(&world, &[1, 2]);
     world.exits(0, &["adopt", "--yes"]);
+
+    // Somebody lifts an opt-out that the shop still has, and hears that it will return.
+    let lift = ["suppress", "remove", "01020000002", "--class=ADVERTISING"];
+    assert!(world.exits(0, &lift).contains("The job withdrawals"));
+    run_job(&world, &[1, 2]);
 
     world.exits(0, &["erase", "--to=01020000001", "--yes"]);
     let stored = || world.rows("outbox", "SELECT recipient FROM suppress ORDER BY id");

@@ -478,8 +478,8 @@ fn a_story_offers_only_what_fits() {
         (State::Sent, vec![]),
         (State::Failed, vec!["resend"]),
         (State::Error, vec!["settle", "settle", "settle"]),
-        (State::Held, vec!["release", "cancel"]),
-        (State::Parked, vec!["release", "cancel"]),
+        (State::Held, vec!["release", "cancel", "reschedule"]),
+        (State::Parked, vec!["release", "cancel", "reschedule"]),
         (State::Skipped, vec![]),
         (State::Expired, vec![]),
     ] {

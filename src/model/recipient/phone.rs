@@ -166,7 +166,7 @@ fn phone_at(clean: &str, span: Range<usize>, origin: Origin) -> Option<Phone> {
     best(&digits, origin).filter(|phone| phone.confidence >= required)
 }
 
-fn digit_groups(text: &str) -> Vec<Range<usize>> {
+pub(super) fn digit_groups(text: &str) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     for (at, _) in text.match_indices(|character: char| character.is_ascii_digit()) {
         match groups.last_mut() {

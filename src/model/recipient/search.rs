@@ -67,6 +67,11 @@ impl RecipientSearch {
         Ok(search)
     }
 
+    /// Whether it also finds the recipients that only end with its text.
+    pub(crate) fn is_partial(&self) -> bool {
+        self.suffix.is_some()
+    }
+
     /// The normalised forms, such as E.164.
     pub(crate) fn keys(&self) -> &[String] {
         &self.keys

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Covers, OptOutsChanged, find, record, replicate, scope, sync};
 use crate::base::clock;
+use crate::base::text::remark::remark;
 use crate::config::Settings;
 use crate::model::recipient::{self, Confidence, Phone, Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
@@ -152,15 +153,18 @@ impl ImportOptOuts {
         }
 
         if has_doubtful {
-            result.warnings.push(format!(
-                "Some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code."
+            result.warn(remark!(
+                "DOUBTFUL_NUMBERS",
+                "some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code",
+                "쓰이지 않거나 국내({region}) 번호가 아닌 번호가 있습니다. 번호를 확인하고, 해외 번호는 +와 국가 번호를 붙여 주세요"
             ));
         }
         if has_numeric_ids {
-            result.warnings.push(
-                "Some entries are not complete phone numbers. They block only messages to that exact recipient."
-                    .into(),
-            );
+            result.warn(remark!(
+                "NOT_PHONE_NUMBERS",
+                "some entries are not complete phone numbers. They block only messages to that exact recipient",
+                "온전한 전화번호가 아닌 항목이 있습니다. 받는 사람이 그 값과 똑같은 메시지만 차단합니다"
+            ));
         }
         if let Some(group) = channel::group_of(&scope.channel) {
             result.warnings.push(format!(

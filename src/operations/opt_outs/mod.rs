@@ -5,8 +5,10 @@
 //! audit it is therefore only a warning in the response.
 
 mod add;
+mod lift;
 mod list;
 mod of_jobs;
+mod origin;
 mod remove;
 mod replicate;
 mod scope;
@@ -17,10 +19,13 @@ use serde::{Deserialize, Serialize};
 
 pub use self::add::AddOptOuts;
 pub(crate) use self::add::ImportOptOuts;
+pub(crate) use self::lift::Lifting;
 pub use self::list::ListOptOuts;
 pub(crate) use self::list::OptOutPage;
 pub(crate) use self::of_jobs::{note_of_job, without_known};
+pub(crate) use self::origin::Origin;
 pub use self::remove::RemoveOptOuts;
+use crate::base::text::remark::Remark;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 pub(crate) use crate::policy::consent::OptOut as Covers;
@@ -45,9 +50,17 @@ pub struct OptOutsChanged {
     /// Problems that did not prevent the change.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// Those of `warnings` that concern staff, for the page.
+    #[serde(skip)]
+    pub(crate) remarks: Vec<Remark>,
 }
 
 impl OptOutsChanged {
+    fn warn(&mut self, remark: Remark) {
+        self.warnings.push(words::sentence(&remark.text));
+        self.remarks.push(remark);
+    }
+
     /// Sets `text`. The arguments say what happened to the changed and the unchanged recipients.
     fn summarize(mut self, changed: &str, unchanged: &str) -> Self {
         self.text = format!(

@@ -1,8 +1,11 @@
 //! `suppress remove`.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use super::{Covers, OptOutsChanged, find, record, replicate, scope, sync};
+use super::{Covers, OptOutsChanged, find, origin, record, replicate, scope, sync};
+use crate::base::text::remark::remark;
 use crate::model::recipient::{Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::destinations::names::Names;
@@ -70,6 +73,13 @@ impl Request for RemoveOptOuts {
             .collect();
         scopes.push(scope);
 
+        let mut notes = BTreeSet::new();
+        for scope in &scopes {
+            let rows = valid.iter().flat_map(|text| matches.exact(text, scope));
+            notes.extend(rows.filter_map(|row| row.note));
+        }
+        let ways_back = origin::ways_back(operator, &notes)?;
+
         let deleted = delete(operator, matches, valid.clone(), scopes.clone())?;
         let spellings = [valid.clone(), deleted.spellings].concat();
         result.changed = deleted.recipients;
@@ -80,9 +90,14 @@ impl Request for RemoveOptOuts {
         }
         sync(operator, &mut result);
         if find(operator, &valid)?.rows().next().is_some() {
-            result
-                .warnings
-                .push("Other opt-outs still apply: see `onceward suppress list NUMBER`.".into());
+            result.warn(remark!(
+                "OTHERS_APPLY",
+                "other opt-outs still apply: see `onceward suppress list NUMBER`",
+                "이 고객의 다른 수신 거부는 그대로 적용됩니다"
+            ));
+        }
+        if result.changed > 0 {
+            ways_back.into_iter().for_each(|one| result.warn(one));
         }
         let by = By::new(who, Did::OptIn, None);
         record(operator, by, &valid, &mut result);

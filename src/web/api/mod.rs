@@ -20,6 +20,7 @@ mod reports;
 mod reschedule;
 mod route;
 
+use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use onceward_wire::{Answer, Head};
@@ -56,6 +57,12 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         .flat_map(|(tag, routes)| routes.into_iter().map(move |route| Route { tag, ..route }))
         .collect()
 });
+
+/// Whether a path is a route, or lies where the routes are.
+pub(super) fn may_have(path: &str) -> bool {
+    let segments = Vec::from_iter(path.split('/').map(Cow::from));
+    path.starts_with("/v1/") || ROUTES.iter().any(|one| one.arguments(&segments).is_some())
+}
 
 pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answer {
     let segments: Vec<_> = head

@@ -69,6 +69,14 @@ impl Visit<'_> {
         if is_fixed(one, can_go) {
             reason = reason.map(|reason| words.fixed(&reason));
         }
+        if let Some(why) = self.why_undelivered(&*self.operator.read()?, one)? {
+            reason = Some(full_stop(&why));
+        }
+
+        let planned_ms = story.details.not_before_ms;
+        let has_missed_its_time = path == "/release"
+            && (one.created_at_ms + 1..words.now_ms).contains(&planned_ms)
+            && story.you_can.iter().any(|it| it.action == "reschedule");
         let what = format!(
             "{} · {}",
             words.label(one),
@@ -101,6 +109,7 @@ impl Visit<'_> {
 
         let values = context! {
             still_waiting, overtaken,
+            missed_time => has_missed_its_time.then(|| words.day_at(planned_ms)),
             lost_fallbacks => u32::from(has_lost_fallback),
             may_repeat => one.in_doubt && sends,
             is_corrected => path == "/resend" && self.is_corrected(&one.message_id)?,
@@ -127,6 +136,20 @@ impl Visit<'_> {
                     Action::ReleaseNow
                 } else {
                     Action::Release
+                };
+                let change = Change {
+                    action,
+                    messages,
+                    dry_run: true,
+                    ..Change::default()
+                };
+                change.apply_to_one(self.operator, who)
+            }
+            "/hold" | "/cancel" if !story.message.status.is_waiting() => {
+                let action = if path == "/hold" {
+                    Action::Hold
+                } else {
+                    Action::Cancel
                 };
                 let change = Change {
                     action,
@@ -177,12 +200,13 @@ impl Visit<'_> {
             states: Action::Cancel.states().to_vec(),
             ..Filter::default()
         };
-        let waiting = self.run(&Queue {
+        let page = self.run(&Queue {
             filter,
             after: None,
             limit: OTHERS_SHOWN,
         })?;
 
+        let waiting = self.concealed(page);
         let others = waiting
             .messages
             .iter()
@@ -210,20 +234,28 @@ impl Visit<'_> {
         let all = &self.overview;
 
         // Resuming everything does not resume a destination that has its own pause.
-        let stay = all
+        let stopped = all
             .destinations
             .iter()
             .filter(|known| one.is_none() && known.is_stopped_alone());
-        let stay: Vec<(&String, u32)> = stay
-            .map(|known| (&known.name, count(&known.load)))
-            .collect();
-        let waits = count(self.load(one)).saturating_sub(stay.iter().map(|(_, many)| many).sum());
+        let Load {
+            mut waiting,
+            mut later,
+            ..
+        } = *self.load(one);
+        let mut stay = Vec::new();
+        for known in stopped {
+            waiting = waiting.saturating_sub(known.load.waiting);
+            later = later.saturating_sub(known.load.later);
+            stay.push((&known.name, count(&known.load)));
+        }
+
         let then = one.and_then(|_| self.words.all_stopped(all)).map(full_stop);
         let everywhere = self
             .operator
             .is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
 
-        let values = context! { one, everywhere, waits, then, stay => Serde(stay) };
+        let values = context! { one, everywhere, waiting, later, then, stay => Serde(stay) };
         Ok(self.render("start.html", values))
     }
 

@@ -163,7 +163,7 @@ impl Visit<'_> {
         }))
     }
 
-    fn in_inbox(&self, message_id: &str) -> Result<Option<Record>, Refusal> {
+    pub(super) fn in_inbox(&self, message_id: &str) -> Result<Option<Record>, Refusal> {
         let reader = self.operator.read()?;
         let ids = inbox::named(&reader, message_id, None)?;
         Ok(inbox::records(&reader, &ids)?.pop())

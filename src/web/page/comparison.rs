@@ -123,6 +123,11 @@ impl Visit<'_> {
         let (icon, state) = self.version_state(message)?;
         let is_revealed = details.payload.is_some();
 
+        let mut options = version.options_unlike(other);
+        for (_, value) in &mut options {
+            *value = self.masked(value, &message.full_recipient);
+        }
+
         Ok(context! {
             icon, state,
             url => self.message_url(&message.message_id),
@@ -133,7 +138,7 @@ impl Visit<'_> {
             is_correction => is_conflict(message),
             is_wiped => details.wiped,
             is_hidden => self.is_hidden(message),
-            options => Serde(version.options_unlike(other)),
+            options => Serde(options),
             text => Serde(is_revealed.then_some(text)),
             data => Serde(is_revealed.then_some(data)),
         })

@@ -252,7 +252,19 @@ impl Visit<'_> {
     }
 
     fn original(&self, message: &Summary, privacy: Privacy) -> Result<Option<Story>, Refusal> {
-        let Some(key) = original_key(&message.dedup_key) else {
+        if original_key(&message.dedup_key).is_none() {
+            return Ok(None);
+        }
+
+        // The summary's key may be masked.
+        let found = self
+            .operator
+            .find(&*self.operator.read()?, &message.message_id, None)?;
+        let own_key = match found {
+            Found::Taken(record) | Found::Elsewhere(record, _) => record.message.dedup_key,
+            Found::InOutbox(message, ..) => message.dedup_key,
+        };
+        let Some(key) = original_key(&own_key) else {
             return Ok(None);
         };
 

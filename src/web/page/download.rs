@@ -10,7 +10,11 @@ use crate::web::downloads::MessageFile;
 impl Visit<'_> {
     pub(super) fn download(&self, privacy: Privacy) -> Result<Answer, Refusal> {
         let selection = self.listed()?;
-        let left_out = self.rows_without_message(&selection)?;
+        let mut left_out = self.rows_without_message(&selection)?;
+        for (row, _) in &mut left_out {
+            self.mask_all([&mut row.key_cell, &mut row.name], "");
+        }
+
         let file = MessageFile {
             selection,
             reveal: privacy == Privacy::Revealed,
@@ -18,6 +22,7 @@ impl Visit<'_> {
         };
         file.answer_with(self.operator, &self.login.who, left_out, |row| {
             conceal(&self.operator.settings, &row.message.kind.clone(), row);
+            self.mask_summary(&mut row.message);
         })
     }
 

@@ -44,6 +44,9 @@ impl Visit<'_> {
             delivered: self.shown() == "delivered",
             no_lists: self.field("no_lists").is_some(),
             account_trouble: self.field("account").is_some(),
+            reasons: self.selected_reasons()?,
+            due_by_ms: (self.shown() == "due").then_some(self.words.now_ms),
+            latest_only: self.field("latest").is_some(),
             from_ms: days.from_ms,
             until_ms: days.until_ms,
             ..self.filter()
@@ -63,7 +66,7 @@ impl Visit<'_> {
     /// The messages that the list shows. "Needs attention" has all that the home page counts.
     pub(super) fn listed(&self) -> Result<Filter, Refusal> {
         let mut selection = self.selection()?;
-        if self.shown() == "needs" && self.field("q").is_none() {
+        if self.shown() == "needs" {
             selection.states.clear();
             selection.trouble = true;
         }
@@ -94,7 +97,7 @@ impl Visit<'_> {
         filter
     }
 
-    fn is_number(&self, q: &str) -> bool {
+    pub(super) fn is_number(&self, q: &str) -> bool {
         let digits = q.chars().filter(char::is_ascii_digit).count();
         let has_only_digits = q
             .chars()
@@ -106,6 +109,7 @@ impl Visit<'_> {
     /// Each value of `show` in the form, and its name.
     fn state_names(&self) -> Vec<(&'static str, &'static str)> {
         let mut states = self.tab_names().to_vec();
+        states.push(("due", self.words.say("Due now", "지금 보낼 메시지")));
         for (show, status, delivery) in STATES {
             states.push((show, self.words.state(status, delivery).1));
         }
@@ -129,6 +133,13 @@ impl Visit<'_> {
         }
         if self.field("no_lists").is_some() {
             parts.push(say!(words, "without lists", "명단 발송 제외"));
+        }
+        if self.field("cause").is_some() {
+            parts.push(say!(
+                words,
+                "Only the messages of one card on the home page",
+                "홈 화면에서 고른 사유의 메시지만"
+            ));
         }
         if self.field("account").is_some() {
             parts.push(say!(words, "because of the account", "업체 계정 문제"));
@@ -221,7 +232,7 @@ impl Visit<'_> {
         }
 
         let mut kept = Vec::new();
-        for name in ["q", "batch", "no_lists", "account"] {
+        for name in ["q", "batch", "no_lists", "account", "latest"] {
             kept.extend(self.field(name).map(|value| (name, value)));
         }
 
@@ -248,6 +259,7 @@ pub(super) fn states_of(show: &str) -> Vec<Status> {
             .filter(|status| status.needs_a_person())
             .collect(),
         "waiting" => vec![Status::Pending, Status::Sending],
+        "due" => vec![Status::Pending],
         "delivered" => vec![Status::Sent],
         show => Status::parse(show).into_iter().collect(),
     }

@@ -55,7 +55,7 @@ impl Visit<'_> {
             ..Filter::default()
         };
         let ids = self.with_problem(problem.kind, &filter)?;
-        let page = Page::of_ids(self.operator, &ids, None, ROWS_PER_CARD)?;
+        let page = self.concealed(Page::of_ids(self.operator, &ids, None, ROWS_PER_CARD)?);
 
         let mut rows = Vec::new();
         for one in &page.messages {

@@ -2,14 +2,17 @@
 //! "Yes", because a message with a mistyped number is not found under the right one.
 
 use super::Visit;
-use super::list::correction;
-use super::search::last_two;
+use super::conflict::is_conflict;
+use super::list::successor;
+use super::search::{Match, last_two};
 use super::words::say;
 use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
 use crate::model::reports::Delivery;
 use crate::operations::Refusal;
 use crate::operations::messages::queries::queue::{Page, Summary};
 use crate::policy::number;
+use crate::store::inbox::actions::relation::is_copy_id;
 use crate::store::inbox::results::lost_fallback;
 
 impl Visit<'_> {
@@ -18,6 +21,7 @@ impl Visit<'_> {
         let words = self.words;
         match show {
             "delivered" => words.state(Status::Sent, Some(Delivery::Delivered)).1,
+            "due" => words.say("Due now", "지금 보낼 메시지"),
             "undelivered" => words.say(
                 "These messages were not delivered.",
                 "도착하지 않은 메시지입니다.",
@@ -39,8 +43,9 @@ impl Visit<'_> {
 
     /// The heading and hint for an empty search. A typo must not read as "this customer was not
     /// notified".
-    pub(super) fn missing(&self, q: &str, is_number: bool, days: u64) -> (&str, String) {
+    pub(super) fn missing(&self, q: &str, matched: Option<Match>, days: u64) -> (&str, String) {
         let words = &self.words;
+        let is_number = self.is_number(q);
         let is_valid =
             last_two(q).is_some() || is_number && (q.len() == 4 || number::check(q).is_ok());
         if !is_valid {
@@ -60,6 +65,12 @@ impl Visit<'_> {
                 words,
                 "Only the list {batch} was searched.",
                 "{batch} 명단에서만 찾았습니다."
+            )
+        } else if is_number && matched == Some(Match::LastDigits) {
+            say!(
+                words,
+                "Nothing was sent to a number that ends like this in the last {days} days. Erased messages are not searched.",
+                "최근 {days}일 동안 뒷자리가 같은 번호로 보낸 메시지가 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
             )
         } else if !is_number {
             say!(
@@ -89,14 +100,40 @@ impl Visit<'_> {
         Ok(page)
     }
 
+    /// The same page with one message for each thing that the customer was to be told. A version or
+    /// a copy that another has replaced is left out, and so is one that was dropped.
+    fn without_replaced(&self, page: &Page) -> Result<Page, Refusal> {
+        let reader = self.operator.read()?;
+        let is_listed = |id: &str| page.messages.iter().any(|one| one.message_id == id);
+
+        let mut current = Vec::new();
+        for one in &page.messages {
+            let is_dropped = matches!(one.status, Status::Cancelled | Status::Skipped)
+                && !one.in_doubt
+                && (is_conflict(one) || is_copy_id(&MessageId::new(&one.message_id)));
+            let is_replaced =
+                successor(&reader, one)?.is_some_and(|next| is_listed(&next.message.message_id));
+            if !is_dropped && !is_replaced {
+                current.push(one.clone());
+            }
+        }
+
+        let mut page = page.clone();
+        if !current.is_empty() {
+            page.messages = current;
+        }
+        Ok(page)
+    }
+
     /// A heading that says whether the messages were sent.
     pub(super) fn headline(&self, page: &Page) -> Result<String, Refusal> {
         let words = &self.words;
+        let page = &self.without_replaced(page)?;
         let went = count(page, |one| {
             one.status == Status::Sent && !one.is_undelivered()
         });
         let waits = count(page, |one| {
-            matches!(one.status, Status::Pending | Status::Sending)
+            matches!(one.status, Status::Pending | Status::Sending) && !one.opted_out
         });
         let undelivered = count(page, Summary::is_undelivered);
 
@@ -137,8 +174,14 @@ impl Visit<'_> {
                 "{undelivered} of {all} not delivered{waiting}.",
                 "{all}건 중 {undelivered}건 미도착{waiting}."
             )
-        } else if waits + count(page, is_kept) > 0 {
+        } else if waits + count(page, |one| is_kept(one) && !one.opted_out) > 0 {
             say!(words, "Not yet.", "아직 보내지 않았습니다.")
+        } else if count(page, |one| one.opted_out) > 0 {
+            say!(
+                words,
+                "No. The customer has opted out.",
+                "아니요, 수신 거부 고객입니다."
+            )
         } else if page.unread.is_empty() {
             say!(
                 words,
@@ -155,18 +198,19 @@ impl Visit<'_> {
     fn are_all_corrected(&self, page: &Page) -> Result<bool, Refusal> {
         let reader = self.operator.read()?;
         for one in &page.messages {
-            if !correction(&reader, one)?.is_some_and(|successor| successor.has_gone()) {
+            let next = successor(&reader, one)?;
+            if !next.is_some_and(|next| next.is_correction && next.has_gone()) {
                 return Ok(false);
             }
         }
         Ok(page.next.is_none())
     }
 
-    /// A sentence on the messages that need attention, if there are any.
-    pub(super) fn need_attention(&self, page: &Page) -> Option<String> {
+    /// A sentence on the page's `troubled` messages that need attention, if there are any.
+    pub(super) fn need_attention(&self, page: &Page, troubled: usize) -> Option<String> {
         let words = &self.words;
         let unknown = count(page, is_unknown);
-        let kept = count(page, is_kept);
+        let kept = troubled.saturating_sub(unknown);
 
         Some(match (unknown, kept) {
             (0, 0) => return None,

@@ -7,7 +7,6 @@
 //! vendor's words and codes. Onceward's reason codes remain, and select the page's own sentences.
 
 use super::Visit;
-use crate::base::text::language::Language;
 use crate::base::text::remark::Remark;
 use crate::config::Settings;
 use crate::model::reason::{Holds, NEEDS_KAKAO_CHANNEL, Reason, ReasonCode, markers};
@@ -18,7 +17,6 @@ use crate::operations::{Refusal, Show};
 use crate::policy::route;
 use crate::store::inbox::KeptReport;
 use crate::store::inbox::actions::versions::names_replacement;
-use crate::wording::reasons;
 
 /// Stands for the note of a hold or a cancellation.
 pub(super) const HIDDEN_NOTE: &str = "Its note is hidden";
@@ -45,14 +43,24 @@ impl Visit<'_> {
         let mut story = self.run(request)?;
         let kind = story.message.kind.clone();
         conceal(&self.operator.settings, &kind, &mut story);
+        self.mask_story(&mut story);
+        self.name_if_erased(&mut story.message);
         Ok(story)
     }
 
     pub(super) fn concealed(&self, mut page: Page) -> Page {
         for message in &mut page.messages {
             conceal(&self.operator.settings, &message.kind.clone(), message);
+            self.mask_summary(message);
+            self.name_if_erased(message);
         }
         page
+    }
+
+    fn name_if_erased(&self, message: &mut Summary) {
+        if message.recipient.is_empty() {
+            message.recipient = self.words.say("Number erased", "삭제된 번호").into();
+        }
     }
 }
 
@@ -111,14 +119,11 @@ impl Content for ExportRow {
     }
 }
 
-/// The refusal of an action. Its English text can quote the payload's fault or a vendor's error.
+/// The refusal of an action. Its English text can quote a vendor's error. `refusals.rs` replaces those
+/// that can quote a payload.
 impl Content for Remark {
     fn remove(&mut self) {
-        // A remark without a Korean text has a reason's code and detail.
-        if self.korean.is_empty() || self.code == ReasonCode::Damaged.as_str() {
-            let code = Reason::parse(&self.code).code;
-            self.text = reasons::explain_code(Language::En, code).into();
-        } else if self.code == "UNVERIFIED" {
+        if self.code == "UNVERIFIED" {
             self.text =
                 "the vendor could not be asked whether it has the message. Try again later".into();
         }
@@ -126,7 +131,7 @@ impl Content for Remark {
 }
 
 /// A stored reason with only its codes, and those fixed details that select a sentence.
-fn without_details(stored: &str) -> String {
+pub(super) fn without_details(stored: &str) -> String {
     let holds = Holds::parse(Some(stored));
     Vec::from_iter(holds.iter().map(without_detail)).join("; ")
 }

@@ -8,13 +8,14 @@ use onceward_wire::Answer;
 use serde::Serialize;
 
 use super::Visit;
+use super::causes::all_but;
 use super::conflict::is_conflict;
 use super::filters::states_of;
 use super::reasons::is_fixed;
 use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
-use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::model::problem::{ProblemKind, Severity};
 use crate::model::reason::ReasonCode;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::{Action, Filter, Queue, Refusal};
@@ -32,6 +33,8 @@ const CAUSES_MAX: usize = 5;
 /// The messages that need attention and share a status and a reason.
 #[derive(Serialize)]
 struct Cause {
+    /// The field `cause` of the list with its messages.
+    id: String,
     status: Status,
     icon: &'static str,
     state: String,
@@ -74,7 +77,7 @@ struct Row {
     corrected: Option<String>,
     #[serde(skip)]
     has_faulty_template: bool,
-    /// Why it cannot be sent, if it is a correction.
+    /// Why it cannot be sent, if it is a correction or its customer has opted out.
     #[serde(skip)]
     fault: Option<String>,
 }
@@ -114,10 +117,12 @@ impl Visit<'_> {
         let paused = shut.filter(|one| one.condition() == Some(DestinationCondition::Paused));
 
         let mut cards = Vec::new();
+        let mut has_warnings = false;
         for problem in &all.problems {
             let Some(card) = self.card(problem)? else {
                 continue;
             };
+            has_warnings |= problem.count.is_none() && problem.severity != Severity::Notice;
 
             let card = Value::from(Serde(card));
             let rows = self.card_rows(problem)?;
@@ -134,8 +139,6 @@ impl Visit<'_> {
             .oldest_ms
             .map(|ms| words.long_span(words.now_ms - ms));
         let is_busy = |load: &Load| load.waiting + load.sending > 0;
-        let is_other_warning =
-            |problem: &Problem| problem.count.is_none() && problem.severity != Severity::Notice;
         let values = context! {
             destinations => destinations.collect::<Vec<_>>(),
             is_idle => all.destinations.iter().all(|one| one.sends() && one.load.waiting == 0),
@@ -153,7 +156,7 @@ impl Visit<'_> {
             causes => Serde(self.causes()?),
             broken => all.unusable_sources().join(", "),
             to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
-            has_warnings => all.problems.iter().any(is_other_warning),
+            has_warnings,
         };
         Ok(self.render("home.html", values))
     }
@@ -218,23 +221,31 @@ impl Visit<'_> {
         })?;
         let more = if page.next.is_some() { "+" } else { "" };
 
+        let ids = page
+            .messages
+            .iter()
+            .map(|one| self.cause_id(&one.kind, one.reason.as_deref().unwrap_or_default()));
+        let ids = Vec::from_iter(ids);
+
         let mut causes: Vec<Cause> = Vec::new();
-        for message in self.concealed(page).messages {
+        for (mut id, message) in ids.into_iter().zip(self.concealed(page).messages) {
             let mut reason = full_stop(&words.reason(message.reason.as_deref()));
             let mut code = message.cause();
-            let is_known = causes.iter().any(|cause| cause.reason == reason);
+            let is_known = causes.iter().any(|cause| cause.id == id);
             if !is_known && causes.len() >= CAUSES_MAX {
+                id = all_but(causes[..CAUSES_MAX].iter().map(|cause| cause.id.as_str()));
                 code = None;
                 reason = words
                     .say("There are other reasons.", "기타 사유입니다.")
                     .into();
             }
 
-            let known = causes.iter().position(|cause| cause.reason == reason);
+            let known = causes.iter().position(|cause| cause.id == id);
             let index = known.unwrap_or(causes.len());
             if known.is_none() {
                 let (icon, state) = words.state(status, None);
                 causes.push(Cause {
+                    id,
                     status,
                     icon,
                     state: state.to_lowercase(),
@@ -261,6 +272,7 @@ impl Visit<'_> {
 
             if cause.rows.len() < ROWS_PER_CAUSE {
                 let way = self.way_to_send(&message.message_id)?;
+                let way = way.filter(|_| !message.opted_out);
                 let can_go = way.is_some();
                 cause.can_go |= can_go;
                 cause.is_fixed &= is_fixed(&message, can_go);
@@ -275,6 +287,8 @@ impl Visit<'_> {
                 };
                 let fault = if can_go {
                     None
+                } else if message.opted_out && status != Status::Error {
+                    Some(full_stop(&words.waits(&message, &self.overview)))
                 } else {
                     self.fault_of_correction(&message)?
                 };

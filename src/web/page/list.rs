@@ -9,6 +9,7 @@ use onceward_wire::Answer;
 use super::filters::states_of;
 use super::hidden::conceal;
 use super::reasons::names_replacement;
+use super::search::{Match, is_digits};
 use super::words::{full_stop, key_of, say};
 use super::{Visit, redirect, url_encode};
 use crate::model::condition::DestinationCondition;
@@ -41,6 +42,8 @@ impl Visit<'_> {
             filter.states.clear();
             filter.undelivered = false;
             filter.delivered = false;
+            filter.trouble = false;
+            filter.due_by_ms = None;
         }
         let deleted = self.retention_warning(&filter)?;
         let problem = if is_search {
@@ -68,28 +71,52 @@ impl Visit<'_> {
         };
         let page = self.concealed(self.with_inferred_losses(page)?);
         let is_partial = customers.as_ref().is_some_and(|found| found.is_partial);
-        let is_shared = is_number && page.recipients > 1;
+        let matched = is_search.then(|| self.matched(q, customers.is_some()));
 
-        // An id or a key leads straight to its message. A key can look like a number.
-        if is_search && (!is_number || page.messages.is_empty()) {
-            let found = self.operator.find(&*self.operator.read()?, q, None);
-            if found.is_ok() {
-                return Ok(redirect(&format!("/message?id={}", url_encode(q))));
-            }
+        // An id or a key leads straight to its message, unless it can also mean a customer.
+        let may_be_customer =
+            is_number || is_digits(q) || matched == Some(Match::Name) && !page.messages.is_empty();
+        if !may_be_customer && self.operator.find(&*self.operator.read()?, q, None).is_ok() {
+            return Ok(redirect(&format!("/message?id={}", url_encode(q))));
         }
+        let with_key = if is_search && may_be_customer && after.is_none() {
+            self.with_key(q, &page)?
+        } else {
+            Vec::new()
+        };
 
-        if is_search && !is_number && page.messages.is_empty() && self.field("kind").is_none() {
+        if is_search && !may_be_customer && page.messages.is_empty() && self.field("kind").is_none()
+        {
             let kind = kind_named(&*self.operator.read()?, q)?;
             if let Some(kind) = kind {
                 return Ok(redirect(&format!("/list?kind={}", url_encode(&kind))));
             }
         }
 
-        let tabs = if problem.is_none() {
-            self.tabs(is_search.then_some(&page))
+        let troubled = if is_search {
+            self.troubled(&page)?
+        } else {
+            BTreeSet::new()
+        };
+        let is_shown = |one: &Summary, tab: &str| match tab {
+            "needs" => troubled.contains(&one.message_id),
+            _ => is_shown(one, tab, words.now_ms),
+        };
+
+        let has_filters = problem.is_none() && self.field("cause").is_none();
+        let count = |tab: &str| {
+            let in_tab = page.messages.iter().filter(|one| is_shown(one, tab));
+            is_search.then(|| in_tab.count())
+        };
+        let tabs = if has_filters {
+            self.tabs(count)
         } else {
             Vec::new()
         };
+        let key_rows: Vec<_> = with_key
+            .iter()
+            .map(|one| self.list_row(one))
+            .collect::<Result<_, _>>()?;
         let rows: Vec<_> = page
             .messages
             .iter()
@@ -107,7 +134,7 @@ impl Visit<'_> {
         let many_go = has_bulk && matches!(show.to_ascii_uppercase().as_str(), "HELD" | "PARKED");
         let may_release = many_go && self.can_release_any(selection)?;
 
-        let is_one_customer = page.recipients == 1 && is_search && customers.is_none();
+        let is_one_customer = page.recipients == 1 && matched == Some(Match::WholeNumber);
         let number = match page.messages.first() {
             Some(first) if is_one_customer => Some(first.recipient.as_str()),
             _ => None,
@@ -123,6 +150,17 @@ impl Visit<'_> {
         let narrowed = self.narrowed_to()?;
         let missing = if !is_search || !page.messages.is_empty() {
             None
+        } else if !with_key.is_empty() {
+            let title = words.say("Only a key matches.", "키만 일치합니다.");
+            let hint = words.say(
+                "No message was found by a number or a name. A key can belong to any customer.",
+                "번호나 이름이 일치하는 메시지는 없습니다. 키가 같은 메시지는 다른 고객의 것일 수 있습니다.",
+            );
+            let unread = unread.iter().map(String::as_str);
+            Some((
+                title,
+                Vec::from_iter([hint].into_iter().chain(unread)).join(" "),
+            ))
         } else if let Some(why) = &unread {
             let title = words.say("No message found here.", "여기에는 메시지가 없습니다.");
             Some((title, why.clone()))
@@ -140,7 +178,7 @@ impl Visit<'_> {
                 hint,
             ))
         } else {
-            Some(self.missing(q, is_number, days))
+            Some(self.missing(q, matched, days))
         };
 
         let mut subtitle = Vec::new();
@@ -152,24 +190,31 @@ impl Visit<'_> {
             self.field("to").unwrap_or_default().to_owned()
         } else if !is_search {
             self.state_heading(show).to_owned()
-        } else if let Some(found) = &customers {
-            // Two digits or a part of a name may be another customer's, so this heading does not
-            // say whether anybody was notified.
-            let many = format!("{}{}", found.ids.len(), if is_partial { "+" } else { "" });
-            say!(
-                words,
-                "{many} found for “{q}”.",
-                "‘{q}’ 검색 결과 {many}건."
-            )
-        } else if is_shared {
+        } else if is_number && page.recipients > 1 {
             let many = page.recipients;
             say!(
                 words,
                 "{many} customers match these digits.",
                 "고객 {many}명의 번호가 일치합니다."
             )
+        } else if may_be_customer && matched != Some(Match::WholeNumber) {
+            // These may be another customer's, so the heading does not say who was notified.
+            let (many, has_more) = match &customers {
+                Some(found) => (found.ids.len(), found.is_partial),
+                None => (page.messages.len(), page.next.is_some()),
+            };
+            let many = format!(
+                "{}{}",
+                many + with_key.len(),
+                if has_more { "+" } else { "" }
+            );
+            say!(
+                words,
+                "{many} found for “{q}”.",
+                "‘{q}’ 검색 결과 {many}건."
+            )
         } else {
-            subtitle.extend(self.need_attention(&page));
+            subtitle.extend(self.need_attention(&page, troubled.len()));
             self.headline(&page)?
         };
 
@@ -204,14 +249,13 @@ impl Visit<'_> {
                 .filter(|one| key_of(one).is_some())
                 .map(|one| one.kind.as_str()),
         );
-        let filters = problem
-            .is_none()
-            .then(|| self.filter_form(Vec::from_iter(kinds)));
+        let filters = has_filters.then(|| self.filter_form(Vec::from_iter(kinds)));
         let values = context! {
             narrowed, deleted,
             filters => filters.transpose()?,
             title, tabs, rows, number, next, days, remarks, destination,
-            may_resend, may_release, is_partial, is_shared,
+            may_resend, may_release, is_partial, key_rows,
+            what_matched => matched.filter(|_| missing.is_none()).and_then(|one| self.explain_match(one, q)),
             batch => self.field("batch"),
             omits_unused => is_search && !self.overview.unused_input.is_empty(),
             second => subtitle.join(" "),
@@ -235,26 +279,32 @@ impl Visit<'_> {
         ]
     }
 
-    /// The tabs. For the results of a search, each also has its number of messages.
-    fn tabs(&self, results: Option<&Page>) -> Vec<Value> {
+    /// The ids of the messages that the home page counts under "Needs attention".
+    fn troubled(&self, page: &Page) -> Result<BTreeSet<String>, Refusal> {
+        let mut ids = BTreeSet::new();
+        for one in &page.messages {
+            if one.status.needs_a_person() || !self.problems_of(&one.message_id)?.is_empty() {
+                ids.insert(one.message_id.clone());
+            }
+        }
+        Ok(ids)
+    }
+
+    /// The tabs. For the results of a search, `count` gives each its number of messages.
+    fn tabs(&self, count: impl Fn(&str) -> Option<usize>) -> Vec<Value> {
         let show = self.shown();
         let open = match states_of(show).as_slice() {
             [status] if status.needs_a_person() => "needs",
             [Status::Sent] => "sent",
+            [Status::Pending] => "waiting",
             _ => show,
-        };
-        let count = |page: &Page, tab: &str| {
-            page.messages
-                .iter()
-                .filter(|one| is_shown(one, tab))
-                .count()
         };
 
         let tabs = self.tab_names().into_iter().map(|(tab, name)| {
             context! {
                 name,
                 is_open => tab == open,
-                count => results.map(|page| count(page, tab)),
+                count => count(tab),
                 url => format!("/list?{}", self.query("", tab)),
             }
         });
@@ -268,41 +318,45 @@ impl Visit<'_> {
 
         let mut happened = words.happened(one, &self.overview);
         let is_undelivered = one.is_undelivered();
-        if is_undelivered {
-            let mut report = inbox::reports(&reader, &MessageId::new(&one.message_id))?
-                .into_iter()
-                .rfind(|report| report.delivery == one.delivery);
-            if let Some(report) = &mut report {
-                conceal(&self.operator.settings, &one.kind, report);
-            }
-            if let Some((code, detail)) =
-                report.and_then(|report| report.reason_code.zip(report.text))
-            {
-                let why = words.explain(Reason {
-                    code,
-                    detail: &detail,
-                });
-                happened = format!("{happened}. {}", why);
-            }
+        if let Some(why) = self.why_undelivered(&reader, one)? {
+            happened = format!("{happened}. {why}");
         }
 
         let has_failed = is_undelivered || one.status == Status::Failed;
         let may_be_corrected = has_failed || one.status == Status::Cancelled;
-        if may_be_corrected && let Some(Successor { message, .. }) = correction(&reader, one)? {
+        let successor = if may_be_corrected {
+            successor(&reader, one)?
+        } else {
+            None
+        };
+        if let Some(Successor {
+            message,
+            is_correction,
+            ..
+        }) = successor
+        {
             let (_, result) = words.state(message.status, message.delivery());
             if names_replacement(Reason::parse(one.reason.as_deref().unwrap_or_default())) {
                 happened.clear();
             }
-            happened = say!(
-                words,
-                "Corrected since: {result}. {happened}",
-                "고친 메시지: {result}. {happened}"
-            );
+            happened = if is_correction {
+                say!(
+                    words,
+                    "Corrected since: {result}. {happened}",
+                    "고친 메시지: {result}. {happened}"
+                )
+            } else {
+                say!(
+                    words,
+                    "Sent again since: {result}. {happened}",
+                    "재발송함: {result}. {happened}"
+                )
+            };
         } else if has_failed && is_resent(&reader, &one.message_id)? {
             happened = say!(
                 words,
-                "Sent again since. {happened}",
-                "재발송함. {happened}"
+                "Its resent copy was not sent. {happened}",
+                "재발송한 메시지는 발송되지 않음. {happened}"
             );
         }
         let delivery = one.delivery();
@@ -325,6 +379,24 @@ impl Visit<'_> {
         })
     }
 
+    /// The reason in the report of an undelivered message, if that says more.
+    pub(super) fn why_undelivered(
+        &self,
+        reader: &rusqlite::Connection,
+        one: &Summary,
+    ) -> Result<Option<String>, Refusal> {
+        if !one.is_undelivered() {
+            return Ok(None);
+        }
+
+        let reports = inbox::reports(reader, &MessageId::new(&one.message_id))?;
+        let Some(mut report) = reports.into_iter().rfind(|it| it.delivery == one.delivery) else {
+            return Ok(None);
+        };
+        conceal(&self.operator.settings, &one.kind, &mut report);
+        Ok(self.words.report_reason(&report))
+    }
+
     /// When a message was sent, or else when it is or was meant to go.
     pub(super) fn send_time(&self, one: &Summary) -> Result<i64, Refusal> {
         if let Some(due_ms) = one.expected_ms() {
@@ -344,8 +416,8 @@ impl Visit<'_> {
     }
 }
 
-/// The correction that has taken the message's place.
-pub(super) fn correction(
+/// The correction or the resent copy that has taken the message's place.
+pub(super) fn successor(
     reader: &rusqlite::Connection,
     one: &Summary,
 ) -> rusqlite::Result<Option<Successor>> {
@@ -353,13 +425,14 @@ pub(super) fn correction(
     let Some(record) = inbox::records(reader, &ids)?.pop() else {
         return Ok(None);
     };
-    Ok(Successor::of(reader, &record)?.filter(|successor| successor.is_correction))
+    Successor::of(reader, &record)
 }
 
 /// Whether a message belongs to a tab or a state name.
-fn is_shown(message: &Summary, show: &str) -> bool {
+fn is_shown(message: &Summary, show: &str, now_ms: i64) -> bool {
     let states = states_of(show);
     match show {
+        "due" => message.due_ms.is_some_and(|due_ms| due_ms <= now_ms),
         "delivered" => message.status == Status::Sent && message.is_delivered(),
         "undelivered" => message.status == Status::Sent && message.is_undelivered(),
         _ => states.is_empty() || states.contains(&message.status),

@@ -8,7 +8,6 @@ use onceward_wire::Answer;
 
 use super::Visit;
 use super::conflict::is_conflict;
-use super::hidden::HIDDEN_NOTE;
 use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::apply::Changed;
@@ -35,7 +34,7 @@ impl Visit<'_> {
         let plan = self.run(&change)?;
 
         let first = self.run(&Queue {
-            filter: selection,
+            filter: selection.clone(),
             after: None,
             limit: STEP,
         })?;
@@ -54,27 +53,16 @@ impl Visit<'_> {
             ("unverified", plan.unverified.into()),
         ];
 
-        // The plan does not say which message a note is from.
-        let may_have_hidden = if first.next.is_some() {
-            self.operator.settings.hides_some_texts()
-        } else {
-            first.messages.iter().any(|one| self.is_hidden(one))
+        let holds = match plan.lifted.as_slice() {
+            _ if cancels => plan.cancelled_holds.as_slice(),
+            [_] => &[],
+            several => several,
         };
-        let is_shown_anyway = |note: &str| {
-            let mut ordinary = first.messages.iter().filter(|one| !self.is_hidden(one));
-            ordinary.any(|one| one.reason.as_ref().is_some_and(|text| text.contains(note)))
-        };
-        let causes = plan.lifted.iter().map(|cause| {
-            let mut reason = cause.reason();
-            if may_have_hidden && reason.note().is_some_and(|note| !is_shown_anyway(note)) {
-                reason.detail = HIDDEN_NOTE;
-            }
-            context! { count => cause.count, why => self.words.explain(reason) }
-        });
         let values = context! {
             cancels, kinds, fields,
             cancels_corrections => cancels && first.messages.iter().any(is_conflict),
-            causes => Vec::from_iter(causes),
+            causes => self.describe_holds(holds, selection)?,
+            overrules => !cancels,
             count => plan.changed,
             left => plan.left - plan.passed_over,
             passed_over => plan.passed_over,

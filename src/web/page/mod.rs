@@ -14,11 +14,13 @@
 //!   and the choice of language are exempt.
 //! - A form that sends, settles or cancels acts only on what its question showed (`confirm.rs`).
 //! - No login gets the content of a message whose route has `hide_text` (`hidden.rs`).
+//! - A read-only login gets no full number, also not in a key or a note (`masking.rs`).
 
 mod account_failures;
 mod act;
 mod advice;
 mod all_servers;
+mod causes;
 mod comparison;
 mod confirm;
 mod conflict;
@@ -33,6 +35,7 @@ mod list;
 mod lists;
 mod login;
 mod many;
+mod masking;
 mod offers;
 mod office;
 mod other_site;
@@ -64,7 +67,7 @@ pub(crate) use self::spreadsheets::{Language, ListResults, Spreadsheet};
 pub(super) use self::upload::is_upload;
 use self::visit::Visit;
 use self::words::{Words, say};
-use super::proxy;
+use super::{api, proxy};
 use crate::base::clock;
 use crate::operations::{Action, Operator, Refusal};
 
@@ -109,6 +112,11 @@ const PAGES: &[(&str, Handler, Handler)] = &[
         "/opt-outs/add",
         |visit| visit.ask_for_opt_out(),
         |visit| visit.add_opt_out(),
+    ),
+    (
+        "/opt-outs/lift",
+        |visit| visit.ask_to_lift(),
+        |visit| visit.lift(),
     ),
     (
         "/opt-outs/import",
@@ -205,11 +213,19 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ),
 ];
 
-/// Whether a path belongs to the page.
-pub(super) fn is_at(path: &str) -> bool {
+/// Whether the page answers a request: one for its own paths, or a browser's for an address that the
+/// API does not have either.
+pub(super) fn takes(head: &Head) -> bool {
+    let path = head.path();
+    let is_from_browser = head.method == "GET"
+        && head
+            .header("Accept")
+            .is_some_and(|types| types.contains("text/html"));
+
     PAGES.iter().any(|(known, ..)| *known == path)
         || STATIC_FILES.iter().any(|(known, ..)| *known == path)
         || login::link_code(path).is_some()
+        || is_from_browser && !api::may_have(path)
 }
 
 pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {

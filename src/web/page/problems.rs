@@ -2,14 +2,15 @@
 
 use serde::Serialize;
 
-use super::Visit;
 use super::account_failures::top_up::{TopUp, is_out_of_credit};
 use super::words::{Words, say};
+use super::{Visit, url_encode};
 use crate::base::text::language::Language;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::Refusal;
 use crate::service::loss::revert;
 use crate::store::inbox::problems::outages::Summary;
+use crate::store::inbox::queries::later::kinds_held_back;
 use crate::wording::problems::{self, Explanation};
 use crate::wording::{messages, outages};
 
@@ -22,7 +23,7 @@ pub(super) struct Card {
     pub(super) advice: String,
     since: String,
     /// The list of the affected messages.
-    pub(super) link: Option<&'static str>,
+    pub(super) link: Option<String>,
     /// The address of "Send all again".
     pub(super) resend: Option<String>,
     /// The address of "Start a trial now".
@@ -32,7 +33,7 @@ pub(super) struct Card {
 }
 
 impl Visit<'_> {
-    /// `None` if another card reports the same fault.
+    /// `None` if another card reports the same fault, or if it concerns no message at present.
     pub(super) fn card(&self, problem: &Problem) -> Result<Option<Card>, Refusal> {
         let words = self.words;
         let all = &self.overview;
@@ -49,6 +50,21 @@ impl Visit<'_> {
             let explanation = outages::explain(words.language(), &summary, &words.zone);
             card.title = explanation.title;
             card.advice = explanation.advice;
+        }
+
+        if problem.kind == ProblemKind::KindsWait {
+            let name = &problem.subject;
+            let kinds = kinds_held_back(&*self.operator.read()?, name, words.now_ms)?;
+            if kinds.is_empty() {
+                return Ok(None);
+            }
+
+            let kinds = Vec::from_iter(kinds.iter().map(|kind| words.kind_name(kind))).join(", ");
+            card.title = say!(
+                words,
+                "These kinds of messages for {name} are delayed: {kinds}",
+                "{name} 발송 업체에서 다음 종류의 메시지가 지연되고 있습니다: {kinds}"
+            );
         }
 
         if is_about_a_revert(problem) {
@@ -146,15 +162,13 @@ impl Words {
     }
 }
 
-fn link(problem: &Problem) -> Option<&'static str> {
+fn link(problem: &Problem) -> Option<String> {
     use ProblemKind::*;
-    const WAITING: &str = "/list?show=waiting";
 
+    let to = url_encode(&problem.subject);
     match problem.kind {
-        DestinationDown | Late => Some(WAITING),
-        UnknownOutcome => Some("/list?show=ERROR"),
-        Held => Some("/list?show=HELD"),
-        Parked => Some("/list?show=PARKED"),
+        DestinationDown | KindsWait => Some(format!("/list?show=waiting&to={to}")),
+        Late => Some(format!("/list?show=due&to={to}")),
         _ => None,
     }
 }

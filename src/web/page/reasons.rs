@@ -7,8 +7,9 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::text::words;
+use crate::store::inbox::KeptReport;
 use crate::store::inbox::actions::versions;
-use crate::wording::{reasons, rejections};
+use crate::wording::{notes, reasons, rejections};
 
 /// Whether a message was parked for something that the settings have since supplied. Whether it
 /// `can_go` is decided by testing those causes again.
@@ -54,13 +55,11 @@ impl Words {
 
     pub(super) fn explain(&self, reason: Reason<'_>) -> String {
         use ReasonCode::{InvalidJson, InvalidPayload, MissingField, Other};
-        if self.ko && names_replacement(reason) {
-            return "고친 메시지로 대체했습니다".to_owned();
-        }
         if self.ko && reason.detail == super::hidden::HIDDEN_NOTE {
             return "메모는 숨겨져 있습니다".to_owned();
         }
         if let Some(note) = reason.note() {
+            let note = notes::translate(self.language(), note);
             return note.trim_end_matches('.').to_owned();
         }
 
@@ -82,6 +81,15 @@ impl Words {
         }
 
         reasons::explain(self.language(), reason).to_owned()
+    }
+
+    /// What a report says beyond that the message was not delivered.
+    pub(super) fn report_reason(&self, report: &KeptReport) -> Option<String> {
+        let why = self.explain(Reason {
+            code: report.reason_code?,
+            detail: report.text.as_deref().unwrap_or_default(),
+        });
+        (why != reasons::explain_code(self.language(), ReasonCode::Undelivered)).then_some(why)
     }
 
     /// Why the vendor rejected a message, without saying that it did. `None` if the stored reason

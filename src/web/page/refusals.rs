@@ -6,9 +6,55 @@ use onceward_wire::Answer;
 use super::hidden::conceal;
 use super::words::Words;
 use super::{Visit, came_from, notice, redirect};
+use crate::base::text::language::Language;
+use crate::base::text::remark::Remark;
+use crate::model::reason::Reason;
 use crate::operations::messages::actions::denial::Denial;
 use crate::operations::text::words::sentence;
 use crate::operations::{Kind, Refusal};
+use crate::wording::reasons;
+
+/// The English text for staff, if the remark's own names a command or a status.
+#[rustfmt::skip]
+fn without_commands(remark: &Remark) -> Option<&'static str> {
+    // Such a remark has a reason's code.
+    if remark.korean.is_empty() {
+        return Some(reasons::explain_code(Language::En, Reason::parse(&remark.code).code));
+    }
+
+    Some(match remark.code.as_str() {
+        "VERSION_SENT" => "another version has been sent, so it is too late to send this one instead. Open the message to send it as well, or to drop it",
+        "VERSION_IN_DOUBT" => "another version may have reached the customer, so this one cannot be sent instead. Open the message to send it as well, or to drop it",
+        "VERSION_ELSEWHERE" => "another version is not on this server, so this one cannot be sent instead. Contact your administrator",
+        "OVERDUE" => "it has waited too long. To send it anyway, open the message and choose “Send now”",
+        "PAST_DEADLINE" => "its deadline has passed, so it cannot be sent",
+        "DAMAGED" => "it contains unreadable data, so it cannot be sent. Cancel it, and send a new message",
+        "OTHER_HOLD" => "it is waiting for another reason. Open the message to see which",
+        "UNDECIDED" => "it is waiting for a decision. Open the message to see what you can do",
+        "OUTCOME_UNKNOWN" => "it may have been sent already. Ask the vendor, and record the answer",
+        "OUTCOME_KNOWN" => "its outcome is no longer unknown, so the answer was not recorded",
+        "RETRIES_STOPPED" => "it may have been sent already, so only its retries were stopped. Ask the vendor, and record the answer",
+        "RESEMBLANCE" => "the vendor has a similar message. Open this message to compare them, and repeat this if they differ",
+        "NEEDS_RELOAD" | "SETTINGS_INVALID" => "the settings were edited but are not in use yet, so it could go with an old text. Contact your administrator",
+        "NEEDS_ADOPT" => "it cannot be sent until a restore is finished. Contact your administrator",
+        "NOT_INGESTED" => "it is still being queued. Try again in a moment",
+        "OTHER_AGENT" => "another server handles this message. Use that server’s page",
+        "ALREADY_QUEUED" => "it is already waiting to be sent",
+        "ALREADY_HELD" => "it is already on hold, and keeps its earlier reason",
+        "ALREADY_PARKED" => "it is already parked. Decide whether to send it",
+        "ALREADY_REJECTED" => "the vendor has already rejected it",
+        "ALREADY_CANCELLED" => "it is already cancelled",
+        "ENDED_UNSENT" => "it ended without being sent. If it is still needed, send a new message",
+        "UNFINISHED" => "it has not finished yet",
+        "REPORTED" => "a report shows that the vendor did receive it, so it is not sent again",
+        "RESENT" => "it has already been resent",
+        "SUPERSEDED" => "a correction has been approved for sending. Cancel this message",
+        "CANCELLED" => "it was cancelled, or has changed in its list, so it is not sent again",
+        "CANCELLED_IN_DOUBT" => "it was cancelled, but may have been sent before that",
+        "FAILURE_UNPROVEN" => "the customer may have it, because the vendor has not confirmed a failure. Open the message to see what you can do",
+        _ => return None,
+    })
+}
 
 impl Words {
     /// Explains an error without a code. The page's own errors are already in the reader's
@@ -63,6 +109,9 @@ impl Visit<'_> {
             Denial::Conflict(mut remark) => {
                 if let Some(record) = self.named_record()? {
                     conceal(&self.operator.settings, &record.message.kind, &mut remark);
+                }
+                if let Some(text) = without_commands(&remark) {
+                    remark.text = text.into();
                 }
                 Ok(self.refused(Kind::Conflict, &self.remark(&remark)))
             }

@@ -22,6 +22,14 @@ impl Visit<'_> {
 
         let words = self.words;
         let one = &story.message;
+        if problem.is_none() && one.status.is_finished() {
+            let text = words.say(
+                "It is no longer waiting to be sent.",
+                "더 이상 발송 대기 중인 메시지가 아닙니다.",
+            );
+            return Ok(self.refused(Kind::Conflict, text));
+        }
+
         let details = &story.details;
         let current = words.time(details.not_before_ms.max(words.now_ms), INPUT_FORMAT);
         let values = context! {
@@ -29,6 +37,7 @@ impl Visit<'_> {
             to => one.recipient.as_str(),
             what => words.label(one),
             back => self.message_url(&one.message_id),
+            is_held => one.status.needs_a_person(),
             is_reminder => one.appointment().is_some(),
             planned => words.day_at(details.not_before_ms),
             deadline => details.expires_at_ms.map(|ms| words.day_at(ms)),

@@ -125,6 +125,7 @@ impl Visit<'_> {
             lost_fallbacks => resent.lost_fallbacks,
             left => changed.left - resent.unasked,
             overtaken => resent.overtaken,
+            opted_out => resent.opted_out,
             unasked => resent.unasked,
             overnight => resent.overnight.count,
             morning => self.words.at(resent.overnight.until_ms),

@@ -53,10 +53,15 @@ function keepSeen(fresh) {
   }
 }
 
+// Whether the customer whose number is shown has been erased since.
+function isErased(fresh) {
+  return find("#shown") && find("#story").dataset.wiped !== fresh.querySelector("#story")?.dataset.wiped;
+}
+
 // All regions change together: each page has the same ones in every state. One with data-follows does not make a page live.
 function refresh(fresh) {
   // A number that was shown stays, until there is something else to say.
-  if (find("#shown") && document.title === fresh.title) return;
+  if (find("#shown") && document.title === fresh.title && !isErased(fresh)) return;
   keepSeen(fresh);
   for (const old of document.querySelectorAll("[data-live], [data-follows]")) {
     const now = fresh.getElementById(old.id);
@@ -104,7 +109,7 @@ async function look() {
   missed = 0;
   find("[data-now]").textContent = now;
   find("#resting").hidden = !rests();
-  if (!rests()) refresh(fresh);
+  if (!rests() || isErased(fresh)) refresh(fresh);
 }
 
 // Safari 15 cannot animate pointer-events, so it needs this for the animation `early`. A key's click has no `detail`.

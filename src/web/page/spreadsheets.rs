@@ -9,14 +9,13 @@ pub(crate) use crate::base::text::language::Language;
 use crate::base::text::pattern::captures;
 use crate::base::text::spreadsheet::{BYTE_ORDER_MARK, Cell, lines};
 use crate::config::Settings;
-use crate::model::lifecycle::Status;
 use crate::model::recipient::{self, Region};
 use crate::operations::messages::queries::export::ExportRow;
 use crate::operations::text::words::host;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::usage::{Usage, UsageRow};
 
-// Formulas and scripts find columns by these headings, so they do not follow the page's wording.
+// Formulas and scripts find columns by these headings, so a change needs an upgrade step.
 const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Created", "등록 시각"),
     ("To", "받는 사람"),
@@ -51,7 +50,7 @@ const USAGE_HEADINGS: [(&str, &str); 13] = [
     ("Sent", "발송"),
     ("Delivered", "도착"),
     ("Not delivered", "미도착"),
-    ("Refused", "거절"),
+    ("Rejected", "거절"),
     ("Unknown", "결과 미확인"),
     ("Skipped", "제외"),
     ("Expired", "기한 지남"),
@@ -219,12 +218,7 @@ impl Spreadsheet {
             |ms: Option<i64>| Cell::Value(ms.map(|ms| words.time(ms, "%F %T")).unwrap_or_default());
         let optional = |text: &Option<String>| Cell::Text(text.clone().unwrap_or_default());
 
-        let state = match message.status {
-            // Unlike the page, the file keeps the word of earlier releases, which formulas may
-            // count.
-            Status::Failed => words.say("Refused", "거절"),
-            status => words.state(status, message.delivery()).1,
-        };
+        let (_, state) = words.state(message.status, message.delivery());
         let reason = message
             .reason
             .as_deref()

@@ -9,8 +9,9 @@ use super::words::{full_stop, has_generated_key, key_of, say};
 use super::{Privacy, Visit, resend};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Reason, ReasonCode, Settlement};
 use crate::model::reports::Delivery;
+use crate::operations::messages::actions::settle::NeverReceived;
 use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
@@ -88,7 +89,21 @@ impl Visit<'_> {
             None
         };
 
+        let doubt = self.doubt_about(one);
+        let why_undelivered = self.why_undelivered(&*self.operator.read()?, one)?;
+        let never_received = match self.in_inbox(&one.message_id)? {
+            Some(record) if one.status == Status::Error => {
+                NeverReceived::of(&*self.operator.read()?, &record)
+            }
+            _ => NeverReceived::IsRefused,
+        };
+
         let values = context! {
+            why_undelivered => why_undelivered.map(|why| full_stop(&why)),
+            no_resend => story.no_resend.as_ref().map(|why| self.remark(why)),
+            never_arrived => never_arrived(one),
+            can_deny => never_received != NeverReceived::IsRefused,
+            denial_fails => never_received != NeverReceived::Sends,
             id => one.message_id.as_str(),
             meant => self.query(&one.message_id, self.shown()),
             batch => one.batch(),
@@ -107,14 +122,14 @@ impl Visit<'_> {
             program => Some(one.source.as_str()).filter(|source| *source != OWN),
             is_kept => one.status.needs_a_person(),
             asked => words.day(asked) + &words.time(asked, words.say(", %H:%M:%S", " %H:%M:%S")),
-            can_release => can("release"),
+            can_release => can("release") && !one.opted_out,
             can_cancel => can("cancel"),
             can_hold => can("hold"),
-            can_reschedule => can("reschedule"),
+            can_reschedule => can("reschedule") && !one.opted_out,
             can_resend, is_unwanted, overtaken,
             sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
             has_lost_fallback,
-            successor => story.successor.as_ref().map(|one| self.describe_successor(one)),
+            successor => story.successor.as_ref().map(|one| self.describe_successor(one, doubt.is_some())),
             other_version => self.other_version(one)?,
             copy => resend::copy_id(&story),
             copy_of => resend::original_id(&story),
@@ -130,12 +145,13 @@ impl Visit<'_> {
             key => key_of(one),
             send_time => words.day_at(self.send_time(one)?),
             steps => self.timeline(&story),
+            doubt,
         };
         Ok(self.render("story.html", values))
     }
 
     /// The heading that answers whether the customer was notified, and the link to that message.
-    fn describe_successor(&self, successor: &Successor) -> Value {
+    fn describe_successor(&self, successor: &Successor, is_uncertain: bool) -> Value {
         let words = self.words;
         let message = &successor.message;
         let what = if successor.is_correction {
@@ -145,6 +161,9 @@ impl Visit<'_> {
         };
 
         let title = match (message.status, message.delivery()) {
+            (Status::Sent, _) if is_uncertain && successor.has_gone() => {
+                say!(words, "A {what} was sent.", "{what}가 발송되었습니다.")
+            }
             (Status::Sent, Some(Delivery::Delivered)) => say!(
                 words,
                 "Yes, a {what} was delivered.",
@@ -237,6 +256,12 @@ impl Visit<'_> {
         let advice = advice.to_owned() + &self.point_to(self.button_of_correction(one)?);
         Ok(Some(context! { advice, correction }))
     }
+}
+
+/// Whether it is FAILED because the vendor never received it, and it could no longer be sent.
+pub(super) fn never_arrived(message: &Summary) -> bool {
+    let reason = Reason::parse(message.reason.as_deref().unwrap_or_default());
+    message.status == Status::Failed && reason.settlement() == Some(Settlement::NotSent)
 }
 
 /// When the last request began, if an earlier unknown outcome was settled as never received.

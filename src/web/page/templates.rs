@@ -8,6 +8,7 @@ use minijinja::{Environment, HtmlEscape, State};
 use super::words::Words;
 use super::{icons, upload, url_encode};
 use crate::base::text::limits::UPLOAD;
+use crate::operations::messages::actions::lift::CAUSES_MAX;
 
 pub(super) fn all() -> &'static Environment<'static> {
     static TEMPLATES: OnceLock<Environment<'static>> = OnceLock::new();
@@ -27,6 +28,7 @@ fn add_templates(all: &mut Environment<'static>) {
         ("login.html", include_str!("login.html")),
         ("logins.html", include_str!("logins.html")),
         ("original.html", include_str!("original.html")),
+        ("causes.html", include_str!("causes.html")),
         ("outdated.html", include_str!("outdated.html")),
         ("versions.html", include_str!("versions.html")),
         ("said.html", include_str!("said.html")),
@@ -34,6 +36,7 @@ fn add_templates(all: &mut Environment<'static>) {
         ("filters.html", include_str!("filters.html")),
         ("handled.html", include_str!("handled.html")),
         ("home.html", include_str!("home.html")),
+        ("table.html", include_str!("table.html")),
         ("list.html", include_str!("list.html")),
         ("office.html", include_str!("office/office.html")),
         ("report.html", include_str!("office/report.html")),
@@ -48,6 +51,7 @@ fn add_templates(all: &mut Environment<'static>) {
             "opt_outs_added.html",
             include_str!("office/opt_outs_added.html"),
         ),
+        ("lift.html", include_str!("office/lift.html")),
         ("download.html", include_str!("download.html")),
         ("lists/batch.html", include_str!("lists/batch.html")),
         ("lists/batches.html", include_str!("lists/batches.html")),
@@ -136,6 +140,7 @@ fn add_functions(all: &mut Environment<'static>) {
         let text = with_visible_controls(text);
         Value::from_safe_string(HtmlEscape(&text).to_string().replace('_', "_<wbr>"))
     });
+    all.add_function("causes_max", || CAUSES_MAX);
     all.add_function("upload_bytes_max", || UPLOAD.0);
     all.add_function("too_large", |state: &State<'_, '_>| {
         upload::too_large(&words_of(state))

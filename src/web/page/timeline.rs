@@ -4,16 +4,18 @@ use minijinja::context;
 use minijinja::value::Value;
 
 use super::Visit;
+use super::story::never_arrived;
 use super::words::{has_generated_key, say};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
-use crate::model::reason::{self, Reason, ReasonCode, markers};
+use crate::model::reason::{self, ReasonCode, markers};
 use crate::model::reports::Delivery;
 use crate::operations::messages::queries::show::Story;
 use crate::store::inbox::actions::versions::{cancel_note, names_replacement};
 use crate::store::inbox::lists::update::OUTDATED;
 use crate::store::inbox::{Attempt, AuditEntry, Did};
 use crate::store::outbox::OWN;
+use crate::wording::notes;
 
 /// An entry of the timeline.
 struct Step {
@@ -109,9 +111,7 @@ impl Visit<'_> {
                 .code
                 .as_ref()
                 .map(|code| say!(words, "code {code}: {text}", "업체 코드 {code}"));
-            let meaning = report
-                .reason_code
-                .map(|code| words.explain(Reason { code, detail: text }));
+            let meaning = words.report_reason(report);
             let details = meaning.into_iter().chain(code).collect();
 
             let (icon, text, details) = match report.delivery() {
@@ -254,6 +254,22 @@ impl Visit<'_> {
         }
     }
 
+    fn time_change(&self, story: &Story, action: &AuditEntry) -> String {
+        let words = self.words;
+        let mut changes = story.time_changes.iter();
+        let Some(change) = changes.find(|change| change.at_ms == action.at_ms) else {
+            return say!(words, "changed the time", "발송 시각 변경");
+        };
+
+        let from = words.day_at(change.from_ms);
+        let to = words.day_at(change.to_ms.max(change.at_ms));
+        say!(
+            words,
+            "changed the time from {from} to {to}",
+            "발송 시각 변경({from} → {to})"
+        )
+    }
+
     fn action_step(&self, story: &Story, action: &AuditEntry) -> Step {
         let words = self.words;
         let known = Did::parse(&action.did);
@@ -282,6 +298,9 @@ impl Visit<'_> {
         let answer = match action.after.as_deref() {
             Some("SENT") => words.say("Sent", "발송했음"),
             Some("PENDING") => words.say("Never received", "업체에 접수되지 않음"),
+            _ if never_arrived(&story.message) => {
+                words.say("Never received", "업체에 접수되지 않음")
+            }
             _ => words.say("Rejected", "거절했음"),
         };
 
@@ -328,7 +347,12 @@ impl Visit<'_> {
                 say!(words, "cancelled it by updating a list", "명단을 고쳐 취소")
             }
             Some(Did::SendOne) => say!(words, "wrote this message", "메시지 작성"),
-            Some(Did::Reschedule) => say!(words, "changed the time", "발송 시각 변경"),
+            Some(Did::Reschedule) => self.time_change(story, action),
+            Some(Did::Merge) => say!(
+                words,
+                "joined it with its record from before a restore",
+                "복원 전 기록과 합침"
+            ),
             Some(Did::Settle | Did::Lookup) => {
                 say!(
                     words,
@@ -366,7 +390,7 @@ impl Visit<'_> {
         let note = match action.note.as_deref() {
             None | Some(OUTDATED) => None,
             Some(markers::ASKED) => Some(words.say("asked the vendor", "업체에 직접 확인")),
-            Some(note) => Some(note),
+            Some(note) => Some(notes::translate(words.language(), note)),
         };
         Step {
             at_ms: action.at_ms,

@@ -24,7 +24,8 @@ impl Visit<'_> {
                 Some(name) if batches::definition(&reader, name)?.is_some() => Some(name),
                 _ => None,
             };
-            rows.push(context! { list, ..self.words.unused_row(input) });
+            let key = input.dedup_key.as_deref().map(|key| self.masked(key, ""));
+            rows.push(context! { list, key, ..self.words.unused_row(input) });
         }
         Ok(rows)
     }
@@ -67,7 +68,7 @@ impl Words {
                 format!("{} {}", input.field, input.cause),
             )
         };
-        context! { origin, cause, time => self.at(input.at_ms), key => input.dedup_key.as_deref() }
+        context! { origin, cause, time => self.at(input.at_ms) }
     }
 }
 

@@ -9,7 +9,7 @@ use memchr::memmem;
 use onceward_wire::Head;
 
 use super::words::{Words, say};
-use super::{Visit, is_at, login};
+use super::{Visit, login, takes};
 use crate::base::text::limits::UPLOAD;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::spreadsheet::table::{self, Sheet};
@@ -102,7 +102,7 @@ pub(super) fn form<'a>(head: &Head, body: &'a [u8]) -> Vec<(Cow<'a, str>, Cow<'a
 /// Whether a signed-in user is posting a form that can hold a file.
 pub(in crate::web) fn is_upload(operator: &Operator, head: &Head) -> bool {
     let is_signed_in = |cookie| matches!(operator.login(cookie), Ok(Some(_)));
-    is_at(head.path())
+    takes(head)
         && boundary(head).is_some()
         && login::session_cookie(operator, head).is_some_and(is_signed_in)
 }

@@ -211,6 +211,8 @@ impl<'a> Visit<'a> {
             ("until", given("until")),
             ("no_lists", given("no_lists")),
             ("account", given("account")),
+            ("cause", given("cause")),
+            ("latest", given("latest")),
             ("show", show),
         ];
 

@@ -130,6 +130,10 @@ impl Words {
     pub(super) fn person<'a>(&self, who: &'a str) -> &'a str {
         match who {
             "root" => self.say("Administrator", "서버 담당자"),
+            "restore" if self.ko => "데이터 복원",
+            "report" if self.ko => "업체 결과",
+            "API token" if self.ko => "연동 프로그램",
+            who if self.ko && who.starts_with("application (") => "연동 프로그램",
             who => who.strip_suffix(" (root)").unwrap_or(who),
         }
     }

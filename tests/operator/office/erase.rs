@@ -129,12 +129,8 @@ fn every_state_is_erased_and_a_repeated_event_sends_nothing() {
     let erased = json(&world, &ERASE);
     assert_eq!([&erased["messages"], &erased["cancelled"]], [5, 2]);
     assert_eq!(traces(&world), 0);
-    assert_eq!(
-        world
-            .command(&["settle", "ow-error", "--not-sent", "--note", "asked"])
-            .code,
-        1
-    );
+    world.exits(0, &["settle", "ow-error", "--not-sent", "--note", "asked"]);
+    assert_eq!(world.status("ow-error"), "FAILED");
     run(&world, &["check", "--ledger"]);
 
     world

@@ -107,7 +107,7 @@ fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
         scene
             .world
             .exits(0, &["queue", "--csv"])
-            .contains("Refused")
+            .contains("Rejected")
     );
     scene.world.exits(0, &["handled", "--unused"]);
 

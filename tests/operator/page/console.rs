@@ -159,7 +159,7 @@ fn queue_the_api_and_metrics_agree_with_the_report() {
     assert!(run(world, &["report"]).contains("87.4%"));
     assert!(
         run(world, &["report", "--csv"])
-            .contains("Refused,Unknown,Skipped,Expired,Delivery rate,List\r\n")
+            .contains("Rejected,Unknown,Skipped,Expired,Delivery rate,List\r\n")
     );
 
     let sent = listed(world, "--kind GRADE --from today --state SENT");

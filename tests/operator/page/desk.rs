@@ -272,8 +272,11 @@ fn no_internal_name_shows_through() {
         ("recipient", "'01020000002'"),
         ("payload", r#"'{"text":"hello"}'"#),
     ];
+    world.exits(0, &["pause"]);
     world.insert_with(key, &single);
     let (row, single) = (id(world, "0001"), id(world, "0002"));
+    let questions = [&row, &single].map(|id| korean(&browser, &format!("/cancel?id={id}")));
+    world.exits(0, &["resume"]);
     assert_eq!(browser.post("/hold", &format!("id={row}")).status, 303);
     world
         .open("inbox")
@@ -281,14 +284,10 @@ fn no_internal_name_shows_through() {
         .expect("changed");
     world.exits(0, &["release", "--now", &row]);
     wait("both are sent", || world.count("SENT") == 2);
-    let of_messages =
-        [&row, &single].map(|id| [format!("/message?id={id}"), format!("/cancel?id={id}")]);
+    let stories = [&row, &single].map(|id| korean(&browser, &format!("/message?id={id}")));
     let others = ["/", "/list", "/report", "/logins", "/batches?batch=flu"];
-    for path in others
-        .into_iter()
-        .chain(of_messages.iter().flatten().map(String::as_str))
-    {
-        let shown = korean(&browser, path);
+    let others = others.map(|path| korean(&browser, path));
+    for shown in [&questions[..], &stories, &others].concat() {
         assert!(
             ["LIST", "MANUAL", "batch:", "root", "0123456789"]
                 .iter()

@@ -288,7 +288,7 @@ fn a_list_that_may_miss_something_says_so_and_nobody_waits_long_for_it() {
     page.world
         .insert_with("A", &[("recipient", "'010-1234-5678'")]);
     support::wait("it is sent", || page.world.count("SENT") == 1);
-    let html = browser.get("/list?lang=en&q=5678");
+    let html = browser.get("/list?lang=en&q=01012345678");
     assert!(
         html.contains("<h1>1 message was sent.") && html.contains("messages may be missing"),
         "{html}"

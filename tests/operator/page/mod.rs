@@ -30,6 +30,7 @@ mod slips;
 mod stopped;
 mod timely_advice;
 mod top_up;
+mod true_answers;
 mod typed_breaks;
 mod warnings;
 mod week;

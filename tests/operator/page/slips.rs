@@ -39,8 +39,9 @@ const QUESTIONS: [Screen; 17] = [
 ];
 
 /// The questions that [`visit_the_others`] reaches.
-const AFTER_STEPS: [&str; 5] = [
+const AFTER_STEPS: [&str; 6] = [
     "office/erase.html",
+    "office/lift.html",
     "office/reconcile.html",
     "lists/compose_preview.html",
     "lists/preview.html",
@@ -255,7 +256,7 @@ fn preview_update(page: &Page, browser: &Browser) {
 }
 
 fn visit_the_others(page: &Page, browser: &Browser) {
-    let [erase, reconcile, compose, list, trial] = AFTER_STEPS;
+    let [erase, lift, reconcile, compose, list, trial] = AFTER_STEPS;
     let world = &page.world;
 
     open(page, browser, "/erase");
@@ -263,6 +264,11 @@ fn visit_the_others(page: &Page, browser: &Browser) {
     assert_takes_no_slip(browser, erase);
     next(browser, ".ask .main");
     assert_takes_no_slip(browser, erase);
+
+    world.exits(0, &["suppress", "add", "010-2000-0099"]);
+    open(page, browser, "/opt-outs");
+    next(browser, ".opt-outs .button");
+    assert_takes_no_slip(browser, lift);
 
     world.write(
         "sent.csv",

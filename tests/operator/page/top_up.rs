@@ -172,7 +172,7 @@ fn an_empty_balance_has_one_card_with_one_button() {
         assert_eq!([r#"class="button"#, "button main"].map(occurrences), [1; 2]);
         assert_eq!(occurrences(". ") + occurrences(".</p>"), 2, "{account}");
         assert_eq!(
-            ["list?problem=UNDELIVERED", "list?show=waiting"].map(occurrences),
+            ["list?problem=UNDELIVERED", "list?show=due"].map(occurrences),
             [1; 2]
         );
         assert_eq!(["home page", "홈 화면"].map(occurrences), [0; 2]);

@@ -20,15 +20,17 @@ pub(crate) struct ReportCode {
 }
 
 impl ReportCode {
-    pub(super) fn reason(&self) -> String {
+    pub(crate) fn reason(&self) -> String {
         let code = match self.code {
             4410 | 4414 | 5103 | 6606 | 6622 | 6630 | 7308 | 8212 | 8818 | 9214 => {
                 ReasonCode::InvalidRecipient
             }
-            4430 | 4431 | 4443 | 6617 | 6618 | 6619 | 6627 | 6641 | 8703 => ReasonCode::Spam,
+            4430 | 4443 | 6617 | 6618 | 6619 | 6641 | 8703 => ReasonCode::Spam,
             4432..=4436 | 6628 | 6629 | 6631..=6633 | 9085 => ReasonCode::InvalidSender,
             5224 | 5225 | 6621 | 7314 | 7325 | 7326 | 7444 => ReasonCode::TooLong,
-            4412 | 4423 | 5401 | 5402 | 6609 | 6626 | 7320 => ReasonCode::RecipientBlocked,
+            4412 | 4423 | 4431 | 5401 | 5402 | 6609 | 6626 | 6627 | 7320 => {
+                ReasonCode::RecipientBlocked
+            }
             5201 | 5203..=5205 | 7204 | 7327..=7345 | 7432 => ReasonCode::TemplateMismatch,
             5202 | 7315 => ReasonCode::UnknownTemplate,
             7319 => ReasonCode::NoKakaotalk,

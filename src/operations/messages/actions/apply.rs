@@ -94,6 +94,9 @@ pub struct Changed {
     /// For a bulk release: the holds that it lifts, by their 20 most frequent causes.
     #[serde(default)]
     pub lifted: Vec<LiftedHold>,
+    /// For a bulk cancellation: the same for the holds of its messages. `text` names them.
+    #[serde(skip)]
+    pub cancelled_holds: Vec<LiftedHold>,
     /// For a replacement: the reasons to confirm it. `text` explains them.
     #[serde(default)]
     pub cautions: Vec<Caution>,

@@ -11,8 +11,9 @@ use rusqlite::Connection;
 use super::apply::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
 use super::change::Action;
 use super::denial::unfitting;
+use super::lift::Causes;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{ReasonCode, markers};
+use crate::model::reason::{Holds, ReasonCode, markers};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::event_group;
@@ -38,6 +39,8 @@ pub(super) struct Canceller<'a> {
     conflicts: BTreeMap<i64, String>,
     /// The held key conflicts that were cancelled.
     pub(super) corrections: Vec<i64>,
+    /// Why the messages of a selection were held or parked.
+    causes: Causes,
 }
 
 /// A message that the command has selected.
@@ -67,6 +70,7 @@ impl<'a> Canceller<'a> {
             started: 0,
             conflicts: BTreeMap::new(),
             corrections: Vec::new(),
+            causes: Causes::default(),
         }
     }
 
@@ -281,10 +285,12 @@ impl<'a> Canceller<'a> {
                     self.conflicts.insert(record.id, id.to_owned());
                 }
                 Some(_) if !self.seen.insert(record.id) => {}
-                Some(Cancellation::Stops) => done.changed += 1,
-                Some(Cancellation::StopsInDoubt) => {
+                Some(Cancellation::Stops | Cancellation::StopsInDoubt) => {
                     done.changed += 1;
-                    self.in_doubt += 1;
+                    self.in_doubt += u32::from(*effect == Some(Cancellation::StopsInDoubt));
+                    if self.is_for_selection && record.reason.as_deref() != Some(markers::FETCHED) {
+                        self.causes.count(&record.holds(), &Holds::default());
+                    }
                 }
                 Some(Cancellation::StopsRetries) => {
                     done.retries_stopped += 1;
@@ -321,6 +327,12 @@ impl<'a> Canceller<'a> {
     }
 
     pub(super) fn finish(self, done: &mut Changed) {
+        let (causes, counts) = self.causes.most_frequent();
+        if !causes.is_empty() {
+            done.text += &format!(" Held or parked for: {counts}.");
+        }
+        done.cancelled_holds = causes;
+
         if self.in_doubt > 0 {
             done.text += &format!(" {} may have been sent before.", self.in_doubt);
         }

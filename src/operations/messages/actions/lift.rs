@@ -1,4 +1,4 @@
-//! Which holds a release lifts, and how many of each cause it has lifted.
+//! Which holds a release lifts, and how many of each cause a release or a cancellation has ended.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use crate::model::reason::{Holds, Reason, ReasonCode, markers};
 use crate::store::inbox::Record;
 
 /// How many causes a response lists.
-const CAUSES_MAX: usize = 20;
+pub(crate) const CAUSES_MAX: usize = 20;
 
 /// Which holds a release lifts.
 #[derive(Clone)]
@@ -131,18 +131,15 @@ impl Causes {
         }
     }
 
-    /// Adds the most frequent causes to the response, and to its summary if there are several.
-    pub(super) fn summarize(self, changed: &mut Changed) {
+    /// The most frequent causes, and the same in words.
+    pub(super) fn most_frequent(self) -> (Vec<LiftedHold>, String) {
         let total = self.0.len();
-        changed.lifted = self.0.into_values().collect();
-        changed.lifted.sort_by_key(|cause| Reverse(cause.count));
-        changed.lifted.truncate(CAUSES_MAX);
-        if total < 2 {
-            return;
-        }
+        let mut causes = Vec::from_iter(self.0.into_values());
+        causes.sort_by_key(|cause| Reverse(cause.count));
+        causes.truncate(CAUSES_MAX);
 
         let mut counts = Vec::new();
-        for LiftedHold { code, note, count } in &changed.lifted {
+        for LiftedHold { code, note, count } in &causes {
             let note = note.as_ref().map(|note| format!(" {note:?}"));
             counts.push(format!(
                 "{count} {}{}",
@@ -153,7 +150,19 @@ impl Causes {
         if total > CAUSES_MAX {
             counts.push(format!("and {} more", total - CAUSES_MAX));
         }
-        changed.text += &format!(" The holds have {total} causes: {}.", counts.join(", "));
+        (causes, counts.join(", "))
+    }
+
+    /// Adds the most frequent causes to a release's response, and to its summary if there are
+    /// several.
+    pub(super) fn summarize(self, changed: &mut Changed) {
+        let total = self.0.len();
+        let (lifted, counts) = self.most_frequent();
+        changed.lifted = lifted;
+        if total < 2 {
+            return;
+        }
+        changed.text += &format!(" The holds have {total} causes: {counts}.");
 
         if changed
             .lifted

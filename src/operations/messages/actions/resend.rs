@@ -3,7 +3,7 @@
 //! Whether a message may be copied is decided by `src/store/inbox/actions/resend.rs`. It is asked
 //! before the vendor's waiting reports are fetched, and again in the turn that makes the copy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -18,10 +18,11 @@ use crate::base::clock;
 use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
+use crate::operations::opt_outs::verdict;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
-use crate::store::inbox::actions::event_group::is_superseded;
+use crate::store::inbox::actions::event_group::{is_superseded, named_by};
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{
@@ -83,6 +84,9 @@ pub(crate) struct Resent {
     /// For the page: how many messages were refused because the vendor could not be asked.
     #[serde(skip)]
     pub(crate) unasked: u32,
+    /// For the page: how many matches were skipped because their customers have opted out.
+    #[serde(skip)]
+    pub(crate) opted_out: u32,
     /// How many copies follow a later message with their ordering key.
     pub(crate) overtaken: u32,
 }
@@ -145,6 +149,7 @@ impl Resend {
             cancelled: 0,
             superseded: 0,
             handled: 0,
+            opted_out: 0,
             inferred: Inferred::default(),
             reasons: Reasons::default(),
         };
@@ -176,7 +181,63 @@ pub(crate) fn is_possible(
     operator: &Operator,
     inbox: &Connection,
 ) -> bool {
-    matches!(is_advisable(inbox, record, proof), Ok(true)) && copy_can_go(record, operator).is_ok()
+    matches!(is_advisable(inbox, record, proof), Ok(true)) && copy_would_go(record, operator)
+}
+
+fn copy_would_go(record: &Record, operator: &Operator) -> bool {
+    copy_can_go(record, operator).is_ok()
+        && opted_out(std::slice::from_ref(record), operator).is_empty()
+}
+
+/// The rows of those messages whose copies an opt-out would skip. That would use up the only copy.
+fn opted_out(records: &[Record], operator: &Operator) -> HashSet<i64> {
+    let messages = Vec::from_iter(records.iter().map(Record::outgoing));
+    let verdicts = verdict::opted_out(operator, &Vec::from_iter(&messages));
+    let blocked = records
+        .iter()
+        .zip(verdicts)
+        .filter(|(_, is_blocked)| *is_blocked);
+    blocked.map(|(record, _)| record.id).collect()
+}
+
+fn has_opted_out() -> Remark {
+    remark!(
+        "OPTED_OUT",
+        "the customer has opted out, so it cannot be sent again",
+        "수신 거부 고객이므로 다시 보낼 수 없습니다"
+    )
+}
+
+/// Why a message that has provably failed cannot be resent, if its copy or an opt-out is the cause.
+pub(crate) fn why_impossible(
+    record: &Record,
+    operator: &Operator,
+    inbox: &Connection,
+) -> rusqlite::Result<Option<Remark>> {
+    if !matches!(record.status, Status::Failed | Status::Sent) || record.is_delivered() {
+        return Ok(None);
+    }
+
+    let copies = named_by(inbox, record, false)?;
+    let copy = copies.iter().rfind(|one| one.id != record.id);
+    Ok(match copy.map(|copy| (copy.status, copy.doubt)) {
+        Some((Status::Cancelled, None)) => Some(remark!(
+            "COPY_CANCELLED",
+            "its resent copy was cancelled before it went, and a message can be resent only once. If the customer still needs it, send a new message",
+            "재발송한 메시지는 발송 전에 취소되었고, 재발송은 한 번만 할 수 있습니다. 필요하면 메시지를 새로 보내 주세요"
+        )),
+        Some((Status::Skipped, None)) => Some(remark!(
+            "COPY_SKIPPED",
+            "its resent copy was skipped, and a message can be resent only once",
+            "재발송한 메시지는 발송에서 제외되었고, 재발송은 한 번만 할 수 있습니다"
+        )),
+        Some(_) => None,
+        None => {
+            let is_blocked = eligibility(inbox, record, Proof::WithoutFallback)?.allows_copy()
+                && !opted_out(std::slice::from_ref(record), operator).is_empty();
+            is_blocked.then(has_opted_out)
+        }
+    })
 }
 
 /// Like [`is_possible`], for the page's "Send all again".
@@ -188,7 +249,7 @@ pub(crate) fn is_possible_in_bulk(
     matches!(
         is_offered_in_bulk(inbox, record, &operator.settings),
         Ok(true)
-    ) && copy_can_go(record, operator).is_ok()
+    ) && copy_would_go(record, operator)
 }
 
 /// Whether a later version of the message's key was released, or is waiting.
@@ -283,6 +344,8 @@ struct Run<'a> {
     superseded: u32,
     /// Matches of a filter that were marked as handled.
     handled: u32,
+    /// Matches of a filter whose customers have opted out.
+    opted_out: u32,
     inferred: Inferred,
     reasons: Reasons,
 }
@@ -364,9 +427,10 @@ impl Run<'_> {
 
     /// Checks each message, and then makes the copies in one turn.
     fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
+        let blocked = opted_out(&records, self.operator);
         let mut planned = Vec::new();
         for record in records {
-            let Some(terms) = self.plan(&record)? else {
+            let Some(terms) = self.plan(&record, blocked.contains(&record.id))? else {
                 continue;
             };
 
@@ -399,7 +463,7 @@ impl Run<'_> {
     }
 
     /// How to copy the message. `None` if it is refused or skipped, which is then counted.
-    fn plan(&mut self, record: &Record) -> Result<Option<CopyTerms>, Refusal> {
+    fn plan(&mut self, record: &Record, is_blocked: bool) -> Result<Option<CopyTerms>, Refusal> {
         let operator = self.operator;
         let id = record.message.message_id.as_str();
 
@@ -419,6 +483,15 @@ impl Run<'_> {
                 return Ok(None);
             }
             self.count(record, None, &before)?;
+            return Ok(None);
+        }
+
+        if is_blocked {
+            if self.is_bulk {
+                self.opted_out += 1;
+            } else {
+                self.refuse(record, has_opted_out());
+            }
             return Ok(None);
         }
 
@@ -565,6 +638,7 @@ impl Run<'_> {
             cancelled,
             superseded,
             handled,
+            opted_out,
             inferred,
             dry_run,
             ..
@@ -605,6 +679,10 @@ impl Run<'_> {
             let skipped = words::count(cancelled, "message was", "messages were");
             changed.text += &format!(" {skipped} skipped, because of a cancellation.");
         }
+        if opted_out > 0 {
+            let skipped = words::count(opted_out, "message was", "messages were");
+            changed.text += &format!(" {skipped} skipped, because of an opt-out.");
+        }
         if superseded > 0 {
             let skipped = words::count(superseded, "message was", "messages were");
             changed.text += &format!(" {skipped} skipped, because a correction was released.");
@@ -612,7 +690,7 @@ impl Run<'_> {
         let advice = advise_naming(changed.skipped, inferred.skipped, Changed::NAME_ITS_ID);
         changed.summarize_skips_with(dry_run, advice);
 
-        let skipped = changed.skipped + cancelled + superseded + handled;
+        let skipped = changed.skipped + cancelled + superseded + handled + opted_out;
         if already_copied > 0 {
             changed.text += &format!(
                 " {} already resent.",
@@ -658,6 +736,7 @@ impl Run<'_> {
             overnight,
             unasked,
             lost_fallbacks,
+            opted_out,
             overtaken,
         }
     }

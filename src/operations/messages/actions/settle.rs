@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::apply::{Changed, Changes};
@@ -13,11 +14,12 @@ use crate::base::clock;
 use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
-use crate::model::reason::{self, ReasonCode, markers};
+use crate::model::reason::{self, Reason, ReasonCode, Settlement, markers};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::inbox::actions::overtaken;
+use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::{self, By, Did, Move, Record};
 
 /// For how long a request without a response can still reach the vendor.
@@ -47,8 +49,32 @@ pub enum Fate {
     Sent,
     /// It did not arrive and never will. It is not sent again.
     Failed,
-    /// The vendor never got it. It is sent again.
+    /// The vendor never got it. It is sent again, or becomes FAILED if it was wiped.
     NotSent,
+}
+
+/// What [`Fate::NotSent`] does to a message, judging by what is stored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum NeverReceived {
+    Sends,
+    /// The answer may be true, but the message was wiped. It becomes FAILED.
+    Fails,
+    /// It was cancelled or corrected. A command that expects to send it is refused, and can use
+    /// [`Fate::Failed`]. The page's button has said that nothing is sent, and makes it FAILED.
+    IsUnwanted,
+    IsRefused,
+}
+
+impl NeverReceived {
+    pub(crate) fn of(inbox: &Connection, record: &Record) -> Self {
+        match objection(inbox, record.id, Grounds::Person) {
+            Ok(Some(Objection::Deleted | Objection::Cancelled)) if record.wiped => Self::Fails,
+            Ok(Some(Objection::Cancelled | Objection::Superseded)) => Self::IsUnwanted,
+            Ok(Some(_)) => Self::IsRefused,
+            // The turn that queues it asks again.
+            Ok(None) | Err(_) => Self::Sends,
+        }
+    }
 }
 
 impl Request for Settle {
@@ -57,7 +83,15 @@ impl Request for Settle {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        self.run(operator, who, &Reasons::default())
+        self.run(operator, who, &Reasons::default(), &[NeverReceived::Fails])
+    }
+}
+
+impl Record {
+    /// Whether it was settled with [`Fate::NotSent`].
+    pub(crate) fn was_never_received(&self) -> bool {
+        let reason = Reason::parse(self.reason.as_deref().unwrap_or_default());
+        reason.settlement() == Some(Settlement::NotSent)
     }
 }
 
@@ -72,11 +106,19 @@ impl Settle {
     /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
         let reasons = Reasons::default();
-        let changed = self.run(operator, who, &reasons)?;
+        let fails = [NeverReceived::Fails, NeverReceived::IsUnwanted];
+        let changed = self.run(operator, who, &reasons, &fails)?;
         reasons.explain(&changed, operator, |_| None)
     }
 
-    fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
+    /// `fails` has the cases in which [`Fate::NotSent`] makes a message FAILED.
+    fn run(
+        &self,
+        operator: &Operator,
+        who: &str,
+        reasons: &Reasons,
+        fails: &[NeverReceived],
+    ) -> Result<Changed, Refusal> {
         if self.fate == Fate::NotSent
             && self.note.as_ref().is_none_or(|note| note.trim().is_empty())
         {
@@ -89,6 +131,7 @@ impl Settle {
         let edits = EditCheck::default();
         let policy = Policy::new(&operator.settings);
         let expiring = Cell::new(0);
+        let failing = Cell::new(0);
         let inconclusive = Cell::new(0_u32);
         let requeued = RefCell::new(Vec::new());
         let changes = Changes {
@@ -97,8 +140,10 @@ impl Settle {
             dry_run: false,
             plan: &|record| {
                 let change = self
-                    .plan(record, operator, &vendors, &edits)
+                    .plan(record, operator, &vendors, &edits, fails)
                     .map_err(|remark| reasons.note(remark))?;
+                failing.set(failing.get() + u32::from(change.to == Status::Failed));
+
                 // Unlike `release`, this does not refuse a message that will expire, because the
                 // outcome is worth recording.
                 if change.to == Status::Pending
@@ -120,7 +165,16 @@ impl Settle {
         match self.fate {
             Fate::Sent => changed.say("is SENT", "are SENT"),
             Fate::Failed => changed.say("is FAILED", "are FAILED"),
-            Fate::NotSent => changed.say("will be sent again", "will be sent again"),
+            Fate::NotSent if failing.get() == 0 => {
+                changed.say("will be sent again", "will be sent again")
+            }
+            Fate::NotSent => {
+                changed.say("is settled", "are settled");
+                changed.text += &format!(
+                    " {} FAILED instead of being sent again, because the number and text were deleted.",
+                    words::count(failing.get(), "message is", "messages are")
+                );
+            }
         }
         if self.fate == Fate::Failed && changed.changed > 0 {
             changed.text += " Nothing will be sent again, so tell each customer another way.";
@@ -154,6 +208,7 @@ impl Settle {
         operator: &Operator,
         vendors: &VendorCheck<'_>,
         edits: &EditCheck,
+        fails: &[NeverReceived],
     ) -> Result<Move, Remark> {
         let status = record.status;
         let can_get_result = record.has_incomplete_history()
@@ -176,9 +231,14 @@ impl Settle {
             ));
         }
 
+        let cannot_go = || {
+            let is_final = |inbox: &Connection| fails.contains(&NeverReceived::of(inbox, record));
+            operator.read().is_ok_and(|inbox| is_final(&inbox))
+        };
         let (to, fate) = match self.fate {
             Fate::Sent => (Status::Sent, markers::SETTLED_SENT),
             Fate::Failed => (Status::Failed, markers::SETTLED_FAILED),
+            Fate::NotSent if cannot_go() => (Status::Failed, markers::SETTLED_NOT_SENT),
             Fate::NotSent => (Status::Pending, markers::SETTLED_NOT_SENT),
         };
         let mut destination = None;

@@ -10,9 +10,9 @@ use crate::model::message::MessageId;
 use crate::operations::messages::actions::change::{Action, way_to_send};
 use crate::operations::messages::actions::replace;
 use crate::operations::messages::actions::sendable::hours_begin_ms;
+use crate::operations::messages::actions::settle::NeverReceived;
 use crate::policy::Policy;
 use crate::store::inbox::actions::resend::Proof;
-use crate::store::inbox::doubt::{Grounds, objection};
 
 /// An action that is available for a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -50,8 +50,12 @@ impl Choice {
         vec![
             Self::new(id, "To put it on hold:", "hold", ""),
             Self::new(id, "To cancel it:", "cancel", ""),
-            Self::new(id, "To change its time:", "reschedule", " --at TIME"),
+            Self::to_reschedule(id),
         ]
+    }
+
+    fn to_reschedule(id: &MessageId) -> Self {
+        Self::new(id, "To change its time:", "reschedule", " --at TIME")
     }
 }
 
@@ -62,9 +66,12 @@ impl Telling<'_> {
         let id = &self.record.message.message_id;
         let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
 
+        let can_move = self.record.can_be_rescheduled(clock::wall_ms());
+
         match self.record.status {
             Status::Pending => {
                 let mut all = Choice::to_stop(id);
+                all.retain(|choice| can_move || *choice != Choice::to_reschedule(id));
                 if self.record.due_ms > clock::wall_ms()
                     && way_to_send(self.record, self.operator).is_some()
                 {
@@ -97,6 +104,7 @@ impl Telling<'_> {
                         "To send it:"
                     };
                     all.insert(0, choice(send, "release", now));
+                    all.extend(can_move.then(|| Choice::to_reschedule(id)));
 
                     if replace::is_possible(self.reader, self.record) {
                         let instead = "To send it instead of the other versions:";
@@ -119,14 +127,18 @@ impl Telling<'_> {
                         " --failed",
                     ),
                 ];
-                let objected = objection(self.reader, self.record.id, Grounds::Person);
-                if !matches!(objected, Ok(Some(_))) {
-                    all.push(choice(
-                        "If the vendor never received it and it should be sent again:",
-                        "settle",
-                        " --not-sent --note \"HOW YOU KNOW\"",
-                    ));
-                }
+                let text = match NeverReceived::of(self.reader, self.record) {
+                    NeverReceived::Sends => {
+                        "If the vendor never received it and it should be sent again:"
+                    }
+                    NeverReceived::Fails => "If the vendor never received it (nothing is sent):",
+                    NeverReceived::IsUnwanted | NeverReceived::IsRefused => return all,
+                };
+                all.push(choice(
+                    text,
+                    "settle",
+                    " --not-sent --note \"HOW YOU KNOW\"",
+                ));
                 all
             }
             Status::Failed | Status::Sent

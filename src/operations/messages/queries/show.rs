@@ -7,6 +7,7 @@ use super::story::{Choice, Telling};
 use super::successor::Successor;
 use super::summary::{Summary, with_opt_outs};
 use crate::base::clock;
+use crate::base::text::remark::Remark;
 use crate::ingest::render;
 pub(crate) use crate::model::content::FinalText;
 use crate::model::content::Rendered;
@@ -17,11 +18,13 @@ use crate::model::reports::Resemblance;
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::actions::correction::Part;
+use crate::operations::messages::actions::resend;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::fitness;
 use crate::service::unused;
 use crate::store::inbox::queries::attention;
+use crate::store::inbox::queue::schedule::{TimeChange, time_changes};
 use crate::store::inbox::{self, Attempt, AuditEntry, By, Did, KeptReport};
 
 /// One message.
@@ -64,6 +67,12 @@ pub struct Story {
     pub reports: Vec<KeptReport>,
     /// Operator actions, and settlements by lookup.
     pub audit: Vec<AuditEntry>,
+    /// For the page: why it cannot be resent. `next` says that too.
+    #[serde(skip)]
+    pub(crate) no_resend: Option<Remark>,
+    /// For the page.
+    #[serde(skip)]
+    pub(crate) time_changes: Vec<TimeChange>,
 }
 
 /// The fields of a message that lists omit.
@@ -233,6 +242,14 @@ impl Show {
         }
         next += &telling.explain_corrections()?;
 
+        let no_resend = match successor {
+            None => resend::why_impossible(record, operator, reader)?,
+            Some(_) => None,
+        };
+        if let Some(why) = &no_resend {
+            next += &format!(" {}", words::sentence(&why.text));
+        }
+
         let findings = telling.lookup_findings()?;
         next += &telling.explain_findings(&findings);
 
@@ -276,6 +293,8 @@ impl Show {
             you_can,
             successor,
             details,
+            no_resend,
+            time_changes: time_changes(reader, message.message_id.as_str())?,
             attempts: inbox::attempts(reader, record.id)?,
             reports: inbox::reports(reader, &message.message_id)?,
             audit: inbox::actions(reader, message.message_id.as_str())?,
@@ -392,6 +411,8 @@ impl Story {
             attempts: Vec::new(),
             reports: Vec::new(),
             audit: Vec::new(),
+            no_resend: None,
+            time_changes: Vec::new(),
         }
     }
 }

@@ -108,6 +108,10 @@ impl Telling<'_> {
                 format!("The vendor accepted it {at}.{}", self.delivery()),
                 String::new(),
             ),
+            Status::Failed if record.was_never_received() => (
+                format!("It was settled {at}: {why}."),
+                "It will not be sent.".into(),
+            ),
             Status::Failed => (
                 format!("It was rejected {at}: {why}."),
                 "It will not be retried.".into(),

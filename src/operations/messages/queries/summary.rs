@@ -69,6 +69,9 @@ pub struct Summary {
     /// In a list: it has no result yet, but the account could not pay for its fallback.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) probably_undelivered: bool,
+    /// For the page, which masks it in the key and the notes. Empty once it is wiped.
+    #[serde(skip)]
+    pub(crate) full_recipient: String,
 }
 
 impl From<&Record> for Summary {
@@ -80,6 +83,7 @@ impl From<&Record> for Summary {
             class: message.class.as_str().into(),
             destination: message.destination.to_string(),
             recipient: words::masked(&message.recipient),
+            full_recipient: message.recipient,
             dedup_key: message.dedup_key,
             kind: message.kind,
             created_at_ms: message.created_at_ms,

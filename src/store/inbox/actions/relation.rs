@@ -100,7 +100,7 @@ pub(crate) fn copy_id(parent: &MessageId) -> MessageId {
     derived_id(COPY_ID_PREFIX, parent.as_str())
 }
 
-pub(in crate::store::inbox) fn is_copy_id(id: &MessageId) -> bool {
+pub(crate) fn is_copy_id(id: &MessageId) -> bool {
     id.as_str().starts_with(COPY_ID_PREFIX)
 }
 

@@ -48,6 +48,8 @@ crate::base::named::named_enum! {
         NoLongerPrinted = "NO_LONGER_PRINTED",
         /// A correction with another number has arrived while it could not be held.
         NumberCorrected = "NUMBER_CORRECTED",
+        /// Its send time was changed. Only its history shows that: see `queue/schedule.rs`.
+        Rescheduled = "RESCHEDULED",
         /// A vendor may know it by the id in the value.
         FormerId = "FORMER_ID",
         /// It had a hold other than a restore's when an update last removed it from its list.

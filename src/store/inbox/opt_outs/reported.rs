@@ -17,6 +17,9 @@ use crate::policy::consent::OptOut;
 use crate::store::db;
 use crate::store::inbox::Turn;
 
+/// How the note of a vendor's opt-out begins. The destination's name follows.
+pub(crate) const VENDOR_NOTE: &str = "reported by ";
+
 /// Minimum interval between updates of `seen_at_ms`, so that polling a vendor's unchanged opt-out
 /// list rarely causes a write.
 const SEEN_EVERY_MS: i64 = 86_400_000;
@@ -120,7 +123,7 @@ impl Turn<'_> {
             digest,
             recipient,
             scope,
-            note: format!("reported by {from}"),
+            note: format!("{VENDOR_NOTE}{from}"),
             at_ms: self.now_ms,
         };
         let inserted = self

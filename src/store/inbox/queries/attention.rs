@@ -1,4 +1,5 @@
-//! The rows of the view `troubled_message` that a person can mark as handled.
+//! The messages that need attention: their reasons, and the rows of the view `troubled_message`
+//! that a person can mark as handled.
 
 use rusqlite::{Connection, Result};
 
@@ -45,6 +46,18 @@ pub(crate) fn open(
 
     found.sort_by_key(|problem| std::cmp::Reverse(problem.id));
     Ok(found)
+}
+
+/// Each pair of a kind and a stored reason among the messages that wait for a decision.
+pub(crate) fn reasons(inbox: &Connection) -> Result<Vec<(String, String)>> {
+    inbox
+        .prepare_cached(
+            "SELECT kind, ifnull(reason, '') FROM inbox WHERE status = 'ERROR'
+             UNION SELECT kind, ifnull(reason, '') FROM inbox WHERE status = 'HELD'
+             UNION SELECT kind, ifnull(reason, '') FROM inbox WHERE status = 'PARKED'",
+        )?
+        .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+        .collect()
 }
 
 /// The problems of one message.

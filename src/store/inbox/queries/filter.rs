@@ -26,6 +26,7 @@ use crate::base::clock::{self, wall_ms};
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
+use crate::store::inbox::actions::relation::IS_CHILD;
 use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::problems::causes::ACCOUNT_IS_BLAMED;
 use crate::store::inbox::results::lost_fallback;
@@ -90,6 +91,16 @@ pub struct Filter {
     /// messages, and those without a result. No request can set it, because it widens an action.
     #[serde(skip)]
     pub is_listing: bool,
+    /// Only messages with one of these pairs of a kind and a stored reason. This field and the
+    /// following ones select what a figure on the page has counted.
+    #[serde(skip)]
+    pub reasons: Option<Vec<(String, String)>>,
+    /// Only ingested messages that are due by this time, UTC milliseconds.
+    #[serde(skip)]
+    pub due_by_ms: Option<i64>,
+    /// Of a message and its resent copies, only the last one that has not ended unsent.
+    #[serde(skip)]
+    pub latest_only: bool,
 }
 
 /// One page of matches.
@@ -123,6 +134,8 @@ const OF_EVENT: &str = "dedup_key >= ? AND dedup_key < ? || '$' AND (dedup_key =
 /// rows into blocks of 2,000 ids.
 const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (number) AS (
     SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
+
+const ENDED_UNSENT: &str = "('CANCELLED', 'SKIPPED', 'EXPIRED')";
 
 /// Every source name in `inbox`, with one index seek each.
 pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) AS (
@@ -208,6 +221,7 @@ impl Filter {
             .is_none_or(|states| states.contains(&Status::Pending))
             && !self.undelivered
             && !self.needs_report()
+            && self.due_by_ms.is_none()
     }
 
     /// Whether a search includes other agents' messages, which needs a recipient or a key. The
@@ -375,6 +389,22 @@ impl Filter {
         if let Some(change) = self.as_of {
             values.push(change.into());
             conditions.push_str(&format!(" AND coalesce(change, 0) <= ?{}", values.len()));
+        }
+        if let Some(reasons) = &self.reasons {
+            values.push(serde_json::json!(reasons).to_string().into());
+            conditions.push_str(&format!(
+                " AND (+kind, ifnull(reason, '')) IN (SELECT value ->> 0, value ->> 1 FROM json_each(?{}))",
+                values.len()
+            ));
+        }
+        if let Some(due_by_ms) = self.due_by_ms {
+            conditions.push_str(&format!(" AND +due_ms <= {due_by_ms}"));
+        }
+        if self.latest_only {
+            conditions.push_str(&format!(
+                " AND NOT (role IS 'COPY' AND +status IN {ENDED_UNSENT})
+                  AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE {IS_CHILD} AND copy.role = 'COPY' AND copy.status NOT IN {ENDED_UNSENT})"
+            ));
         }
         if self.delivered {
             conditions.push_str(" AND delivery = 'DELIVERED' AND +status = 'SENT'");

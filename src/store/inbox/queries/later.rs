@@ -70,3 +70,18 @@ impl Later {
         self.next_ms = self.next_ms.into_iter().chain(other.next_ms).min();
     }
 }
+
+/// The kinds of which a destination holds messages back, because earlier ones had unknown outcomes.
+pub(crate) fn kinds_held_back(
+    inbox: &Connection,
+    destination: &str,
+    now_ms: i64,
+) -> rusqlite::Result<Vec<String>> {
+    inbox
+        .prepare_cached(
+            "SELECT DISTINCT kind FROM inbox INDEXED BY inbox_due
+              WHERE status = 'PENDING' AND destination = ?1 AND due_ms <= ?2 AND reason GLOB 'KIND_WAITS:*' ORDER BY kind",
+        )?
+        .query_map((destination, now_ms + HELD_BACK_MAX_MS), |row| row.lossy(0))?
+        .collect()
+}

@@ -26,6 +26,6 @@ pub(crate) mod limits;
 pub(super) mod lost_keys;
 pub(super) mod other_sources;
 pub(super) mod rendered;
-pub(super) mod schedule;
+pub(crate) mod schedule;
 pub(super) mod signal;
 pub(crate) mod sweep;

@@ -5,12 +5,14 @@
 //! **`not_before_ms` says when a message may go,** so every reschedule changes that column.
 //! `due_ms` only adds the agent's own delays, such as a backoff, and can always be derived again.
 
-use rusqlite::{Result, params};
+use rusqlite::{Connection, Result, params};
+use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::model::revision::Edit;
-use crate::store::inbox::{By, Did, Move, Turn};
+use crate::store::db::Lossy;
+use crate::store::inbox::{By, Did, Fact, Move, Turn};
 
 /// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's
 /// clock, and means "at once".
@@ -20,6 +22,22 @@ const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
 /// the parameter with the current time.
 fn reset_due(now: &str) -> String {
     format!("due_ms = iif({IS_SCHEDULED}, not_before_ms, min(created_at_ms, {now}))")
+}
+
+/// A change of a message's send time.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct TimeChange {
+    /// The time of its entry in the audit log.
+    pub(crate) at_ms: i64,
+    pub(crate) from_ms: i64,
+    pub(crate) to_ms: i64,
+}
+
+/// The changes of one message's send time, oldest first. Releases before 0.16.0 have kept none.
+pub(crate) fn time_changes(inbox: &Connection, message_id: &str) -> Result<Vec<TimeChange>> {
+    let values = Fact::Rescheduled.values(inbox, message_id)?;
+    let changes = values.iter().map(|value| serde_json::from_str(value));
+    Ok(changes.flatten().collect())
 }
 
 impl Turn<'_> {
@@ -77,6 +95,7 @@ impl Turn<'_> {
 
     /// Makes now the send time, from which the message's age counts.
     pub(crate) fn reschedule_to_now(&self, release: &Move, by: &By) -> Result<()> {
+        self.note_time_change(release.id, self.now_ms)?;
         self.set_send_time(release.id, self.now_ms)?;
 
         // The change number makes the relay write the new time back.
@@ -101,9 +120,27 @@ impl Turn<'_> {
             )?
             .query_row(params![id, requested_ms, self.now_ms, clock::now().trusted], |row| row.get(0))?;
 
+        self.note_time_change(id, not_before_ms)?;
         let revision = self.revision(id)?.after_request_for(not_before_ms);
         self.set_revision(id, &revision)?;
         self.store_send_time(id, not_before_ms)
+    }
+
+    /// Keeps both times for [`time_changes`]. Call it before the new one is stored.
+    fn note_time_change(&self, id: i64, to_ms: i64) -> Result<()> {
+        let (message_id, from_ms): (String, i64) = self
+            .prepare_cached(
+                "SELECT message_id, max(not_before_ms, created_at_ms) FROM inbox WHERE id = ?1",
+            )?
+            .query_row([id], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?;
+
+        let change = TimeChange {
+            at_ms: self.now_ms,
+            from_ms,
+            to_ms,
+        };
+        let value = serde_json::json!(change).to_string();
+        self.establish(Fact::Rescheduled, &message_id, &value)
     }
 
     pub(in crate::store::inbox) fn set_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {

@@ -65,6 +65,11 @@ pub(crate) fn list(
         .collect()
 }
 
+pub(crate) fn with_id(outbox: &Connection, id: i64) -> rusqlite::Result<Option<Listed>> {
+    let newest = list(outbox, None, id.saturating_add(1), 1)?.pop();
+    Ok(newest.filter(|row| row.id == id))
+}
+
 /// One page of search results, ordered like [`list`].
 pub(crate) fn newest(matches: &Matches, before: i64, limit: u32) -> Vec<Listed> {
     let mut rows: Vec<Listed> = matches

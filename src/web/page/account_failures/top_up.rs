@@ -160,7 +160,7 @@ impl Visit<'_> {
         if waiting > 0 {
             lists.push(Link {
                 label: say!(self.words, "{waiting} waiting", "대기 {waiting}건"),
-                url: format!("/list?show=waiting&to={to}"),
+                url: format!("/list?show=due&to={to}"),
             });
         }
         Ok(lists)

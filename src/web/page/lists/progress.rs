@@ -14,13 +14,9 @@ use crate::operations::{Action, Change, Filter, Kind, Refusal};
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::store::inbox::results::lost_fallback;
 use crate::web::page::{Visit, redirect, url_encode};
+use crate::wording::notes::LIST_ON_HOLD;
 
 const ROWS_PER_PAGE: u32 = 100;
-/// The note of "Put all on hold", in each language. It tells that hold from those of single messages.
-const LIST_NOTES: [&str; 2] = [
-    "The whole list was put on hold",
-    "명단 전체를 확인 대기로 돌렸습니다",
-];
 
 impl Visit<'_> {
     pub(in crate::web::page) fn batches(&self) -> Result<Answer, Refusal> {
@@ -51,6 +47,8 @@ impl Visit<'_> {
         let remaining = self.stoppable(batch, change.action)?;
         let mark = if remaining + changed.left > 0 {
             "&partly=1"
+        } else if changed.changed + changed.still_held == 0 {
+            "&unchanged=1"
         } else {
             ""
         };
@@ -58,15 +56,38 @@ impl Visit<'_> {
     }
 
     fn ask_about_batch(&self, batch: &str, action: &str) -> Result<Answer, Refusal> {
+        // Its links have the notes of holds.
+        self.require_changes()?;
+
         let change = self.batch_change(batch)?;
         let facts = if change.action == Action::Release {
             self.plan_to_continue(batch, change)?
         } else {
-            context! { count => self.stoppable(batch, change.action)? }
+            let count = self.stoppable(batch, change.action)?;
+            let causes = self.holds_to_cancel(&change)?;
+            context! { count, causes, is_futile => count == 0 }
         };
 
         let values = context! { batch, action, back => address(batch), ..facts };
         Ok(self.render("lists/change.html", values))
+    }
+
+    /// Why those messages are held or parked that "Cancel the rest" would take.
+    fn holds_to_cancel(&self, change: &Change) -> Result<Vec<Value>, Refusal> {
+        let (Action::Cancel, Some(list)) = (change.action, &change.all) else {
+            return Ok(Vec::new());
+        };
+
+        let selection = Filter {
+            states: Action::Release.states().to_vec(),
+            ..list.clone()
+        };
+        let plan = self.run(&Change {
+            all: Some(selection.clone()),
+            dry_run: true,
+            ..change.clone()
+        })?;
+        self.describe_holds(&plan.cancelled_holds, selection)
     }
 
     /// What "Continue sending" would do. It lifts the holds with one note, and links to the others.
@@ -82,7 +103,7 @@ impl Visit<'_> {
 
         let holds = plan_for(None)?.lifted;
         let mut notes = holds.iter().filter_map(|hold| hold.note.as_deref());
-        let of_list = notes.clone().find(|note| LIST_NOTES.contains(note));
+        let of_list = notes.clone().find(|note| LIST_ON_HOLD.contains(note));
         let note = self.field("hold").or(of_list).or(notes.next());
         let plan = plan_for(note)?;
 
@@ -157,7 +178,8 @@ impl Visit<'_> {
         let is_from_job = is_kept_by_job(&*self.operator.read()?, &progress.batch.name)?;
         let mut reasons = BTreeMap::<String, u32>::new();
         for (reason, count) in &progress.failures {
-            *reasons.entry(self.words.reason(Some(reason))).or_default() += count;
+            let why = self.words.reason(Some(&self.masked(reason, "")));
+            *reasons.entry(why).or_default() += count;
         }
         let states = Status::ALL.into_iter().filter_map(|status| {
             let count = *progress.states.get(status.as_str())?;
@@ -165,9 +187,10 @@ impl Visit<'_> {
             Some(context! { count, icon, name, status => status.as_str() })
         });
         let has_next = rows.len() as u32 == ROWS_PER_PAGE && end < progress.total;
-        let left_out = progress.left_out.iter().map(
-            |one| context! { why => self.remark(&one.remark), ..Value::from(Serde(&one.row)) },
-        );
+        let left_out = progress
+            .left_out
+            .iter()
+            .map(|one| context! { why => self.remark(&one.remark), ..self.sheet_row(&one.row) });
 
         let values = context! {
             left_out => Vec::from_iter(left_out),
@@ -185,6 +208,7 @@ impl Visit<'_> {
             can_resend => progress.failed + probably_lost > 0 && self.can_resend_any(&filter)?,
             can_release => progress.counts.held > 0 && self.can_continue(filter)?,
             partly => self.field("partly").is_some(),
+            unchanged => self.field("unchanged").is_some(),
         };
         Ok(self.render("lists/batch.html", values))
     }
@@ -217,7 +241,7 @@ impl Visit<'_> {
         let (icon, state) = self.words.state(one.status, one.delivery);
         let is_scheduled = one.status == Status::Pending && one.not_before_ms > self.words.now_ms;
         let detail = match one.reason.as_deref() {
-            Some(reason) => Some(self.words.reason(Some(reason))),
+            Some(reason) => Some(self.words.reason(Some(&self.masked(reason, "")))),
             None if is_scheduled => Some(self.words.day_at(one.not_before_ms)),
             None => None,
         };
@@ -225,8 +249,14 @@ impl Visit<'_> {
         context! {
             icon, state, detail,
             key => one.dedup_key.as_str(),
-            ..Value::from(Serde(&one.row))
+            ..self.sheet_row(&one.row)
         }
+    }
+
+    fn sheet_row(&self, row: &SheetRow) -> Value {
+        let mut row = row.clone();
+        self.mask_all([&mut row.key_cell, &mut row.name], "");
+        Value::from(Serde(row))
     }
 
     fn batch_change(&self, batch: &str) -> Result<Change, Refusal> {
@@ -243,7 +273,7 @@ impl Visit<'_> {
             as_of,
             ..Filter::default()
         };
-        let [english, korean] = LIST_NOTES;
+        let [english, korean] = LIST_ON_HOLD;
         Ok(Change {
             action,
             all: Some(filter),

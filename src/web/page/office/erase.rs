@@ -15,10 +15,11 @@ impl Visit<'_> {
     /// Previews or confirms an erasure. The number travels only in form bodies, so it stays out of
     /// the browser's history and a proxy's log.
     pub(in crate::web::page) fn erase(&self) -> Result<Answer, Refusal> {
-        let number = self.field("number").unwrap_or_default();
+        let traces = self.field("traces");
+        let number = traces.or(self.field("number")).unwrap_or_default();
         let request = Erase {
             to: number.to_owned(),
-            confirm: self.is_confirmed(),
+            confirm: self.is_confirmed() || traces.is_some(),
         };
         let Erased {
             erased,
@@ -27,7 +28,9 @@ impl Visit<'_> {
             complete,
             leftovers,
         } = match self.run(&request) {
-            Err(refusal) if refusal.kind == Kind::BadData => return Err(self.invalid_number()),
+            Err(refusal) if refusal.kind == Kind::BadData => {
+                return Ok(self.ask_for_number_again("erase.html", context! {}));
+            }
             Err(refusal) if refusal.kind == Kind::Conflict && self.words.ko => {
                 let text =
                     "데이터 복원이 끝나지 않아 삭제할 수 없습니다. 서버 담당자에게 알려 주세요.";
@@ -45,8 +48,21 @@ impl Visit<'_> {
             context! { text, is_urgent => leftover.code.needs_repeat() }
         });
         let leftovers = Vec::from_iter(leftovers);
-        let fields = vec![("number", number.to_owned()), ("confirm", "yes".into())];
-        let values = context! { number, erased, messages, cancelled, complete, leftovers, fields };
+
+        // After an incomplete erasure, the repeat finds no message either.
+        let is_repeat = self.field("repeat").is_some();
+        let is_unknown = messages == 0 && !is_repeat;
+        let mut fields = Vec::new();
+        if erased || !is_unknown {
+            fields.extend([("number", number.to_owned()), ("confirm", "yes".into())]);
+        }
+        if erased && !is_unknown {
+            fields.push(("repeat", "yes".into()));
+        }
+
+        let values = context! {
+            number, erased, messages, cancelled, complete, leftovers, fields, is_unknown
+        };
         Ok(self.render("erase.html", values))
     }
 }

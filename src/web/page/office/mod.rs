@@ -2,25 +2,47 @@
 
 mod chart;
 mod erase;
+mod lift;
 mod opt_outs;
 mod reconcile;
 mod report;
 
+use std::collections::BTreeMap;
+
+use minijinja::context;
+use minijinja::value::{Serde, Value};
+use onceward_wire::Answer;
+
 use super::Visit;
-use crate::operations::{Kind, Refusal};
+use crate::operations::Kind;
 
 const ROWS_SHOWN: usize = 200;
+/// The fields that a form keeps after a mistake.
+const TYPED: [&str; 6] = ["number", "column", "where", "ignored", "class", "note"];
 
 impl Visit<'_> {
     pub(super) fn is_confirmed(&self) -> bool {
         self.field("confirm").is_some()
     }
 
-    fn invalid_number(&self) -> Refusal {
-        let text = self.words.say(
+    /// A form again, with the advice for a number that is not one.
+    fn ask_for_number_again(&self, template: &str, values: Value) -> Answer {
+        let problem = self.words.say(
             "Enter one full phone number, such as 010-1234-5678.",
             "010-1234-5678과 같이 전체 번호 하나를 입력해 주세요.",
         );
-        Refusal::new(Kind::Usage, text)
+        self.form_with(problem, template, values)
+    }
+
+    /// A form again, with what was typed, so that a mistake costs no input.
+    fn form_with(&self, problem: &str, template: &str, values: Value) -> Answer {
+        let typed =
+            BTreeMap::from_iter(TYPED.map(|name| (name, self.field(name).unwrap_or_default())));
+        let mut answer = self.render(
+            template,
+            context! { problem, typed => Serde(typed), ..values },
+        );
+        answer.status = Kind::Usage.codes().1;
+        answer
     }
 }

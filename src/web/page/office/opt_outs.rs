@@ -3,13 +3,14 @@
 use std::sync::PoisonError;
 
 use minijinja::context;
-use minijinja::value::Serde;
+use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::ROWS_SHOWN;
 use crate::base::text::pattern::captures;
 use crate::model::recipient::{Recipient, strict};
-use crate::operations::opt_outs::Covers;
+use crate::operations::opt_outs::{Covers, OptOutsChanged};
+use crate::operations::text::words::sentence;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal};
 use crate::spreadsheet::list::{Entry, Finding, List, ListError, OTHER_SPELLING, Options};
@@ -30,13 +31,10 @@ impl Visit<'_> {
         let page = self.run(&request)?;
         // A typing error must not read as "has not opted out".
         if page.opt_outs.is_empty() && number.is_some_and(|number| !self.is_whole(number)) {
-            return Err(self.invalid_number());
+            return Ok(self.ask_for_number_again("opt_outs.html", context! { number }));
         }
 
-        let rows = page
-            .opt_outs
-            .iter()
-            .map(|one| context! { since => self.words.time(one.at_ms, "%F"), entry => Serde(one) });
+        let rows = page.opt_outs.iter().map(|one| self.opt_out_row(one));
         let values = context! { number, rows => Vec::from_iter(rows), next => page.next };
         Ok(self.render("opt_outs.html", values))
     }
@@ -52,19 +50,46 @@ impl Visit<'_> {
     }
 
     pub(in crate::web::page) fn add_opt_out(&self) -> Result<Answer, Refusal> {
-        let number = self
-            .field("number")
-            .filter(|number| self.is_whole(number))
-            .ok_or_else(|| self.invalid_number())?;
+        let again = || Ok(self.ask_for_number_again("opt_out_form.html", context! {}));
+        let Some(number) = self.field("number").filter(|number| self.is_whole(number)) else {
+            return again();
+        };
 
         let done = self.run(&self.opt_out_request(vec![number.to_owned()]))?;
         if !done.bad.is_empty() {
-            return Err(self.invalid_number());
+            return again();
         }
-        Ok(self.render("opt_outs_added.html", context! { done => Serde(done) }))
+
+        let values = context! { number, ..self.opt_outs_changed(&done) };
+        Ok(self.render("opt_outs_added.html", values))
+    }
+
+    /// The response for a template. A warning without a translation is for the administrator.
+    pub(super) fn opt_outs_changed(&self, done: &OptOutsChanged) -> Value {
+        let remarks = Vec::from_iter(done.remarks.iter().map(|one| self.remark(one)));
+        let is_remark =
+            |text: &&String| done.remarks.iter().any(|one| sentence(&one.text) == **text);
+        let faults = Vec::from_iter(
+            done.warnings
+                .iter()
+                .filter(|text| !is_remark(text))
+                .cloned(),
+        );
+        context! { done => Serde(done), remarks, faults }
     }
 
     pub(in crate::web::page) fn import_opt_outs(&self) -> Result<Answer, Refusal> {
+        match self.import_file() {
+            Err(refusal) if matches!(refusal.kind, Kind::Usage | Kind::BadData) => {
+                let problem = self.words.refusal(&refusal);
+                let values = context! { multipart => true };
+                Ok(self.form_with(&problem, "opt_out_form.html", values))
+            }
+            answer => answer,
+        }
+    }
+
+    fn import_file(&self) -> Result<Answer, Refusal> {
         let file = self.upload()?;
         let dry_run = !self.is_confirmed();
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
@@ -130,9 +155,9 @@ impl Visit<'_> {
         let doubts = Vec::from_iter(list.warnings().iter().map(|warning| self.remark(warning)));
         let has_unread = list.has_unread_numbers();
         let values = context! {
-            done => Serde(done),
             blocks_all => self.field("class").is_none(),
-            dry_run, rejected, problems, has_unread, excluded, doubts, fields
+            dry_run, rejected, problems, has_unread, excluded, doubts, fields,
+            ..self.opt_outs_changed(&done)
         };
         Ok(self.render("opt_outs_added.html", values))
     }

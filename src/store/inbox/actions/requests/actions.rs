@@ -258,6 +258,16 @@ impl Turn<'_> {
     }
 }
 
+impl Record {
+    /// Whether a request could give it some later time.
+    pub(crate) fn can_be_rescheduled(&self, now_ms: i64) -> bool {
+        let deadline_ms = self.message.expires_at_ms;
+        self.status.is_waiting()
+            && why_too_late(self).is_none()
+            && deadline_ms.is_none_or(|deadline_ms| deadline_ms > now_ms)
+    }
+}
+
 /// Why it is too late to cancel or reschedule the message. `None` if it has certainly not reached
 /// the vendor.
 fn why_too_late(record: &Record) -> Option<String> {

@@ -1,0 +1,120 @@
+//! Masks phone numbers inside a key or a note.
+
+use std::ops::Range;
+
+use super::phone::digit_groups;
+use super::{Confidence, Recipient, Region, calling_code};
+
+/// A shorter run of digits is taken for no number, unless it is the message's own recipient.
+const DIGITS_MIN: usize = 9;
+/// A shorter recipient would also match by chance.
+const OWN_CHARS_MIN: usize = 7;
+const GROUPS_MAX: usize = 5;
+
+/// Masks `own`, a message's recipient, in any spelling, and whatever else is written as a phone
+/// number. `own` is empty if it is not known, and bare digits that can be a number then count too.
+pub(crate) fn masked_in(text: &str, own: &str, region: Region) -> String {
+    let mut text = text.to_owned();
+    let mut numbers = Vec::new();
+
+    match Recipient::parse(own, region) {
+        Ok(Recipient::Phone(phone)) => numbers.push(national(&phone.e164).to_owned()),
+        Ok(Recipient::Email(address)) => text = text.replace(&address, "****"),
+        _ => {}
+    }
+    if own.chars().count() >= OWN_CHARS_MIN {
+        let digits = own.replace(is_separator, "");
+        if digits.bytes().all(|byte| byte.is_ascii_digit()) {
+            numbers.push(digits.trim_start_matches('0').to_owned());
+        } else if numbers.is_empty() {
+            text = text.replace(own, "****");
+        }
+    }
+
+    let least = if own.is_empty() {
+        Confidence::Likely
+    } else {
+        Confidence::Certain
+    };
+    numbers.extend(numbers_in(&text, least, region));
+
+    for number in numbers.iter().filter(|one| one.len() + 1 >= OWN_CHARS_MIN) {
+        let mask = format!("{}****{}", &number[..2], &number[number.len() - 2..]);
+        while let Some(span) = find(&text, number) {
+            text.replace_range(span, &mask);
+        }
+    }
+    text
+}
+
+fn is_separator(character: char) -> bool {
+    " -.()_".contains(character)
+}
+
+/// A number without its country code.
+fn national(e164: &str) -> &str {
+    &e164[1 + calling_code(e164).map_or(0, str::len)..]
+}
+
+/// The national form of each number that consists of whole groups of digits.
+fn numbers_in(text: &str, least: Confidence, region: Region) -> Vec<String> {
+    let groups = digit_groups(text);
+    let mut numbers = Vec::new();
+
+    for (index, first) in groups.iter().enumerate() {
+        let start = first.start - usize::from(text[..first.start].ends_with('+'));
+        for last in groups[index..].iter().take(GROUPS_MAX) {
+            let digits = text[first.start..last.end].replace(is_separator, "");
+            if digits.len() >= DIGITS_MIN
+                && digits.bytes().all(|byte| byte.is_ascii_digit())
+                && let Ok(Recipient::Phone(phone)) =
+                    Recipient::parse(&text[start..last.end].replace('_', "-"), region)
+                && phone.confidence >= least
+            {
+                numbers.push(national(&phone.e164).to_owned());
+            }
+        }
+    }
+    numbers
+}
+
+/// The first place with these digits, which separators may divide.
+fn find(text: &str, digits: &str) -> Option<Range<usize>> {
+    text.match_indices(&digits[..1]).find_map(|(start, _)| {
+        let mut rest = text[start..]
+            .char_indices()
+            .filter(|(_, character)| !is_separator(*character));
+
+        let mut end = start;
+        for digit in digits.chars() {
+            let (offset, _) = rest.next().filter(|(_, found)| *found == digit)?;
+            end = start + offset + 1;
+        }
+        Some(start..end)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_masked_and_other_digits_stay() {
+        let own = "010-2222-5678";
+        for (text, own, expected) in [
+            ("ORDER:01022225678", own, "ORDER:010****78"),
+            ("2027010501022225678", own, "20270105010****78"),
+            ("고객 +82 10 2222 5678에게", own, "고객 +82 10****78에게"),
+            ("her son: 010.3333.4444", own, "her son: 010****44"),
+            ("u01022225678:1", "", "u010****78:1"),
+            ("WELCOME:010-2222-567", "010-2222-567", "WELCOME:010****67"),
+            ("mail:kim@example.com", "Kim@example.com", "mail:****"),
+            ("ORD-20270105-0001234", own, "ORD-20270105-0001234"),
+            ("ORDER:1000000001", own, "ORDER:1000000001"),
+            ("2027-01-05 14:30", "", "2027-01-05 14:30"),
+            ("K:0000000", "0000000", "K:0000000"),
+        ] {
+            assert_eq!(masked_in(text, own, Region::KOREA), expected);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Lifts one row of the list of opt-outs, for the page, which knows only its masked number.
+
+use std::collections::BTreeSet;
+
+use super::{Listed, OptOutsChanged, RemoveOptOuts, find, in_outbox, origin};
+use crate::base::text::remark::Remark;
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox::{By, Did};
+use crate::store::outbox::suppress;
+
+/// An opt-out, and what lifting it would mean.
+pub(crate) struct Lifting {
+    /// With its full number.
+    pub(crate) opt_out: Listed,
+    /// The recipient's opt-outs with other scopes, which stay.
+    pub(crate) remaining: Vec<Listed>,
+    pub(crate) ways_back: Vec<Remark>,
+}
+
+impl Lifting {
+    /// `None` if the row is gone. Its time tells it from a later row that has got the same id.
+    pub(crate) fn of(operator: &Operator, id: i64, at_ms: i64) -> Result<Option<Self>, Refusal> {
+        let row = in_outbox(operator, |outbox| suppress::with_id(outbox, id))?;
+        let Some(opt_out) = row.filter(|row| row.at_ms == at_ms) else {
+            return Ok(None);
+        };
+
+        let matches = find(operator, &[&opt_out.recipient])?;
+        let (lifted, remaining): (Vec<_>, Vec<_>) = suppress::newest(&matches, i64::MAX, u32::MAX)
+            .into_iter()
+            .partition(|other| other.covers.is_same(&opt_out.covers));
+
+        let notes = lifted.iter().chain([&opt_out]);
+        let notes = BTreeSet::from_iter(notes.filter_map(|one| one.note.clone()));
+        Ok(Some(Self {
+            ways_back: origin::ways_back(operator, &notes)?,
+            opt_out,
+            remaining,
+        }))
+    }
+
+    /// Records that somebody looks at the full number.
+    pub(crate) fn reveal(&self, operator: &Operator, who: &str) -> Result<(), Refusal> {
+        let by = By::new(who, Did::Export, None);
+        let target = words::count(1, "opt-out", "opt-outs");
+        operator.write(move |turn| turn.audit(&by, &target, None, None))
+    }
+
+    pub(crate) fn apply(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
+        let request = RemoveOptOuts {
+            recipients: vec![self.opt_out.recipient.clone()],
+            covers: self.opt_out.covers.clone(),
+        };
+        request.answer(operator, who)
+    }
+}

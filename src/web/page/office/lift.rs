@@ -1,0 +1,142 @@
+//! Lifting an opt-out: the question, and the result.
+
+use minijinja::{Value, context};
+use onceward_wire::Answer;
+
+use crate::model::message::Class;
+use crate::operations::opt_outs::{Covers, Lifting, Listed, Origin};
+use crate::operations::text::words::masked;
+use crate::operations::{Kind, Refusal};
+use crate::store::inbox::opt_outs::alias::is_alias;
+use crate::web::page::words::say;
+use crate::web::page::{Privacy, Visit};
+
+impl Visit<'_> {
+    pub(in crate::web::page) fn ask_to_lift(&self) -> Result<Answer, Refusal> {
+        self.require_changes()?;
+        match self.lifting()? {
+            Some(lifting) => Ok(self.question(&lifting, Privacy::Masked)),
+            None => Ok(self.render("lift.html", context! {})),
+        }
+    }
+
+    /// Lifts the opt-out, or repeats the question with the full number.
+    pub(in crate::web::page) fn lift(&self) -> Result<Answer, Refusal> {
+        let who = &self.login.who;
+        let Some(lifting) = self.lifting()? else {
+            let text = self.words.say(
+                "This opt-out has been lifted or changed meanwhile, so your click did nothing.",
+                "이미 해제되었거나 바뀐 수신 거부여서 처리하지 않았습니다.",
+            );
+            return Ok(self.refused(Kind::Conflict, text));
+        };
+
+        if self.field("reveal").is_some() {
+            lifting.reveal(self.operator, who)?;
+            return Ok(self.question(&lifting, Privacy::Revealed));
+        }
+        if !self.is_confirmed() {
+            return Err(self.unconfirmed());
+        }
+
+        let done = lifting.apply(self.operator, who)?;
+        let values = context! {
+            ..self.describe_lifting(&lifting, Privacy::Masked),
+            ..self.opt_outs_changed(&done)
+        };
+        Ok(self.render("lift.html", values))
+    }
+
+    fn lifting(&self) -> Result<Option<Lifting>, Refusal> {
+        let number = |name| self.field(name).and_then(|value| value.parse().ok());
+        match number("opt_out").zip(number("since")) {
+            Some((id, at_ms)) => Lifting::of(self.operator, id, at_ms),
+            None => Ok(None),
+        }
+    }
+
+    fn question(&self, lifting: &Lifting, privacy: Privacy) -> Answer {
+        let values = context! {
+            fields => vec![("confirm", "yes")],
+            can_reveal => privacy == Privacy::Masked && !is_alias(&lifting.opt_out.recipient),
+            ..self.describe_lifting(lifting, privacy)
+        };
+        self.render("lift.html", values)
+    }
+
+    fn describe_lifting(&self, lifting: &Lifting, privacy: Privacy) -> Value {
+        let words = self.words;
+        let one = &lifting.opt_out;
+        let number = if is_alias(&one.recipient) {
+            say!(words, "Number erased", "삭제된 번호")
+        } else if privacy == Privacy::Revealed {
+            one.recipient.clone()
+        } else {
+            masked(&one.recipient)
+        };
+
+        let origin = Origin::of(one.note.as_deref());
+        let remaining = lifting.remaining.iter();
+        context! {
+            number,
+            scope => self.scope(&one.covers),
+            since => words.time(one.at_ms, "%F %H:%M"),
+            origin => self.origin(origin).unwrap_or_else(|| {
+                say!(words, "Added by staff or an application", "담당자나 연동 프로그램이 등록")
+            }),
+            note => own_note(origin),
+            remaining => Vec::from_iter(remaining.map(|other| self.scope(&other.covers))),
+            ways_back => Vec::from_iter(lifting.ways_back.iter().map(|one| self.remark(one))),
+        }
+    }
+
+    /// A row of the list of opt-outs. Its recipient is masked already.
+    pub(super) fn opt_out_row(&self, one: &Listed) -> Value {
+        let origin = Origin::of(one.note.as_deref());
+        let note = own_note(origin).map(|note| self.masked(note, ""));
+        let note = Vec::from_iter(self.origin(origin).into_iter().chain(note));
+
+        context! {
+            since => self.words.time(one.at_ms, "%F"),
+            number => one.recipient.as_str(),
+            scope => self.scope(&one.covers),
+            note => note.join(" · "),
+            lift => format!("/opt-outs/lift?opt_out={}&since={}", one.id, one.at_ms),
+        }
+    }
+
+    fn scope(&self, covers: &Covers) -> String {
+        let class = match Class::parse(&covers.class) {
+            _ if covers.class.is_empty() => self.words.say("All messages", "모든 메시지"),
+            Some(Class::Advertising) => self.words.say("Advertising", "광고"),
+            _ => self.words.say("Notices", "안내 메시지"),
+        };
+
+        let mut parts = vec![class, &covers.destination, &covers.channel];
+        parts.retain(|part| !part.is_empty());
+        parts.join(" · ")
+    }
+
+    fn origin(&self, origin: Origin<'_>) -> Option<String> {
+        let words = self.words;
+        match origin {
+            Origin::Vendor(name) => {
+                Some(say!(words, "Reported by {name}", "{name} 업체에서 알려 옴"))
+            }
+            Origin::Job { name, .. } => Some(say!(
+                words,
+                "Added by the job {name}",
+                "자동 작업({name})이 등록"
+            )),
+            Origin::Other(_) => None,
+        }
+    }
+}
+
+/// What a person has written.
+fn own_note(origin: Origin<'_>) -> Option<&str> {
+    match origin {
+        Origin::Vendor(_) => None,
+        Origin::Job { note, .. } | Origin::Other(note) => note,
+    }
+}

@@ -1,0 +1,104 @@
+//! An action is offered if, and only if, it can be done, and one that changes nothing says so.
+
+use std::time::Duration;
+
+use super::{Staff, copy_of, report, schedule, send, shop};
+use crate::support::wait;
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn a_held_message_can_get_another_time() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    let id = schedule(world, "visit", "0001");
+    staff.open("/message?id=visit").press("Put on hold");
+    staff.press("Put this message on hold");
+    world.skip(Duration::from_secs(2 * 3_600));
+
+    staff.open("/message?id=visit").press("Send");
+    staff.sees("Its time has passed").press("Change the time");
+    staff.sees("It stays on hold.");
+    staff.browser.ask("at.value = '2100-01-01T09:30'");
+    staff.press("Change the time").sees("It is on hold.");
+    staff.sees("changed the time from").sees("09:30");
+
+    staff.press("Send").lacks("Its time has passed");
+    staff.press("Send this message").sees("Waiting to be sent.");
+    assert_eq!(world.requests(&id), 0);
+
+    world.exits(0, &["cancel", &id]);
+    for path in ["/hold", "/cancel", "/reschedule"] {
+        staff.open(&format!("{path}?id={id}"));
+        staff.sees("That could not be done.").lacks("onceward");
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn nothing_is_promised_after_a_cancelled_copy_or_an_opt_out() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    report(world, "off", "0401");
+    send(world, "refuser", "0400", "FAILED");
+    world.exits(0, &["pause"]);
+
+    staff.open("/message?id=off").press("Send again");
+    staff.sees("The phone was switched off").press("Send again");
+    staff.press("Do not send").press("Cancel this message");
+    assert_eq!(world.status(&copy_of(world, "off")), "CANCELLED");
+    staff.search("01020000401").sees("resent copy was not sent");
+    staff.lacks("Sent again since").open("/message?id=off");
+    staff.sees("cancelled before it went").sees("Handled");
+
+    let held = schedule(world, "held", "0400");
+    world.exits(0, &["hold", &held]);
+    world.exits(0, &["suppress", "add", "01020000400"]);
+    staff.open("/message?id=refuser").sees("has opted out");
+    staff.lacks("Send again").open("/resend?id=refuser");
+    staff.sees("has opted out").lacks("One copy goes");
+    for path in ["/", "/message?id=held"] {
+        staff.open(path).sees("has opted out");
+        assert!(
+            !staff
+                .browser
+                .is("document.querySelector('[href^=\"/release\"]')")
+        );
+    }
+
+    world.exits(0, &["suppress", "remove", "01020000400"]);
+    staff.open("/message?id=refuser").sees("Send again");
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn an_erasure_is_true_on_every_screen() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    let id = send(world, "order", "0500", "ERROR");
+    let erase = |number| staff.open("/erase").write("[name=number]", number);
+
+    erase("010-2000-0509").press("Find messages");
+    staff.sees("No message has this number.");
+    staff.lacks("Erase permanently").press("Erase any traces");
+    staff
+        .sees("There was no message to erase.")
+        .lacks("Erased.");
+
+    let other = Staff::at(&page);
+    other.open("/message?id=order").press("Show");
+    other.sees("01020000500").sees("주문하신");
+    other.browser.ask("getSelection().selectAllChildren(shown)");
+    erase("010-2000-0500").press("Find messages");
+    staff.press("Erase permanently").sees("Erased.");
+    wait("the other page forgets", || {
+        other.text().contains("Number erased")
+    });
+    other.lacks("01020000500").lacks("주문하신");
+
+    staff.open("/message?id=order").sees("Record as not sent");
+    staff.browser.click("[name=asked]");
+    staff.press("Never received").sees("It was not sent.");
+    staff.sees("answer: Never received").lacks("ejected");
+    world.ends(&id, "FAILED", 1);
+    staff.open("/").sees("Nothing needs attention");
+}

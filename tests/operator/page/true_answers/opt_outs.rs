@@ -1,0 +1,80 @@
+//! Adding and lifting opt-outs.
+
+use super::{Staff, report, run_job, send, shop};
+use crate::support::wait;
+
+const COUNT: &str = "SELECT count(*) FROM suppress";
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn a_mistyped_opt_out_is_lifted_after_a_question() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+
+    staff.open("/opt-outs/add").write("[name=note]", "by phone");
+    staff.write("[name=number]", "010-2000");
+    staff.press("Add the opt-out").sees("Enter one full");
+    staff.write("[name=number]", "010-2000-0001");
+    staff.press("Add the opt-out").sees("1 opt-out added");
+    staff.open("/opt-outs/add?number=01020000001");
+    staff.press("Add the opt-out").sees("Nothing is new");
+    send(world, "blocked", "0001", "SKIPPED");
+
+    staff.open("/opt-outs").press("Lift");
+    staff.sees("Scope: All messages").sees("by phone");
+    staff.sees("Added by staff").lacks("20000001");
+    staff.press("Show the full number").sees("1020000001");
+    assert_eq!(world.rows("outbox", COUNT), "1");
+
+    let question = staff.browser.ask("location.pathname + location.search");
+    let question = question.as_str().expect("a text");
+    let reader = page.log_in(&["--read-only"]);
+    assert!(!reader.get("/opt-outs").contains("lift"));
+    assert_eq!(reader.post(question, "confirm=yes").status, 403);
+
+    staff.press("Lift the opt-out").sees("is lifted");
+    assert_eq!(world.rows("outbox", COUNT), "0");
+    let audit = "SELECT group_concat(did) FROM audit WHERE did IN ('EXPORT', 'OPT_IN')";
+    assert_eq!(world.rows("inbox", audit), "EXPORT,OPT_IN");
+    send(world, "free", "0001", "SENT");
+
+    // The old question must not reach another customer's row, which can have the same id.
+    world.exits(0, &["suppress", "add", "010-2000-0002"]);
+    staff.open(question).sees("no longer there");
+    assert_eq!(page.log_in(&[]).post(question, "confirm=yes").status, 409);
+    assert_eq!(world.rows("outbox", COUNT), "1");
+}
+
+#[test]
+#[ignore = "needs Chromium, chromedriver and sqlite3"]
+fn the_question_says_what_brings_an_opt_out_back() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    report(world, "coupon", "0431");
+    wait("it is listed", || world.rows("outbox", COUNT) == "1");
+
+    staff.open("/opt-outs").press("Lift");
+    staff.sees("Scope: Advertising").sees("Reported by biz");
+    staff.sees("comes back if biz reports it again");
+    staff.lacks("job");
+
+    run_job(world);
+    world.exits(0, &["suppress", "add", "010-2000-0007"]);
+    staff.open("/opt-outs?number=01020000007").press("Lift");
+    staff.sees("other opt-outs, which stay");
+    staff.sees("If the application has a refusal too");
+    staff.press("Lift the opt-out");
+
+    staff.open("/opt-outs?number=01020000007").press("Lift");
+    staff.sees("Added by the job withdrawals");
+    staff.sees("adds the opt-out again at its next run");
+    staff
+        .press("Lift the opt-out")
+        .sees("adds the opt-out again");
+    assert_eq!(world.rows("outbox", COUNT), "1");
+    run_job(world);
+    assert_eq!(world.rows("outbox", COUNT), "2");
+
+    staff.open("/opt-outs?lang=ko");
+    staff.lacks("reported by").lacks("job:");
+}
