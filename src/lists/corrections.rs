@@ -2,7 +2,8 @@
 //! row. Its old message must not be resent, because the old number may be a stranger's.
 //!
 //! An update stops every message whose row is gone. Any other upload may be only a part of its list,
-//! so it needs evidence that a new row replaces the old one.
+//! so it needs evidence that a new row replaces the old one. If the old message still waits, that row
+//! is invalid instead (`plan/contradictions.rs`).
 
 use std::collections::BTreeSet;
 

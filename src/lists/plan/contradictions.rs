@@ -3,14 +3,18 @@
 //!
 //! A row speaks against its message if it has another text or appointment, or if it is struck
 //! through, refuses or says that it is cancelled. Any other hidden or excluded row changes nothing,
-//! because the file may be one part of the list.
+//! because the file may be one part of the list. A new row speaks against a message whose row is
+//! missing, if it has the same booking under another number.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::civil::DateTime;
 
 use super::Plan;
 use crate::base::text::remark::remark;
 use crate::lists::RowRemark;
 use crate::lists::key::RowKey;
+use crate::lists::members::{Known, Person};
 use crate::lists::unreadable::Subject;
 use crate::model::lifecycle::Status;
 use crate::model::remark_code;
@@ -26,6 +30,30 @@ pub(in crate::lists) struct Contradictions {
     waiting: BTreeMap<Subject, Vec<RowKey>>,
     /// The messages that this upload puts on hold.
     pub(in crate::lists) to_hold: BTreeSet<RowKey>,
+}
+
+/// What identifies a row apart from its number.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Booking {
+    person: Person,
+    appointment: Option<DateTime>,
+}
+
+impl Booking {
+    /// `None` for a bare name or a bare appointment, which another customer may have too.
+    fn of(known: &Known) -> Option<Self> {
+        let Known {
+            person,
+            appointment,
+            ..
+        } = *known;
+        let is_distinct =
+            person.key_cell.is_some() || person.name.is_some() && appointment.is_some();
+        is_distinct.then_some(Self {
+            person,
+            appointment,
+        })
+    }
 }
 
 impl Plan<'_> {
@@ -74,6 +102,60 @@ impl Plan<'_> {
         self.report.rows += 1;
         self.reject_contradiction(row, &keys);
         true
+    }
+
+    /// Rejects the new rows that give the booking of a waiting message another number. The old
+    /// number may be a stranger's.
+    pub(super) fn reject_changed_numbers(&mut self) {
+        if self.update.is_some() || self.additions.is_empty() {
+            return;
+        }
+
+        let waiting = self.bookings_without_rows();
+        if waiting.is_empty() {
+            return;
+        }
+
+        let mut additions = std::mem::take(&mut self.additions);
+        additions.retain(|new| {
+            let row = self.row(new.row);
+            let booking = Booking {
+                person: Person::of(&self.composer.sheet_row(&row)),
+                appointment: new.appointment.map(|appointment| appointment.at),
+            };
+            let mut keys = waiting.get(&booking).cloned().unwrap_or_default();
+            keys.retain(|key| key.recipient != new.key.recipient);
+            if keys.is_empty() {
+                return true;
+            }
+
+            self.in_file.remove(&new.key);
+            self.reject_contradiction(&row, &keys);
+            false
+        });
+        self.additions = additions;
+    }
+
+    /// The waiting messages whose rows the file does not have.
+    fn bookings_without_rows(&self) -> BTreeMap<Booking, Vec<RowKey>> {
+        let mut waiting = BTreeMap::<_, Vec<_>>::new();
+        for (key, known) in self.missing().filter(|(_, known)| known.may_still_go()) {
+            if let Some(booking) = Booking::of(known) {
+                waiting.entry(booking).or_default().push(*key);
+            }
+        }
+
+        // Without a name, a key cell that several numbers share, such as a month, identifies nobody.
+        let mut seen = BTreeSet::new();
+        let nameless = self.members.values().filter_map(Booking::of);
+        for booking in nameless.filter(|booking| booking.person.name.is_none()) {
+            if waiting.contains_key(&booking)
+                && let Some(shared) = seen.replace(booking)
+            {
+                waiting.remove(&shared);
+            }
+        }
+        waiting
     }
 
     /// Rejects a row, and plans to hold its waiting messages.

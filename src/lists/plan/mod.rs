@@ -11,7 +11,7 @@
 //! | 2. Decide about each row | `plan/rows.rs`, `plan/contradictions.rs`, `update/` | `in_file`, `additions`, `contradictions`, `update` |
 //! | 3. Keep the messages of hidden rows | `plan/rows.rs` | `kept` |
 //! | 4. Decide about messages without a row | `update/` | `update` |
-//! | 5. Leave out rows whose key cell was edited | `plan/mod.rs` | `additions` |
+//! | 5. Stop rows whose key cell or number was edited | `plan/mod.rs`, `plan/contradictions.rs` | `additions`, `contradictions` |
 //! | 6. Leave out duplicates of other batches | `overlaps/` | `additions`, `update`, `claims` |
 //! | 7. Count, and note what needs a warning | `summary.rs`, `doubts.rs` | `report`, `doubts` |
 //!
@@ -237,6 +237,7 @@ impl<'a> Plan<'a> {
 
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
+        plan.reject_changed_numbers();
         if !options.is_trial {
             plan.compare_with_other_batches(operator)?;
         }

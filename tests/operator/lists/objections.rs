@@ -322,6 +322,55 @@ fn a_row_that_contradicts_its_waiting_message_is_invalid_and_holds_it() {
 }
 
 #[test]
+fn another_number_for_a_waiting_booking_is_invalid_and_holds_its_message() {
+    let corrected = BOOKED.replace("0002", "0003");
+    by_command_and_job(|desk| {
+        let _agent = desk.world.start();
+        for (batch, flags) in [
+            ("named", REMINDERS),
+            ("keyed", "--at=2d|--key-column=Visit"),
+        ] {
+            desk.write(BOOKED).send(batch, batch, flags);
+
+            desk.write(&corrected);
+            for held in [1, 0] {
+                let report = desk.send(batch, batch, "");
+                assert_eq!(unsent(&report), "3 CONTRADICTED", "{batch}");
+                assert_eq!(report["contradicted"], held, "{batch}");
+                desk.has(batch, "PENDING HELD");
+            }
+
+            desk.send(batch, batch, "--update");
+            desk.has(batch, "PENDING CANCELLED PENDING");
+        }
+    });
+}
+
+#[test]
+fn a_second_guardian_a_namesake_and_a_shared_key_cell_are_new_rows() {
+    #[rustfmt::skip]
+    let cases = [
+        ("Name,Phone,Visit", "A,01020000001,2036-01-15 14:00", "A,01020000001,2036-01-15 14:00\nA,01020000003,2036-01-15 14:00", REMINDERS),
+        ("Name,Phone,Visit", "A,01020000001,2036-01-15 14:00", "A,01020000003,2036-01-15 15:00", REMINDERS),
+        ("Phone,Visit", "01020000001,2036-01-15 14:00", "01020000003,2036-01-15 14:00", REMINDERS),
+        ("Name,Phone", "A,01020000001", "A,01020000003", "--at=2d"),
+        ("Phone,Month", "01020000001,May\n01020000002,May", "01020000003,May", "--at=2d|--key-column=Month"),
+    ];
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    for (index, (headings, first, second, flags)) in cases.into_iter().enumerate() {
+        let batch = &format!("list-{index}");
+        desk.write(&format!("{headings}\n{first}"));
+        desk.send(batch, batch, flags);
+
+        desk.write(&format!("{headings}\n{second}"));
+        let report = desk.send(batch, batch, flags);
+        assert_eq!(report["invalid"], 0, "{second}");
+        assert_eq!(report["queued"], 1, "{second}");
+    }
+}
+
+#[test]
 fn an_upload_in_parts_contradicts_nothing() {
     by_command_and_job(|desk| {
         let _agent = desk.world.start();
