@@ -36,13 +36,8 @@ fn row_security_on_the_opt_outs_stops_the_source_until_the_role_bypasses_it() {
     let world = with_own_role(&server);
     let _agent = world.start();
 
-    server.sql("CREATE POLICY everything ON onceward.outbox USING (true); ALTER TABLE onceward.outbox ENABLE ROW LEVEL SECURITY");
     server.insert("first", 1);
     wait("it is sent", || server.count("SENT") == 1);
-    assert!(warns(
-        &world,
-        "row-level security applies to the agent on onceward.outbox"
-    ));
     assert!(!warns(&world, "encoding"));
 
     server.sql(
@@ -60,6 +55,42 @@ fn row_security_on_the_opt_outs_stops_the_source_until_the_role_bypasses_it() {
 
     server.sql("ALTER ROLE agent BYPASSRLS");
     world.hurry("the opt-out applies", || server.count("SKIPPED") == 1);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn row_security_on_any_other_table_of_the_outbox_stops_the_source_too() {
+    let server = Server::start();
+    let world = with_own_role(&server);
+    let tables = server
+        .sql("SELECT string_agg(tablename, ' ') FROM pg_tables WHERE schemaname = 'onceward'");
+    let secure = |table: &str, how: &str| {
+        server.sql(&format!(
+            "ALTER TABLE onceward.{table} {how} ROW LEVEL SECURITY"
+        ))
+    };
+    for table in tables.split(' ') {
+        server.sql(&format!(
+            "CREATE POLICY everything ON onceward.{table} USING (true)"
+        ));
+        secure(table, "ENABLE");
+        let said = world.exits(1, &["check"]);
+        assert!(said.contains("BYPASSRLS"), "{table}: {said}");
+        secure(table, "DISABLE");
+    }
+
+    // The application's own table is no concern of the agent.
+    server.sql("CREATE TABLE onceward.tenant (); DROP POLICY everything ON onceward.outbox");
+    secure("tenant", "ENABLE");
+    secure("outbox", "ENABLE");
+    server.insert("hidden", 1);
+    let _agent = world.start();
+    world.hurry("the source has stopped", || {
+        succeeds(&world, &["status"]).contains("BYPASSRLS")
+    });
+
+    secure("outbox", "DISABLE");
+    world.hurry("it is sent", || server.count("SENT") == 1);
 }
 
 #[test]

@@ -277,7 +277,7 @@ impl SharedStore for Store {
         refuse_old_agents() -> ();
         check() -> Vec<&'static str>;
         setup_warnings() -> Vec<String>;
-        require_all_opt_outs() -> ();
+        require_all_rows() -> ();
         lacks_replica_identity() -> bool;
         set_replica_identity() -> ();
         count_unpublishable(&[&str]) -> usize;

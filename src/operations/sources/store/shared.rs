@@ -226,7 +226,7 @@ fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result
         return Ok(());
     }
 
-    store.require_all_opt_outs()?;
+    store.require_all_rows()?;
     let warnings = store.check()?;
     let ms = clock::mono().saturating_duration_since(begun).as_millis();
     let text = format!("{}: connected and ran a transaction in {ms} ms", source.url);

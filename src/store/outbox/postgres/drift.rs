@@ -54,17 +54,15 @@ impl Server {
         self.drift_at(stamp)
     }
 
-    /// [`Self::recent_drift`] for the relay. It also fails while opt-outs may be hidden.
+    /// [`Self::recent_drift`] for the relay. It also fails while rows may be hidden.
     pub(super) fn drift_before_claim(&mut self) -> Result<Drift, DbError> {
-        let sql = format!("SELECT ({TRIGGER_STAMP}), {}", setup::MAY_HIDE_OPT_OUTS);
-        let (stamp, may_hide) = self.run(async |client| {
+        let sql = format!("SELECT ({TRIGGER_STAMP}), ({})", setup::SECURED_TABLES);
+        let (stamp, secured) = self.run(async |client| {
             let row = client.query_typed_one(&sql, &[]).await?;
             Ok((row.try_get(0)?, row.try_get(1)?))
         })?;
 
-        if may_hide {
-            return Err(setup::hidden_opt_outs(self));
-        }
+        setup::refuse_secured(self, secured)?;
         self.drift_at(stamp)
     }
 

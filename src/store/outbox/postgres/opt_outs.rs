@@ -110,7 +110,7 @@ pub(super) fn opt_outs_after(
         rows => rows?,
     };
     // The cursor must not pass a hidden row.
-    setup::require_all_opt_outs(server)?;
+    setup::require_all_rows(server)?;
 
     let read_whole = |row: &Row| {
         let change = read(row).map_err(|error| server.error(error.to_string()))?;

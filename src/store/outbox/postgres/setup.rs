@@ -10,28 +10,29 @@ const LACKS_IDENTITY: &str = "
     FROM pg_class WHERE oid = to_regclass('onceward.server')
      AND (relreplident = 'n' OR relreplident = 'd' AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary))";
 
-/// Whether row-level security applies to this role on the opt-outs. Nothing shows whether a policy
-/// hides one.
-pub(super) const MAY_HIDE_OPT_OUTS: &str =
-    "coalesce(pg_catalog.row_security_active(pg_catalog.to_regclass('onceward.suppress')), false)";
+/// The tables on which row-level security applies to this role, or NULL. Nothing shows whether a
+/// policy hides a row. They are listed, because a search of `pg_class` would slow every round.
+pub(super) const SECURED_TABLES: &str = "
+    SELECT pg_catalog.string_agg(name, ', ') FROM pg_catalog.unnest(ARRAY[
+      'onceward.agent', 'onceward.outbox', 'onceward.outbox_key', 'onceward.outbox_request', 'onceward.pause',
+      'onceward.pause_confirmation', 'onceward.report', 'onceward.schema_version', 'onceward.server', 'onceward.suppress']) AS name
+     WHERE pg_catalog.row_security_active(pg_catalog.to_regclass(name))";
 
-/// The error for [`MAY_HIDE_OPT_OUTS`].
-pub(super) fn hidden_opt_outs(server: &Server) -> DbError {
-    server.error(
-        "row-level security applies to the agent on onceward.suppress, and can hide opt-outs, so this source is stopped. \
-         Run ALTER TABLE onceward.suppress DISABLE ROW LEVEL SECURITY, or give the agent's role BYPASSRLS"
-            .to_owned(),
-    )
+/// Fails if [`SECURED_TABLES`] has found any.
+pub(super) fn refuse_secured(server: &Server, tables: Option<String>) -> Result<(), DbError> {
+    let Some(tables) = tables else {
+        return Ok(());
+    };
+    Err(server.error(format!(
+        "row-level security can hide messages, cancellations or opt-outs from the agent, so this source is stopped. \
+         Give the agent's role BYPASSRLS, or run ALTER TABLE ... DISABLE ROW LEVEL SECURITY on {tables}"
+    )))
 }
 
-/// Fails unless this role sees every opt-out.
-pub(super) fn require_all_opt_outs(server: &mut Server) -> Result<(), DbError> {
-    let sql = format!("SELECT WHERE {MAY_HIDE_OPT_OUTS}");
-    if server.ask(&sql, &[])?.is_empty() {
-        Ok(())
-    } else {
-        Err(hidden_opt_outs(server))
-    }
+/// Fails unless this role sees every row.
+pub(super) fn require_all_rows(server: &mut Server) -> Result<(), DbError> {
+    let tables = server.ask(SECURED_TABLES, &[])?.remove(0).get(0);
+    refuse_secured(server, tables)
 }
 
 pub(super) fn setup_warnings(server: &mut Server) -> Result<Vec<String>, DbError> {
@@ -45,15 +46,6 @@ pub(super) fn setup_warnings(server: &mut Server) -> Result<Vec<String>, DbError
     {
         warnings.push(format!(
             "the database's encoding is {encoding}, so some texts cannot be stored or read as they are. Use a UTF8 database"
-        ));
-    }
-
-    let secured = "SELECT 'onceward.' || relname FROM pg_class WHERE relnamespace = 'onceward'::regnamespace AND relkind IN ('r', 'p')
-                      AND relname <> 'suppress' AND row_security_active(oid) ORDER BY 1";
-    for table in names(secured)? {
-        warnings.push(format!(
-            "row-level security applies to the agent on {table}. A message that it hides is not sent. \
-             Make sure that a policy shows the agent's role all rows"
         ));
     }
 

@@ -102,7 +102,7 @@ impl SharedStore for Server {
         Server => refuse_old_agents() -> ();
         Server => check() -> Vec<&'static str>;
         setup => setup_warnings() -> Vec<String>;
-        setup => require_all_opt_outs() -> ();
+        setup => require_all_rows() -> ();
         setup => lacks_replica_identity() -> bool;
         setup => set_replica_identity() -> ();
         Server => waiting(limit: u32) -> Load;

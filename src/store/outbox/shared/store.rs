@@ -67,11 +67,11 @@ pub(crate) trait SharedStore: Send {
     fn refuse_old_agents(&mut self) -> Result<(), DbError>;
     /// Tries a transaction, and returns warnings about durability.
     fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
-    /// Warnings about the database's encoding, row security, publications and foreign keys.
+    /// Warnings about the database's encoding, publications and foreign keys.
     fn setup_warnings(&mut self) -> Result<Vec<String>, DbError>;
 
-    /// Fails if the database may hide opt-outs from this agent.
-    fn require_all_opt_outs(&mut self) -> Result<(), DbError>;
+    /// Fails if the database may hide rows from this agent.
+    fn require_all_rows(&mut self) -> Result<(), DbError>;
     fn lacks_replica_identity(&mut self) -> Result<bool, DbError>;
     fn set_replica_identity(&mut self) -> Result<(), DbError>;
 
