@@ -22,6 +22,7 @@ mod reports;
 mod requests;
 mod setups;
 mod storm;
+mod test_systems;
 mod told;
 
 use std::time::Duration;

@@ -100,6 +100,7 @@ pub(super) enum Joined {
 /// One batch of a reconciliation. See [`Outbox::compare`](super::Outbox::compare).
 pub(super) struct Comparing<'a> {
     pub(super) agent: &'a String,
+    pub(super) version: &'a str,
     pub(super) runs: &'a [String],
     /// The database's `onceward.server_id()` at the last heartbeat. The relay has published its
     /// opt-outs only to that server, so the final batch is rolled back if the id has changed.
@@ -220,13 +221,12 @@ impl Comparing<'_> {
              ON CONFLICT (id) DO UPDATE SET version = $2, told = greatest(onceward.agent.told, $3), run = $4"
         };
 
-        let version = env!("CARGO_PKG_VERSION");
         client
             .execute_typed(
                 join,
                 &[
                     (self.agent, Type::TEXT),
-                    (&version, Type::TEXT),
+                    (&self.version, Type::TEXT),
                     (&self.cursor, Type::INT8),
                     (&self.runs.last(), Type::TEXT),
                 ],

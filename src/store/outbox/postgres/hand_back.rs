@@ -51,6 +51,11 @@ impl SharedOutbox for PostgresOutbox {
     fn reconfigure(&mut self, settings: &Settings) {
         self.key_retention = settings.retention.keys;
 
+        // The registration shows the environment, and a reconciliation renews it.
+        let is_production = settings.agent.is_production();
+        self.needs_reconcile |= is_production != self.is_production;
+        self.is_production = is_production;
+
         let name = &self.server.settings.name;
         if let Some(source) = settings.sources.iter().find(|source| source.name == *name) {
             self.server.settings.password.clone_from(&source.password);

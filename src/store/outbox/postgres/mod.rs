@@ -47,6 +47,7 @@ mod server;
 mod setup;
 mod shape;
 mod store;
+mod test_system;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -87,6 +88,7 @@ const IS_KNOWN: &str =
 pub struct PostgresOutbox {
     server: Server,
     agent: String,
+    is_production: bool,
     /// The id of this start of the agent. Empty before the first reconciliation.
     run: String,
     last_server_id: Option<String>,
@@ -126,6 +128,7 @@ impl PostgresOutbox {
             opt_outs: OptOutReplica::new(&server.settings.name, own),
             server,
             agent,
+            is_production: true,
             run: String::new(),
             last_server_id: None,
             beats: None,
@@ -146,6 +149,7 @@ impl PostgresOutbox {
 
 impl Outbox for PostgresOutbox {
     fn look(&mut self) -> Result<Look, DbError> {
+        self.refuse_production()?;
         self.heartbeat()
     }
 
@@ -167,6 +171,7 @@ impl Outbox for PostgresOutbox {
     ) -> Result<Option<Compared>, DbError> {
         let comparing = Comparing {
             agent: &self.agent,
+            version: &self.version(),
             runs,
             last_server_id: self.last_server_id.as_deref(),
             known_agents: &self.agents,

@@ -55,6 +55,7 @@ impl SharedStore for Server {
         let server = Server::in_region(*self, settings.agent.region);
 
         let mut outbox = PostgresOutbox::new(server, agent, own, waker, settings.retention.keys);
+        outbox.is_production = settings.agent.is_production();
         outbox.opt_outs.use_index(&settings.agent);
         Box::new(outbox)
     }

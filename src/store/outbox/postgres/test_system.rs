@@ -1,0 +1,63 @@
+//! Keeps a test system out of production's outbox, where it would claim real messages and skip them.
+//!
+//! A test system registers with a mark after its version. Any agent without the mark counts as
+//! production, even if it is stopped or of a release before 0.16.0, until `source reassign` removes
+//! it.
+
+use tokio_postgres::types::Type;
+
+use super::{BEGIN, PostgresOutbox};
+use crate::base::text::shell;
+use crate::store::db::DbError;
+
+const MARK: &str = "+test";
+
+impl PostgresOutbox {
+    /// The version with which this agent registers.
+    pub(super) fn version(&self) -> String {
+        let mark = if self.is_production { "" } else { MARK };
+        format!("{}{mark}", env!("CARGO_PKG_VERSION"))
+    }
+
+    /// Fails on a test system, while an agent in production is registered.
+    pub(super) fn refuse_production(&mut self) -> Result<(), DbError> {
+        if self.is_production {
+            return Ok(());
+        }
+
+        // An empty version is a placeholder after a failover, during which nobody claims.
+        let found = self.server.ask(
+            "SELECT id FROM onceward.agent WHERE id <> $1 AND seen_at IS NOT NULL AND version <> '' AND strpos(version, $2) = 0
+              ORDER BY seen_at DESC LIMIT 1",
+            &[(&self.agent, Type::TEXT), (&MARK, Type::TEXT)],
+        )?;
+        let Some(other) = found.first().map(|row| row.get::<_, String>("id")) else {
+            return Ok(());
+        };
+
+        self.mark_registration()?;
+        let name = &self.server.settings.name;
+        Err(self.server.error(format!(
+            "this is a test system, and the outbox has the agent {other}, which may be in production, so this source is stopped. \
+             Give the test system its own database. If it has one, upgrade that agent and set its environment, or remove it with \
+             `onceward source reassign {name} --from {}`",
+            shell::quoted(&other)
+        )))
+    }
+
+    /// Marks an earlier registration of this agent. Otherwise two test systems that were upgraded
+    /// together would wait for each other.
+    fn mark_registration(&mut self) -> Result<(), DbError> {
+        let (agent, version) = (&self.agent, self.version());
+        self.server.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            client
+                .execute_typed(
+                    "UPDATE onceward.agent SET version = $2 WHERE id = $1 AND version <> $2",
+                    &[(agent, Type::TEXT), (&version, Type::TEXT)],
+                )
+                .await?;
+            client.batch_execute("COMMIT").await
+        })
+    }
+}
