@@ -414,17 +414,18 @@ fn its_job_has_run(
     let Planner {
         turn,
         started,
+        jobs_awaited_since: since,
         mono,
         now,
         ..
     } = *planner;
-    let running = mono.saturating_duration_since(started);
-    if running >= first_run::WAIT_MAX {
+    let waited = mono.saturating_duration_since(since);
+    if waited >= first_run::WAIT_MAX {
         return Ok(Decision::Pass);
     }
 
     let message = &candidate.waiting.message;
-    let Some((job, end)) = first_run::awaited(turn, message, started, mono, now.ms)? else {
+    let Some((job, end)) = first_run::awaited(turn, message, started, since, mono, now.ms)? else {
         return Ok(Decision::Pass);
     };
 
@@ -440,7 +441,7 @@ fn its_job_has_run(
             Verdict::Go(Some(last_ms)) => last_ms.min(deadline_ms),
             _ => deadline_ms,
         };
-        let first_ms = message.not_before_ms.max(now.ms - clock::ms(running));
+        let first_ms = message.not_before_ms.max(now.ms - clock::ms(waited));
         until_ms = until_ms.min(first_ms.midpoint(last_ms));
     }
 

@@ -134,6 +134,9 @@ pub struct Dispatcher {
     pause_gate: PauseGate,
     /// Set from a reload until the next commit.
     reloaded: Option<Reloaded>,
+    /// Since when messages have waited for their jobs' first runs. `None` until `adopt`, before which
+    /// the jobs of messages cannot succeed.
+    jobs_awaited_since: Option<Instant>,
     /// When the next turn runs, unless an event comes first.
     next_turn: Instant,
 }
@@ -199,6 +202,7 @@ impl Dispatcher {
             failover: Failover::new(settings, handle.failover_demand.clone()),
             pause_gate: PauseGate::new(shared_sources, mono),
             reloaded: None,
+            jobs_awaited_since: Some(handle.started),
             next_turn: mono,
         };
 

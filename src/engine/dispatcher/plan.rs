@@ -66,6 +66,8 @@ pub(super) struct Planner<'a> {
     pub(super) mono: Instant,
     /// When the agent started.
     pub(super) started: Instant,
+    /// The start, or a later `adopt`.
+    pub(super) jobs_awaited_since: Instant,
 }
 
 impl Planner<'_> {

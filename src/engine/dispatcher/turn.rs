@@ -129,6 +129,7 @@ impl Dispatcher {
         }
 
         let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
+        let jobs_awaited_since = self.jobs_awaited_since.unwrap_or(mono);
         let planner = Planner {
             turn: &turn,
             rules: &self.rules,
@@ -142,6 +143,7 @@ impl Dispatcher {
             now,
             mono,
             started: self.handle.started,
+            jobs_awaited_since,
         };
         if has_new_settings {
             planner.restore_accounts(plan)?;
@@ -190,6 +192,7 @@ impl Dispatcher {
 
         self.epoch = Some(epoch);
         self.reloaded = None;
+        self.jobs_awaited_since = (!is_copy).then_some(jobs_awaited_since);
         if is_housekeeping {
             self.housekeeping.committed(mono, now);
         }

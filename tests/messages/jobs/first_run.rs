@@ -64,6 +64,23 @@ fn the_wait_ends_after_15_minutes_and_long_before_a_deadline() {
 }
 
 #[test]
+fn after_a_move_the_wait_begins_at_adopt() {
+    let world = stopped_with(|world| ["b", "c"].map(|key| in_an_hour(world, key)).into());
+    let backup = world.path("move").display().to_string();
+    world.exits(0, &["backup", "--final", &backup]);
+    world.lose_disk();
+    world.exits(0, &["restore", &backup]);
+
+    let _agent = world.start();
+    world.skip(20 * MINUTE);
+    world.exits(0, &["adopt", "--moved"]);
+    wait_until_waiting(&world, "b c");
+
+    run(&world, 0, &[json!({"action": "cancel", "dedup_key": "b"})]);
+    has(&world, "a=SENT b=CANCELLED c=SENT");
+}
+
+#[test]
 fn a_message_waits_only_for_its_own_job_and_not_for_one_that_is_removed() {
     let world = stopped_with(|world| {
         let file = output(world, &[in_an_hour(world, "b")]);

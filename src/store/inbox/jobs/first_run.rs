@@ -26,11 +26,13 @@ pub(crate) fn awaited_in(reason: &str) -> Option<&str> {
     reason.strip_prefix(&self::reason(""))
 }
 
-/// A job for which a due message must wait, and the end of that wait.
+/// A job for which a due message must wait, and the end of that wait. Any success since `started`
+/// counts, and the wait has run from `since`.
 pub(crate) fn awaited(
     inbox: &Connection,
     message: &Message,
     started: Instant,
+    since: Instant,
     now: Instant,
     now_ms: i64,
 ) -> Result<Option<(String, Instant)>> {
@@ -46,7 +48,7 @@ pub(crate) fn awaited(
 
     for job in super::all(inbox)? {
         let overdue = Duration::from_millis(job.overdue_ms.unsigned_abs());
-        let end = started + overdue.min(WAIT_MAX);
+        let end = since + overdue.min(WAIT_MAX);
         if end <= now || job.is_current_at(started) {
             continue;
         }
