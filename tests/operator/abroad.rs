@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::support::{World, programs};
+use crate::support::{World, programs, reason, side_by_side, wait};
 
 const TEXTS: &str = "payload = 'neutral'\nbody = '{\"to\": {{ recipient }}, \"text\": {{ text }}}'";
 const TWILIO: &str = "[[destination]]\nname = 'tw'\ntype = 'twilio'\nurl = 'http://VENDOR'
@@ -151,6 +151,49 @@ fn an_opt_out_needs_a_country_code_until_the_region_is_written() {
         let hello = [("recipient", number), ("payload", r#"'{"text":"Hi"}'"#)];
         world.ends(&world.insert_with(&number[1..5], &hello), "SKIPPED", 0);
     }
+}
+
+/// Both Australia and Korea have this number.
+const AMBIGUOUS: &str = "'0491 570 006'";
+
+#[test]
+fn a_number_that_was_read_as_korean_is_held_once_the_region_is_another() {
+    let late = "body = '{\"to\": {{ recipient | e164 }}}'";
+    let cases = [(TEXTS, "AU"), (late, "AU"), (TEXTS, "KR")];
+    side_by_side(cases, |(destination, region)| {
+        let world = World::with(destination);
+        let insert = |key: &str, to: &str, payload: &str| {
+            world.insert_with(key, &[("recipient", to), ("payload", payload)])
+        };
+        let text = r#"'{"text":"Hi"}'"#;
+
+        world.exits(0, &["pause"]);
+        let agent = world.start();
+        let doubtful = insert("doubtful", AMBIGUOUS, text);
+        let mut certain = vec![
+            insert("code", "'+82 10 2000 0001'", text),
+            insert("payload", AMBIGUOUS, r#"'{"text":"Hello","region":"KR"}'"#),
+        ];
+        wait("they wait", || world.count("PENDING") == 3);
+        agent.stop();
+
+        let place = format!("[agent]\nregion = '{region}'\ntimezone = 'Australia/Sydney'");
+        let settings = fs::read_to_string(world.path("onceward.toml")).unwrap();
+        world.write("onceward.toml", &settings.replace("[agent]", &place));
+        let _agent = world.start();
+        certain.push(insert("new", AMBIGUOUS, r#"'{"text":"Welcome"}'"#));
+        world.exits(0, &["resume"]);
+        for id in &certain {
+            world.ends(id, "SENT", 1);
+        }
+
+        if region != "KR" {
+            world.ends(&doubtful, "HELD", 0);
+            assert!(reason(&world, &doubtful).starts_with("OTHER_REGION: "));
+            world.exits(0, &["release", &doubtful]);
+        }
+        world.ends(&doubtful, "SENT", 1);
+    });
 }
 
 #[test]

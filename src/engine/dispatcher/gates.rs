@@ -40,7 +40,7 @@ use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against
 /// the limits, so it must stay last.
-const GATES: [Gate; 14] = [
+const GATES: [Gate; 15] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
@@ -49,6 +49,7 @@ const GATES: [Gate; 14] = [
     doubt_allows_it,
     copy_is_still_needed,
     can_be_rendered,
+    not_read_as_korean,
     keeps_its_number,
     not_opted_out,
     policy_allows_it_now,
@@ -341,6 +342,20 @@ fn can_be_rendered(
             Ok(Decision::End(Status::Parked, unfit.reason))
         }
     }
+}
+
+/// Holds a message that would go to Korea only because `[agent] region` was not yet written.
+fn not_read_as_korean(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    let waiting = &candidate.waiting;
+    let settings = planner.rules.policy.settings();
+    let destination = settings.destination(waiting.message.destination.as_str());
+
+    let reads_late = destination.is_some_and(|destination| destination.reads_numbers_late());
+    let is_held = planner.turn.hold_if_read_as_korean(waiting, reads_late)?;
+    Ok(Decision::recorded_if(is_held))
 }
 
 /// Sends the number as it was read at ingest. After a change of `[agent] region`, a template's

@@ -93,6 +93,8 @@ codes! {
     OtherSource = "OTHER_SOURCE",
     /// The message was queued for the mock vendor, and its destination is no longer that mock.
     MockVendor = "MOCK_VENDOR",
+    /// The number was read as Korean, and `[agent] region` is now another country.
+    OtherRegion = "OTHER_REGION",
     /// No route matches the message's kind.
     NoRoute = "NO_ROUTE",
     /// The destination is not in the settings.

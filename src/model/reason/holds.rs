@@ -25,6 +25,7 @@ enum HoldKind {
     NewJob,
     KeyConflict,
     Limit,
+    Region,
 }
 
 impl ReasonCode {
@@ -45,6 +46,7 @@ impl ReasonCode {
             NewJob => Some(HoldKind::NewJob),
             OtherContent | NumberCorrected | OtherSource => Some(HoldKind::KeyConflict),
             LimitSameText | LimitPerRecipient | LimitTotal => Some(HoldKind::Limit),
+            OtherRegion => Some(HoldKind::Region),
 
             Consent | OptOuts | Environment | Deadline | Window | QuietHours | MaxAge | Clock
             | KindWaits | NoRoute | NoDestination | Damaged | TooLong | InvalidRecipient
@@ -67,7 +69,7 @@ impl ReasonCode {
     /// operator releases the message, and the operator must then be alerted.
     pub(crate) fn is_set_by_a_gate(self) -> bool {
         match self.hold_kind() {
-            Some(HoldKind::Limit) => true,
+            Some(HoldKind::Limit | HoldKind::Region) => true,
             // A gate only puts this hold back, and never after a release.
             Some(HoldKind::Doubt) => false,
             Some(HoldKind::Decision | HoldKind::Row | HoldKind::NewJob | HoldKind::KeyConflict) => {

@@ -187,6 +187,39 @@ fn a_queued_recipient_keeps_its_country_after_a_change_of_region() {
 }
 
 #[test]
+fn the_copy_of_a_message_that_was_read_as_korean_is_held_once() {
+    let receiver = Receiver::start(|_, _| Answer::json(400, "{}"));
+    let world = world_for(
+        &receiver.url,
+        "payload = 'neutral'\nbody = '[{{ recipient | e164 }}]'",
+    );
+    let insert =
+        |key, to| world.insert_with(key, &[("recipient", to), ("payload", r#"'{"text":"Hi"}'"#)]);
+    let agent = world.start();
+    let id = insert("1", "'0491 570 006'");
+    wait_for_status(&world, &id, "FAILED");
+    // An American number has no leading 0, so it was never read as Korean.
+    wait_for_status(&world, &insert("2", "'(312) 555-0199'"), "PARKED");
+    agent.stop();
+
+    edit_settings(
+        &world,
+        "[agent]",
+        "[agent]\nregion = 'AU'\ntimezone = 'Australia/Sydney'",
+    );
+    let _agent = world.start();
+    world.exits(0, &["resend", &id]);
+    crate::support::wait("the copy is held", || world.count("HELD") == 1);
+    assert_eq!(receiver.bodies().len(), 1);
+
+    world.exits(0, &["release", "1#resend"]);
+    crate::support::wait("the copy has failed", || world.count("FAILED") == 2);
+    world.exits(0, &["resend", "1#resend"]);
+    crate::support::wait("its copy has failed", || world.count("FAILED") == 3);
+    assert_eq!(receiver.bodies(), [r#"["+82491570006"]"#; 3]);
+}
+
+#[test]
 fn a_copy_keeps_its_originals_country_after_a_change_of_region() {
     let receiver = Receiver::start(|_, _| Answer::json(400, "{}"));
     let world = world_for(&receiver.url, "body = '[{{ recipient | e164 }}]'");

@@ -461,7 +461,8 @@ fn a_moved_message_keeps_the_text_and_the_number_that_it_was_queued_with() {
         let id = insert_under(&earlier, &rig, with_payload("a", payload));
 
         outage(&rig, "first");
-        assert_eq!(rig.state(id), "second SENDING");
+        // Its number is still Korean, which a British branch has to confirm.
+        assert_eq!(rig.state(id), "second HELD");
         assert_eq!(
             rig.store(|turn| turn.outgoing(id)).payload.replace(' ', ""),
             r#"{"text":"old"}"#

@@ -266,6 +266,8 @@ impl Turn<'_> {
             )?;
         }
 
+        self.hold_copy_if_read_as_korean(parent, &copy)?;
+
         // The opt-outs of a former destination apply to the copy too, and so does the producer's
         // choice.
         for fact in [Fact::FailedOver, Fact::NamedDestination] {

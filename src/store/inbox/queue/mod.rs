@@ -24,6 +24,7 @@ pub(crate) mod keep_first;
 pub(super) mod keys;
 pub(crate) mod limits;
 pub(super) mod lost_keys;
+mod other_region;
 pub(super) mod other_sources;
 pub(super) mod rendered;
 pub(crate) mod schedule;

@@ -1,0 +1,87 @@
+//! Holds a message whose number was read as Korean, once `[agent] region` is another country. Korea
+//! is the default, so that reading may never have been meant. Any other region was written by
+//! somebody, and its messages keep their numbers (`rendered.rs`).
+//!
+//! Only the message and the current region decide, because an earlier release may have seen the
+//! change, and a restore may bring the message back.
+
+use rusqlite::Result;
+
+use crate::ingest::render;
+use crate::model::content;
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::Region;
+use crate::store::inbox::{Fact, Record, Turn, Waiting, inspection, named, records};
+
+impl Record {
+    /// Whether a neutral message is bound to Korea only by the region of its ingest.
+    fn stays_korean(&self, current: Region) -> bool {
+        self.former_region(current) == Some(Region::KOREA)
+            && content::region(&self.message.payload).is_none()
+    }
+
+    /// Like [`Self::stays_korean`], for a message whose number an HTTP template reads.
+    fn has_korean_phone(&self, current: Region) -> bool {
+        let message = &self.message;
+        self.region_of_phone(current) == Some(Region::KOREA)
+            && inspection::phone(&message.recipient, &message.payload, current) != self.phone
+    }
+}
+
+impl Turn<'_> {
+    /// Holds a due message, unless it was held for this before. Returns whether it did.
+    pub(crate) fn hold_if_read_as_korean(
+        &self,
+        waiting: &Waiting,
+        reads_numbers_late: bool,
+    ) -> Result<bool> {
+        if self.region == Region::KOREA || waiting.message.recipient.starts_with('+') {
+            return Ok(false);
+        }
+        let Some(record) = records(self, &[waiting.id])?.pop() else {
+            return Ok(false);
+        };
+
+        let is_korean = if render::was_neutral(&record.message, record.message_type()) {
+            record.stays_korean(self.region)
+        } else {
+            reads_numbers_late && record.has_korean_phone(self.region)
+        };
+        let id = &record.message.message_id;
+        if !is_korean || Fact::HeldForRegion.is_true_of(self, id.as_str())? {
+            return Ok(false);
+        }
+
+        self.hold_for_region(&[record.id], id)?;
+        Ok(true)
+    }
+
+    /// Holds a new copy, whose recipient no longer shows how its parent's was read. The copy of a
+    /// message that was released from this hold is not held.
+    pub(in crate::store::inbox) fn hold_copy_if_read_as_korean(
+        &self,
+        parent: &Record,
+        copy: &MessageId,
+    ) -> Result<()> {
+        if matches!(parent.status, Status::Sent | Status::Failed)
+            && Fact::HeldForRegion.is_true_of(self, parent.message.message_id.as_str())?
+        {
+            self.establish(Fact::HeldForRegion, copy.as_str(), "")?;
+        } else if parent.stays_korean(self.region) {
+            self.hold_for_region(&named(self, copy.as_str(), Some(&parent.source))?, copy)?;
+        }
+        Ok(())
+    }
+
+    fn hold_for_region(&self, rows: &[i64], id: &MessageId) -> Result<()> {
+        let reason = ReasonCode::OtherRegion.with(format_args!(
+            "its number was read as Korean, but the region is now {}. Release it to send it to Korea, or cancel it and \
+             send a new message",
+            self.region
+        ));
+        self.hold(rows, &reason)?;
+        self.establish(Fact::HeldForRegion, id.as_str(), "")
+    }
+}
