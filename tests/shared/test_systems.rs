@@ -39,6 +39,29 @@ fn it_claims_nothing_beside_production_even_while_that_is_stopped() {
     wait_until_stopped(staging);
     assert_eq!(server.sql("SELECT count(*) FROM onceward.agent"), "1");
 
+    // Its commands stay out too.
+    assert!(
+        staging
+            .exits(1, &["check"])
+            .contains("this is a test system")
+    );
+    let removed = staging.command(&["suppress", "remove", "010-2000-0001"]);
+    assert!(
+        removed.unwrapped().contains("not replicated"),
+        "{}",
+        removed.error
+    );
+    assert_eq!(server.sql("SELECT count(*) FROM onceward.suppress"), "0");
+    staging.write("list.csv", "Phone\n010-2000-0001\n");
+    let list = staging.path("list.csv").display().to_string();
+    let sent = staging.command(&["send", &list, "--batch", "test", "--text", "Test", "--yes"]);
+    assert!(
+        sent.error.contains("this is a test system"),
+        "{}",
+        sent.error
+    );
+    assert_eq!(server.count("PENDING"), 20);
+
     let agent = production.start();
     wait("all are sent", || server.count("SENT") == 21);
     agent.stop();

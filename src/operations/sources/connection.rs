@@ -32,8 +32,10 @@ impl Operator {
         }
 
         let ask = || {
-            let (server, this) = self.connect(name)?;
-            Ok(ask(server.with_patience(QUERY_TIMEOUT).as_mut(), &this)?)
+            let (server, this) = self.connect_even_to_production(name)?;
+            let mut server = server.with_patience(QUERY_TIMEOUT);
+            self.keep_tests_out(server.as_mut(), &this)?;
+            Ok(ask(server.as_mut(), &this)?)
         };
         ask().map_err(|refusal: Refusal| {
             let now = clock::mono();
@@ -57,6 +59,28 @@ impl Operator {
 
     /// Connects to a shared outbox. Also returns this agent's name in it.
     pub(crate) fn connect(&self, name: &str) -> Result<(Box<dyn SharedStore>, String), Refusal> {
+        let (mut server, this) = self.connect_even_to_production(name)?;
+        self.keep_tests_out(server.as_mut(), &this)?;
+        Ok((server, this))
+    }
+
+    /// Fails if this is a test system, and the outbox may be production's.
+    pub(super) fn keep_tests_out(
+        &self,
+        server: &mut dyn SharedStore,
+        this: &str,
+    ) -> Result<(), DbError> {
+        if self.settings.agent.is_production() {
+            return Ok(());
+        }
+        server.refuse_production(this)
+    }
+
+    /// Like [`Self::connect`], without [`Self::keep_tests_out`].
+    pub(super) fn connect_even_to_production(
+        &self,
+        name: &str,
+    ) -> Result<(Box<dyn SharedStore>, String), Refusal> {
         let settings = self.settings_with_secrets()?;
         let Some(source) = settings.sources.iter().find(|source| source.name == name) else {
             return Err(Refusal::not_found(format!(

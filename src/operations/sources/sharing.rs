@@ -34,7 +34,8 @@ impl Request for Reassign {
     type Answer = String;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
-        let (server, this) = operator.connect(&self.source)?;
+        // This is how a test system removes production's agent from its copy of the database.
+        let (server, this) = operator.connect_even_to_production(&self.source)?;
         let mut server = server.with_patience(BULK_TIMEOUT);
 
         let host = format!("{}:", self.from);

@@ -278,6 +278,7 @@ impl SharedStore for Store {
         check() -> Vec<&'static str>;
         setup_warnings() -> Vec<String>;
         require_all_rows() -> ();
+        refuse_production(&str) -> ();
         lacks_replica_identity() -> bool;
         set_replica_identity() -> ();
         count_unpublishable(&[&str]) -> usize;

@@ -144,7 +144,7 @@ impl SourceStore for SharedSource<'_> {
     fn check(&mut self, verdicts: &mut Verdicts) {
         let what = format!("source {}", self.state.name);
         if let Some(source) = self.settings
-            && let Err(error) = check(source, &what, verdicts)
+            && let Err(error) = check(self.operator, source, &what, verdicts)
         {
             verdicts.add(Grade::Bad, &what, error.to_string());
         }
@@ -216,7 +216,12 @@ impl SourceStore for SharedSource<'_> {
     }
 }
 
-fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result<(), DbError> {
+fn check(
+    operator: &Operator,
+    source: &SourceSettings,
+    what: &str,
+    verdicts: &mut Verdicts,
+) -> Result<(), DbError> {
     let begun = clock::mono();
     let mut store = shared::connect(source)?;
     let drift = store.drift()?;
@@ -226,6 +231,13 @@ fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result
         return Ok(());
     }
 
+    // Without an inbox, no registration is this agent's.
+    let agent = operator
+        .read()
+        .ok()
+        .and_then(|inbox| inbox::agent_id(&inbox).ok());
+    let this = shared::name_there(&agent.unwrap_or_default(), &source.name);
+    operator.keep_tests_out(store.as_mut(), &this)?;
     store.require_all_rows()?;
     let warnings = store.check()?;
     let ms = clock::mono().saturating_duration_since(begun).as_millis();

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::{PostgresOutbox, Server, agents, migrate, name_there, opt_outs, pause, reports, setup};
+use super::{PostgresOutbox, Server, name_there};
+use super::{agents, migrate, opt_outs, pause, reports, setup, test_system};
 use crate::config::{Route, Settings};
 use crate::model::message::Message;
 use crate::model::recipient::{RecipientSearch, Region};
@@ -104,6 +105,7 @@ impl SharedStore for Server {
         Server => check() -> Vec<&'static str>;
         setup => setup_warnings() -> Vec<String>;
         setup => require_all_rows() -> ();
+        test_system => refuse_production(this: &str) -> ();
         setup => lacks_replica_identity() -> bool;
         setup => set_replica_identity() -> ();
         Server => waiting(limit: u32) -> Load;

@@ -72,6 +72,8 @@ pub(crate) trait SharedStore: Send {
 
     /// Fails if the database may hide rows from this agent.
     fn require_all_rows(&mut self) -> Result<(), DbError>;
+    /// For a test system: fails while an agent that may be in production is registered.
+    fn refuse_production(&mut self, this: &str) -> Result<(), DbError>;
     fn lacks_replica_identity(&mut self) -> Result<bool, DbError>;
     fn set_replica_identity(&mut self) -> Result<(), DbError>;
 
