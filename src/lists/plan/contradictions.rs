@@ -3,18 +3,16 @@
 //!
 //! A row speaks against its message if it has another text or appointment, or if it is struck
 //! through, refuses or says that it is cancelled. Any other hidden or excluded row changes nothing,
-//! because the file may be one part of the list. A new row speaks against a message whose row is
-//! missing, if it has the same booking under another number.
+//! because the file may be one part of the list. A row with another or an unreadable number speaks
+//! against a message whose own row is missing, if it has the same booking (`bookings.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::civil::DateTime;
-
 use super::Plan;
-use crate::base::text::remark::remark;
+use super::bookings::{Booking, Bookings};
+use crate::base::text::remark::{Remark, remark};
 use crate::lists::RowRemark;
 use crate::lists::key::RowKey;
-use crate::lists::members::{Known, Person};
 use crate::lists::unreadable::Subject;
 use crate::model::lifecycle::Status;
 use crate::model::remark_code;
@@ -28,32 +26,12 @@ pub(in crate::lists) struct Contradictions {
     pub(super) rows: BTreeSet<u32>,
     /// The waiting messages, if there are such rows.
     waiting: BTreeMap<Subject, Vec<RowKey>>,
+    /// Those of them that have the booking of such a row, under any number.
+    bookings: Bookings,
+    /// The invalid rows whose numbers cannot be read.
+    without_number: Vec<u32>,
     /// The messages that this upload puts on hold.
     pub(in crate::lists) to_hold: BTreeSet<RowKey>,
-}
-
-/// What identifies a row apart from its number.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Booking {
-    person: Person,
-    appointment: Option<DateTime>,
-}
-
-impl Booking {
-    /// `None` for a bare name or a bare appointment, which another customer may have too.
-    fn of(known: &Known) -> Option<Self> {
-        let Known {
-            person,
-            appointment,
-            ..
-        } = *known;
-        let is_distinct =
-            person.key_cell.is_some() || person.name.is_some() && appointment.is_some();
-        is_distinct.then_some(Self {
-            person,
-            appointment,
-        })
-    }
 }
 
 impl Plan<'_> {
@@ -69,11 +47,12 @@ impl Plan<'_> {
 
         let mailing = &self.composer.mailing;
         let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
-        let rows = rows.filter(|row| self.speaks_against_message(row));
-        let mut found = Contradictions {
-            rows: rows.map(|row| row.number).collect(),
-            ..Contradictions::default()
-        };
+        let mut found = Contradictions::default();
+        let mut booked = BTreeSet::new();
+        for row in rows.filter(|row| self.speaks_against_message(row)) {
+            found.rows.insert(row.number);
+            booked.extend(Booking::of_row(self.composer, &row));
+        }
 
         if !found.rows.is_empty() {
             for (key, known) in waiting() {
@@ -81,6 +60,8 @@ impl Plan<'_> {
                 let subject = Subject::of_message(self.composer, *key, appointment);
                 found.waiting.entry(subject).or_default().push(*key);
             }
+            found.bookings =
+                Bookings::of_messages(waiting(), self.members, |one| booked.contains(one));
         }
         self.contradictions = found;
     }
@@ -93,7 +74,13 @@ impl Plan<'_> {
 
         let waiting = Subject::of_row(self.composer, row)
             .and_then(|subject| self.contradictions.waiting.get(&subject));
-        let mut keys = waiting.cloned().unwrap_or_default();
+        let mut keys = waiting.cloned().unwrap_or_else(|| {
+            // Its number may have been corrected too.
+            let mut keys = self.contradictions.bookings.messages_of(self.composer, row);
+            let own = self.composer.key_of(row).map(|key| key.recipient);
+            keys.retain(|key| Some(key.recipient) != own);
+            keys
+        });
         keys.retain(|key| !self.in_file.contains_key(key));
         if keys.is_empty() {
             return false;
@@ -104,63 +91,62 @@ impl Plan<'_> {
         true
     }
 
-    /// Rejects the new rows that give the booking of a waiting message another number. The old
-    /// number may be a stranger's.
+    /// Notes an invalid row. If its number cannot be read, it may be a mistyped correction.
+    pub(super) fn note_unreadable_number(&mut self, row: &Row<'_>) {
+        if self.update.is_none() && !self.members.is_empty() && self.composer.key_of(row).is_none()
+        {
+            self.contradictions.without_number.push(row.number);
+        }
+    }
+
+    /// Rejects the new rows that give the booking of a waiting message another number, and holds
+    /// that message. The old number may be a stranger's.
     pub(super) fn reject_changed_numbers(&mut self) {
-        if self.update.is_some() || self.additions.is_empty() {
+        let without_number = std::mem::take(&mut self.contradictions.without_number);
+        if self.update.is_some() || self.additions.is_empty() && without_number.is_empty() {
             return;
         }
 
-        let waiting = self.bookings_without_rows();
+        let missing = self.missing().filter(|(_, known)| known.may_still_go());
+        let mut waiting = Bookings::of_messages(missing, self.members, |_| true);
         if waiting.is_empty() {
             return;
         }
 
         let mut additions = std::mem::take(&mut self.additions);
+        waiting.forget_shared_cells(additions.iter().flat_map(|new| {
+            Booking::of_row(self.composer, &self.row(new.row)).map(|booking| (booking, new.key))
+        }));
+
         additions.retain(|new| {
             let row = self.row(new.row);
-            let booking = Booking {
-                person: Person::of(&self.composer.sheet_row(&row)),
-                appointment: new.appointment.map(|appointment| appointment.at),
-            };
-            let mut keys = waiting.get(&booking).cloned().unwrap_or_default();
+            let mut keys = waiting.messages_of(self.composer, &row);
             keys.retain(|key| key.recipient != new.key.recipient);
             if keys.is_empty() {
                 return true;
             }
 
             self.in_file.remove(&new.key);
-            self.reject_contradiction(&row, &keys);
+            self.reject_and_hold(&row, &keys, other_number(self.is_shared()));
             false
         });
         self.additions = additions;
+
+        for number in without_number {
+            self.plan_hold(&waiting.messages_of(self.composer, &self.row(number)));
+        }
     }
 
-    /// The waiting messages whose rows the file does not have.
-    fn bookings_without_rows(&self) -> BTreeMap<Booking, Vec<RowKey>> {
-        let mut waiting = BTreeMap::<_, Vec<_>>::new();
-        for (key, known) in self.missing().filter(|(_, known)| known.may_still_go()) {
-            if let Some(booking) = Booking::of(known) {
-                waiting.entry(booking).or_default().push(*key);
-            }
-        }
-
-        // Without a name, a key cell that several numbers share, such as a month, identifies nobody.
-        let mut seen = BTreeSet::new();
-        let nameless = self.members.values().filter_map(Booking::of);
-        for booking in nameless.filter(|booking| booking.person.name.is_none()) {
-            if waiting.contains_key(&booking)
-                && let Some(shared) = seen.replace(booking)
-            {
-                waiting.remove(&shared);
-            }
-        }
-        waiting
+    fn is_shared(&self) -> bool {
+        self.calendar.batch.source != OWN
     }
 
-    /// Rejects a row, and plans to hold its waiting messages.
     pub(super) fn reject_contradiction(&mut self, row: &Row<'_>, keys: &[RowKey]) {
-        let is_shared = self.calendar.batch.source != OWN;
+        self.reject_and_hold(row, keys, other_row(self.is_shared()));
+    }
+
+    fn plan_hold(&mut self, keys: &[RowKey]) {
+        let is_shared = self.is_shared();
         for key in keys {
             let known = &self.members[key];
             let needs_hold = if is_shared {
@@ -172,24 +158,48 @@ impl Plan<'_> {
                 self.report.contradicted += 1;
             }
         }
+    }
 
-        let remark = if is_shared {
-            remark!(
-                remark_code::CONTRADICTED_SHARED,
-                "the row has changed or no longer applies, but its earlier message still waits. A list in a shared outbox cannot be updated, so cancel that message",
-                "내용이 바뀌었거나 더는 보내지 않을 행인데, 전에 등록한 메시지가 아직 대기 중입니다. 여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없으니 그 메시지를 취소해 주세요"
-            )
-        } else {
-            remark!(
-                remark_code::CONTRADICTED,
-                "the row has changed or no longer applies, but its earlier message still waits. Upload the whole sheet as an update",
-                "내용이 바뀌었거나 더는 보내지 않을 행인데, 전에 등록한 메시지가 아직 대기 중입니다. ‘바뀐 내용 반영’을 선택하고 명단 전체를 올려 주세요"
-            )
-        };
+    /// Rejects a row, and plans to hold its waiting messages.
+    fn reject_and_hold(&mut self, row: &Row<'_>, keys: &[RowKey], remark: Remark) {
+        self.plan_hold(keys);
+
         let mut problems = vec![RowRemark::new(row.number, remark)];
         if self.composer.mailing.filter.excludes(row).is_none() {
             problems.extend(self.objections.problem(self.composer, row));
         }
         self.reject(row, problems);
+    }
+}
+
+fn other_row(is_shared: bool) -> Remark {
+    if is_shared {
+        remark!(
+            remark_code::CONTRADICTED_SHARED,
+            "the row has changed or no longer applies, but its earlier message still waits. A list in a shared outbox cannot be updated, so cancel that message",
+            "내용이 바뀌었거나 더는 보내지 않을 행인데, 전에 등록한 메시지가 아직 대기 중입니다. 여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없으니 그 메시지를 취소해 주세요"
+        )
+    } else {
+        remark!(
+            remark_code::CONTRADICTED,
+            "the row has changed or no longer applies, but its earlier message still waits. Upload the whole sheet as an update",
+            "내용이 바뀌었거나 더는 보내지 않을 행인데, 전에 등록한 메시지가 아직 대기 중입니다. ‘바뀐 내용 반영’을 선택하고 명단 전체를 올려 주세요"
+        )
+    }
+}
+
+fn other_number(is_shared: bool) -> Remark {
+    if is_shared {
+        remark!(
+            remark_code::CONTRADICTED_SHARED,
+            "this booking has a waiting message to another number. For a second recipient, use another list name. For a corrected number, cancel that message",
+            "같은 예약의 메시지가 다른 번호로 대기 중입니다. 받는 사람이 더 있다면 다른 이름으로 보내 주세요. 번호를 고친 것이라면 그 메시지를 취소해 주세요"
+        )
+    } else {
+        remark!(
+            remark_code::CONTRADICTED,
+            "this booking has a waiting message to another number. For a second recipient, use another list name. For a corrected number, upload the whole sheet as an update",
+            "같은 예약의 메시지가 다른 번호로 대기 중입니다. 받는 사람이 더 있다면 다른 이름으로 보내 주세요. 번호를 고친 것이라면 ‘바뀐 내용 반영’을 선택하고 명단 전체를 올려 주세요"
+        )
     }
 }

@@ -28,6 +28,7 @@
 //! - **An invalid, hidden or kept row is not a deleted row.** `missing` excludes the messages in
 //!   `kept`, and `may_be_invalid` finds those that may belong to an invalid row.
 
+mod bookings;
 mod contradictions;
 mod rows;
 

@@ -274,6 +274,7 @@ impl Plan<'_> {
         self.digest
             .update(format!("invalid {}", row.number).as_bytes());
         self.unreadable.add(self.composer, row, &problems[0]);
+        self.note_unreadable_number(row);
         self.note_invalid(row, &problems[0]);
         self.report.reject(problems);
     }

@@ -347,6 +347,35 @@ fn another_number_for_a_waiting_booking_is_invalid_and_holds_its_message() {
 }
 
 #[test]
+fn a_booking_is_found_although_more_than_its_number_has_changed() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    let flags = format!("{REMINDERS}|--key-column=No|--where=Status=Booked");
+    for (index, second) in [
+        "B1,Anne,01020000002,2036-01-15 14:00,Booked",
+        "B1,Ann,01020000002,2036-01-15 15:00,Booked",
+        "B2,Ann,01020000002,2036-01-15 14:00,Booked",
+        "B1,Ann,0102000,2036-01-15 14:00,Booked",
+        "B1,Ann,01020000002,2036-01-15 14:00,Cancelled",
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let batch = &format!("list-{index}");
+        let others = "No,Name,Phone,Visit,Status\nB9,Bo,01020000009,2036-01-15 16:00,Booked";
+        desk.write(&format!(
+            "{others}\nB1,Ann,01020000001,2036-01-15 14:00,Booked"
+        ));
+        desk.send(batch, batch, &flags);
+
+        desk.write(&format!("{others}\n{second}"));
+        let report = desk.send(batch, batch, &flags);
+        assert_eq!(report["invalid"], 1, "{second}");
+        desk.has(batch, "HELD PENDING");
+    }
+}
+
+#[test]
 fn a_second_guardian_a_namesake_and_a_shared_key_cell_are_new_rows() {
     #[rustfmt::skip]
     let cases = [
@@ -355,6 +384,8 @@ fn a_second_guardian_a_namesake_and_a_shared_key_cell_are_new_rows() {
         ("Phone,Visit", "01020000001,2036-01-15 14:00", "01020000003,2036-01-15 14:00", REMINDERS),
         ("Name,Phone", "A,01020000001", "A,01020000003", "--at=2d"),
         ("Phone,Month", "01020000001,May\n01020000002,May", "01020000003,May", "--at=2d|--key-column=Month"),
+        ("Phone,Month", "01020000001,May", "01020000002,May\n01020000003,May", "--at=2d|--key-column=Month"),
+        ("Name,Phone,Month", "A,01020000001,May\nB,01020000002,May", "A,01020000003,May", "--at=2d|--key-column=Month"),
     ];
     let desk = Desk::new(false);
     let _agent = desk.world.start();
@@ -366,7 +397,7 @@ fn a_second_guardian_a_namesake_and_a_shared_key_cell_are_new_rows() {
         desk.write(&format!("{headings}\n{second}"));
         let report = desk.send(batch, batch, flags);
         assert_eq!(report["invalid"], 0, "{second}");
-        assert_eq!(report["queued"], 1, "{second}");
+        assert_ne!(report["queued"], 0, "{second}");
     }
 }
 
