@@ -81,6 +81,24 @@ fn after_a_move_the_wait_begins_at_adopt() {
 }
 
 #[test]
+fn a_run_before_a_suspension_does_not_count_after_adopt() {
+    let world = World::new();
+    world.set_time_of_day(10);
+    let agent = established(&world);
+    run(&world, 0, &[in_an_hour(&world, "b")]);
+
+    let revoked = "an off-site snapshot was ahead of inbox.db when this machine booted";
+    std::fs::write(world.path("state-witness/witness"), revoked).expect("written in place");
+    world.hurry("it is suspended", || {
+        agent.log().contains("sending is suspended")
+    });
+    world.skip(HOUR + MINUTE);
+    world.exits(0, &["adopt"]);
+    world.exits(0, &["release", "b", "--yes"]);
+    wait_until_waiting(&world, "b");
+}
+
+#[test]
 fn a_message_waits_only_for_its_own_job_and_not_for_one_that_is_removed() {
     let world = stopped_with(|world| {
         let file = output(world, &[in_an_hour(world, "b")]);

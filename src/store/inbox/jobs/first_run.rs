@@ -26,8 +26,8 @@ pub(crate) fn awaited_in(reason: &str) -> Option<&str> {
     reason.strip_prefix(&self::reason(""))
 }
 
-/// A job for which a due message must wait, and the end of that wait. Any success since `started`
-/// counts, and the wait has run from `since`.
+/// A job for which a due message must wait, and the end of that wait. The wait has run from `since`,
+/// which is later than `started` after `adopt`. Only a job of opt-outs can succeed between the two.
 pub(crate) fn awaited(
     inbox: &Connection,
     message: &Message,
@@ -49,7 +49,12 @@ pub(crate) fn awaited(
     for job in super::all(inbox)? {
         let overdue = Duration::from_millis(job.overdue_ms.unsigned_abs());
         let end = since + overdue.min(WAIT_MAX);
-        if end <= now || job.is_current_at(started) {
+        let counts_from = if job.command == SUPPRESS {
+            started
+        } else {
+            since
+        };
+        if end <= now || job.is_current_at(counts_from) {
             continue;
         }
 
