@@ -91,12 +91,16 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "두 메시지를 비교한 뒤 보낼지 결정해 주세요.",
         ),
         (Held, Some(NumberCorrected)) => (
-            "Open its correction, and decide which of the two to send.",
-            "고친 메시지를 열어 둘 중 어느 것을 보낼지 결정해 주세요.",
+            "Check the number and its correction first. If both messages go, both numbers get one.",
+            "먼저 번호와 고친 메시지를 확인해 주세요. 둘 다 보내면 두 번호에 모두 발송됩니다.",
         ),
         (Held, Some(OtherSource)) => (
             "Send it only if the customer should get it twice.",
             "고객이 두 번 받아야 하는 메시지일 때만 보내 주세요.",
+        ),
+        (Held, Some(OtherRegion)) => (
+            "Send it only if the number is Korean. Otherwise cancel it, and send a new message.",
+            "한국 번호일 때만 보내 주세요. 아니면 취소한 뒤 새 메시지를 보내 주세요.",
         ),
         (Held, Some(Adopted | Reassigned | MayBeSent)) => (
             "Ask your administrator before you send it.",

@@ -174,7 +174,17 @@ fn a_number_that_was_read_as_korean_is_held_once_the_region_is_another() {
             insert("code", "'+82 10 2000 0001'", text),
             insert("payload", AMBIGUOUS, r#"'{"text":"Hello","region":"KR"}'"#),
         ];
-        wait("they wait", || world.count("PENDING") == 3);
+        let has_list = destination == TEXTS;
+        if has_list {
+            world.write("list.csv", "Phone\n0491 570 156\n");
+            let list = world.path("list.csv").display().to_string();
+            world.exits(
+                0,
+                &["send", &list, "--batch", "news", "--text", "News", "--yes"],
+            );
+        }
+        let held = if has_list { 2 } else { 1 };
+        wait("they wait", || world.count("PENDING") == 2 + held);
         agent.stop();
 
         let place = format!("[agent]\nregion = '{region}'\ntimezone = 'Australia/Sydney'");
@@ -190,6 +200,10 @@ fn a_number_that_was_read_as_korean_is_held_once_the_region_is_another() {
         if region != "KR" {
             world.ends(&doubtful, "HELD", 0);
             assert!(reason(&world, &doubtful).starts_with("OTHER_REGION: "));
+            wait("all are held", || world.count("HELD") == held);
+            let said = world.exits(1, &["release", "--all", "--yes"]);
+            assert!(said.contains("only a release by its ID"), "{said}");
+            assert_eq!(world.count("HELD"), held);
             world.exits(0, &["release", &doubtful]);
         }
         world.ends(&doubtful, "SENT", 1);

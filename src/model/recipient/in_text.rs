@@ -3,17 +3,34 @@
 use std::ops::Range;
 
 use super::phone::digit_groups;
-use super::{Confidence, Recipient, Region, calling_code};
+use super::{Confidence, Recipient, Region, calling_code, spelling};
 
 /// A shorter run of digits is taken for no number, unless it is the message's own recipient.
 const DIGITS_MIN: usize = 9;
 /// A shorter recipient would also match by chance.
 const OWN_CHARS_MIN: usize = 7;
+/// So many digits in a row can be a number that is joined to a date.
+const RUN_MIN: usize = 13;
 const GROUPS_MAX: usize = 5;
 
 /// Masks `own`, a message's recipient, in any spelling, and whatever else is written as a phone
 /// number. `own` is empty if it is not known, and bare digits that can be a number then count too.
 pub(crate) fn masked_in(text: &str, own: &str, region: Region) -> String {
+    if text.is_ascii() {
+        return mask(text, own, region);
+    }
+
+    // Full-width digits, other dashes and invisible characters must not hide a number.
+    let clean = spelling::clean(text);
+    let masked = mask(&clean, own, region);
+    if masked == clean {
+        mask(text, own, region)
+    } else {
+        masked
+    }
+}
+
+fn mask(text: &str, own: &str, region: Region) -> String {
     let mut text = text.to_owned();
     let mut numbers = Vec::new();
 
@@ -37,6 +54,12 @@ pub(crate) fn masked_in(text: &str, own: &str, region: Region) -> String {
         Confidence::Certain
     };
     numbers.extend(numbers_in(&text, least, region));
+    if own.is_empty() {
+        let runs = digit_groups(&text)
+            .into_iter()
+            .filter(|run| run.len() >= RUN_MIN);
+        numbers.extend(runs.map(|run| text[run].to_owned()));
+    }
 
     for number in numbers.iter().filter(|one| one.len() + 1 >= OWN_CHARS_MIN) {
         let mask = format!("{}****{}", &number[..2], &number[number.len() - 2..]);
@@ -48,7 +71,7 @@ pub(crate) fn masked_in(text: &str, own: &str, region: Region) -> String {
 }
 
 fn is_separator(character: char) -> bool {
-    " -.()_".contains(character)
+    " -.()_/".contains(character)
 }
 
 /// A number without its country code.
@@ -68,7 +91,7 @@ fn numbers_in(text: &str, least: Confidence, region: Region) -> Vec<String> {
             if digits.len() >= DIGITS_MIN
                 && digits.bytes().all(|byte| byte.is_ascii_digit())
                 && let Ok(Recipient::Phone(phone)) =
-                    Recipient::parse(&text[start..last.end].replace('_', "-"), region)
+                    Recipient::parse(&text[start..last.end].replace(is_separator, "-"), region)
                 && phone.confidence >= least
             {
                 numbers.push(national(&phone.e164).to_owned());
@@ -83,7 +106,7 @@ fn find(text: &str, digits: &str) -> Option<Range<usize>> {
     text.match_indices(&digits[..1]).find_map(|(start, _)| {
         let mut rest = text[start..]
             .char_indices()
-            .filter(|(_, character)| !is_separator(*character));
+            .filter(|(_, character)| !is_separator(*character) && *character != ':');
 
         let mut end = start;
         for digit in digits.chars() {
@@ -106,6 +129,16 @@ mod tests {
             ("2027010501022225678", own, "20270105010****78"),
             ("고객 +82 10 2222 5678에게", own, "고객 +82 10****78에게"),
             ("her son: 010.3333.4444", own, "her son: 010****44"),
+            ("010/2222/5678 010–3333–4444", own, "010****78 010****44"),
+            ("K:０１０－２２２２－５６７８", own, "K:010****78"),
+            (
+                "K:010:2222:5678 010\u{200b}3333\u{a0}4444",
+                own,
+                "K:010****78 010****44",
+            ),
+            ("（１호점）", own, "（１호점）"),
+            ("2027010501022225678", "", "20****78"),
+            ("2027/01/05 14:30", "", "2027/01/05 14:30"),
             ("u01022225678:1", "", "u010****78:1"),
             ("WELCOME:010-2222-567", "010-2222-567", "WELCOME:010****67"),
             ("mail:kim@example.com", "Kim@example.com", "mail:****"),

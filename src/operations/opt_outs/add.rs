@@ -213,6 +213,8 @@ impl ImportOptOuts {
 
         if !self.dry_run {
             let is_replicated = !operator.settings.sources.is_empty();
+            // One number is a customer who has just asked again. A file repeats old refusals.
+            let is_request = self.recipients.len() == 1;
             let note = self.note.as_deref();
             // Known recipients too: the program that wrote another spelling may delete its row.
             let added = Vec::from_iter(
@@ -230,8 +232,9 @@ impl ImportOptOuts {
                     }
 
                     rows::take_over_from_job(tx, row)?;
-                    if is_replicated {
-                        // An earlier removal on another server may not have arrived yet.
+                    if is_replicated || is_request {
+                        // An earlier removal may not have arrived yet, from another server or from
+                        // a question that is still open on the page.
                         rows::set_time(tx, &row.identity, at_ms)?;
                     } else if !indexed.contains(&row.identity) {
                         // Somebody has deleted its copy from the inbox.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::base::text::remark::{Remark, remark};
 use crate::operations::{Operator, Refusal};
+use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::jobs;
 use crate::store::inbox::opt_outs::reported::VENDOR_NOTE;
 use crate::store::outbox::suppress::rows::JOB_NOTE;
@@ -22,7 +23,12 @@ pub(crate) enum Origin<'a> {
 }
 
 impl<'a> Origin<'a> {
-    pub(crate) fn of(note: Option<&'a str>) -> Self {
+    /// The destinations that can have reported an opt-out.
+    pub(crate) fn names(operator: &Operator) -> Result<Names, Refusal> {
+        Ok(Names::under(&*operator.read()?, &operator.settings)?)
+    }
+
+    pub(crate) fn of(note: Option<&'a str>, names: &Names) -> Self {
         let text = note.unwrap_or_default();
         if let Some(rest) = text.strip_prefix(JOB_NOTE) {
             let (name, note) = rest.split_once(' ').unzip();
@@ -30,12 +36,11 @@ impl<'a> Origin<'a> {
             return Self::Job { name, note };
         }
 
-        // A person can write "reported by her son". The destination may have been removed since.
-        let is_name = |name: &&str| {
-            let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
-            name.chars().all(fits)
-        };
-        match text.strip_prefix(VENDOR_NOTE).filter(is_name) {
+        // A person can write "reported by phone".
+        match text
+            .strip_prefix(VENDOR_NOTE)
+            .filter(|name| names.has_had(name))
+        {
             Some(destination) => Self::Vendor(destination),
             None => Self::Other(note),
         }
@@ -48,7 +53,8 @@ pub(super) fn ways_back(
     operator: &Operator,
     notes: &BTreeSet<String>,
 ) -> Result<Vec<Remark>, Refusal> {
-    let origins = Vec::from_iter(notes.iter().map(|note| Origin::of(Some(note))));
+    let names = Origin::names(operator)?;
+    let origins = Vec::from_iter(notes.iter().map(|note| Origin::of(Some(note), &names)));
     let mut remarks = Vec::new();
 
     for origin in &origins {

@@ -14,6 +14,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::markers;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::actions::denial::Denial;
+use crate::operations::messages::actions::sendable::hours_after_ms;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
@@ -21,6 +22,7 @@ use crate::operations::{
     Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
     Show,
 };
+use crate::policy::Policy;
 use crate::store::inbox::Load;
 use crate::store::inbox::actions::seen::Seen;
 use crate::store::inbox::results::lost_fallback;
@@ -50,7 +52,10 @@ impl Visit<'_> {
         let not_before_ms = if path == "/now" || is_overdue {
             0
         } else {
-            story.details.not_before_ms
+            let policy = Policy::new(&self.operator.settings);
+            let record = self.named_record()?;
+            let hours_ms = record.and_then(|record| hours_after_ms(&record.outgoing(), &policy));
+            hours_ms.unwrap_or(0).max(story.details.not_before_ms)
         };
         let released = one.if_released(
             not_before_ms,
@@ -356,6 +361,14 @@ impl Visit<'_> {
         };
 
         let id = self.field("id").unwrap_or_default();
+        if fate == Fate::NotSent && self.field("skips").is_some() && self.would_be_sent_again(id) {
+            let text = self.words.say(
+                "The opt-out has been lifted meanwhile, so this would send the message again. Nothing was recorded. Open the message again.",
+                "그사이 수신 거부가 해제되어 메시지가 다시 발송될 수 있으므로 기록하지 않았습니다. 메시지를 다시 열어 주세요.",
+            );
+            return Ok(self.refused(Kind::Conflict, text));
+        }
+
         let messages = vec![id.to_owned()];
         let note = Some(markers::ASKED.to_owned());
         let settle = Settle {
@@ -366,6 +379,15 @@ impl Visit<'_> {
         };
         let outcome = settle.apply_to_one(self.operator, &self.login.who);
         self.go_to(outcome, &self.message_url(id))
+    }
+
+    /// Whether the message has an unknown outcome, and no opt-out covers it.
+    fn would_be_sent_again(&self, id: &str) -> bool {
+        let story = self.show(&Show {
+            message: id.to_owned(),
+            ..Show::default()
+        });
+        story.is_ok_and(|story| story.message.status == Status::Error && !story.message.opted_out)
     }
 }
 

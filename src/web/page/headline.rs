@@ -69,20 +69,20 @@ impl Visit<'_> {
         } else if is_number && matched == Some(Match::LastDigits) {
             say!(
                 words,
-                "Nothing was sent to a number that ends like this in the last {days} days. Erased messages are not searched.",
-                "최근 {days}일 동안 뒷자리가 같은 번호로 보낸 메시지가 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
+                "No message to a number that ends like this is on record for the last {days} days. Erased messages are not searched.",
+                "최근 {days}일 동안 뒷자리가 같은 번호로 보낸 기록이 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
             )
         } else if !is_number {
             say!(
                 words,
-                "Enter the full number to be sure.",
-                "정확히 확인하려면 전체 번호를 입력해 주세요."
+                "Enter the full number to be sure. An order is found by its whole key.",
+                "정확히 확인하려면 전체 번호를 입력해 주세요. 주문은 키 전체로 찾을 수 있습니다."
             )
         } else {
             say!(
                 words,
-                "Nothing was sent to this number in the last {days} days. Erased messages are not searched.",
-                "최근 {days}일 동안 이 번호로 보낸 메시지가 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
+                "No message to this number is on record for the last {days} days. Erased messages are not searched.",
+                "최근 {days}일 동안 이 번호로 보낸 기록이 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
             )
         };
         (words.say("No message found.", "메시지가 없습니다."), hint)

@@ -60,6 +60,7 @@ impl Visit<'_> {
         };
         let values = context! {
             cancels, kinds, fields,
+            doubt => self.field("q").filter(|q| self.is_number(q)).and_then(|q| self.explain_match(self.matched(q, false), q)),
             cancels_corrections => cancels && first.messages.iter().any(is_conflict),
             causes => self.describe_holds(holds, selection)?,
             overrules => !cancels,
@@ -117,6 +118,13 @@ impl Visit<'_> {
         let left = number("left").unwrap_or(0) + i64::from(step.left + step.still_held);
         let of = number("of").unwrap_or(done).max(done);
         let goes_on = page.next.is_some();
+        // What somebody has released since the question no longer matches, and may have gone.
+        let has_ended_cancel = action == Action::Cancel && !goes_on;
+        let left = if has_ended_cancel {
+            left.max(of - done)
+        } else {
+            left
+        };
         let after = page.next.unwrap_or(0);
         let unverified_max = self.operator.unverified_max().unwrap_or(u32::MAX);
         let unverified = unverified_max.saturating_sub(step.unverified);

@@ -26,6 +26,20 @@ impl Visit<'_> {
         }
     }
 
+    /// Masks the notes of pauses, which several screens show.
+    pub(super) fn with_masked_pauses(mut self) -> Self {
+        if self.login.may_act {
+            return self;
+        }
+
+        let all = &mut self.overview;
+        let reasons = all.destinations.iter_mut().map(|one| &mut one.reason);
+        for note in reasons.chain([&mut all.paused_note]).flatten() {
+            *note = recipient::masked_in(note, "", self.operator.settings.agent.region);
+        }
+        self
+    }
+
     /// Afterwards, the summary's key no longer finds its message.
     pub(super) fn mask_summary(&self, message: &mut Summary) {
         let own = &message.full_recipient;

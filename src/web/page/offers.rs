@@ -4,6 +4,7 @@ use super::Visit;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::change::way_to_send;
 use crate::operations::messages::actions::lift::OperatorHold;
+use crate::operations::messages::actions::lift::is_kept_in_bulk;
 use crate::operations::messages::actions::resend::{is_possible, is_possible_in_bulk};
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Action, Filter, Refusal};
@@ -61,7 +62,7 @@ impl Visit<'_> {
             selection.states = Action::Release.states().to_vec();
         }
         self.any(&selection, |record| {
-            way_to_send(record, self.operator) == Some(Action::Release)
+            way_to_send(record, self.operator) == Some(Action::Release) && !is_kept_in_bulk(record)
         })
     }
 

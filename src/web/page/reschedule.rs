@@ -59,6 +59,13 @@ impl Visit<'_> {
             return self.ask_again(Kind::Usage, problem);
         };
 
+        let record = self.named_record()?;
+        if record
+            .is_some_and(|record| record.message.not_before_ms / 60_000 == not_before_ms / 60_000)
+        {
+            return Ok(redirect(&self.message_url(id)));
+        }
+
         let request = Reschedule {
             message: id.to_owned(),
             not_before_ms,

@@ -1,6 +1,8 @@
 //! What a search has matched. Only a whole number says whose messages they are: a number's end, a
 //! name or a key can be another customer's.
 
+use unicode_normalization::UnicodeNormalization;
+
 use super::Visit;
 use super::words::say;
 use crate::model::recipient::RecipientSearch;
@@ -22,6 +24,16 @@ pub(super) enum Match {
 pub(super) fn is_digits(q: &str) -> bool {
     let fits = |character: char| character.is_ascii_digit() || "+-(). ".contains(character);
     q.chars().all(fits) || last_two(q).is_some()
+}
+
+/// A search for digits that were typed in full width, as ordinary digits.
+pub(super) fn with_plain_digits(q: &str) -> String {
+    let plain: String = q.nfkc().collect();
+    if is_digits(&plain) {
+        plain
+    } else {
+        q.to_owned()
+    }
 }
 
 /// The two digits of a search such as `78` or `010****78`.

@@ -4,6 +4,7 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::{Answer, Head};
 
+use super::search;
 use super::words::Words;
 use super::{PAGES, html, is_same_origin, render, upload, url_encode};
 use crate::base::text::remark::Remark;
@@ -44,13 +45,16 @@ impl<'a> Visit<'a> {
         let fields = upload::form(head, body)
             .into_iter()
             .chain(head.parameters())
-            .map(|(name, value)| (name.into_owned(), value.into_owned()))
+            .map(|(name, value)| match name.as_ref() {
+                "q" => (name.into_owned(), search::with_plain_digits(&value)),
+                _ => (name.into_owned(), value.into_owned()),
+            })
             .collect();
         let token = digest_of(&format!("form {cookie}"));
         let seen = Seen::now(&*operator.read()?)?;
         let overview = GetStatus::default().answer(operator, &login.who)?;
 
-        Ok(Self {
+        let visit = Self {
             operator,
             head,
             body,
@@ -60,7 +64,8 @@ impl<'a> Visit<'a> {
             token,
             overview,
             seen,
-        })
+        };
+        Ok(visit.with_masked_pauses())
     }
 
     /// Runs a request in the user's name.

@@ -262,7 +262,13 @@ impl Words {
             }
             _ => {
                 let next = one.load.next_ms.map(|ms| self.at(ms));
-                let next = next.map(|at| say!(self, "Ready, next at {at}", "정상, {at}부터 발송"));
+                let next = next.map(|at| {
+                    say!(
+                        self,
+                        "Ready, next waiting message at {at}",
+                        "정상, 다음 대기 메시지는 {at}"
+                    )
+                });
                 let state = next.unwrap_or_else(|| self.say("Ready", "정상").into());
                 return ("check", state);
             }

@@ -191,7 +191,7 @@ fn a_wrong_clock_has_one_card_and_invents_no_send_time() {
         "{home}"
     );
     assert!(
-        !home.contains("first at") && !home.contains("next at"),
+        !home.contains("first at") && !home.contains("message at"),
         "{home}"
     );
     assert_eq!(home.matches("data-problem=\"CLOCK").count(), 1);

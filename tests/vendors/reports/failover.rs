@@ -152,6 +152,22 @@ fn a_message_returns_if_the_fallback_gets_an_opt_out_after_the_move() {
 }
 
 #[test]
+fn a_copy_returns_if_only_the_fallback_has_an_opt_out() {
+    let (world, second) = two_vendors(BIZPPURIO, "0s");
+    world.vendor.refuse(true).expect("closed");
+    second.set_faults(onceward_sandbox::magic_faults());
+    let id = insert(&world, "a", SMS, "01000000400");
+    let _agent = world.start();
+    world.ends(&id, "FAILED", 0);
+
+    world.exits(0, &["suppress", "add", "01000000400", "--dest", "second"]);
+    world.vendor.refuse(false).expect("open");
+    world.skip(Duration::from_secs(61));
+    world.exits(0, &["resend", &id]);
+    wait("the copy is sent", || world.count("SENT") == 1);
+}
+
+#[test]
 fn a_moved_message_keeps_its_queued_text_and_gets_the_settings_of_the_fallback() {
     let own = |name: &str, number: &str| {
         format!(

@@ -9,7 +9,7 @@ use super::apply::Changed;
 use super::denial::{Denial, objected, unfitting};
 use super::earlier_holds;
 use super::edit_check::EditCheck;
-use super::lift::{Lift, OperatorHold};
+use super::lift::{Lift, OperatorHold, is_kept_in_bulk};
 use super::run::Run;
 use super::sendable::{check_expiry, check_sendable};
 use super::vendor_check::VendorCheck;
@@ -204,6 +204,14 @@ impl Change {
             .is_ok_and(|reader| matches!(awaits_its_outbox(&reader, record), Ok(false)));
         if !is_adopted {
             return Err(objected(Objection::Unadopted));
+        }
+
+        if matches!(lift, Lift::InBulk) && is_kept_in_bulk(record) {
+            return Err(remark!(
+                "DOUBTFUL_NUMBER",
+                "its number may be a stranger's, so only a release by its ID sends it",
+                "다른 사람의 번호일 수 있어 한꺼번에 보내지 않습니다. 메시지를 열어 확인해 주세요"
+            ));
         }
 
         let change = with_holds(record, &lift.remaining(record.holds()));

@@ -18,8 +18,8 @@ pub(crate) const CAUSES_MAX: usize = 20;
 pub(crate) enum Lift {
     All,
     /// Only the hold of a restore or a failover, where a message has one, because that was put on
-    /// all messages without regard to why they waited. Otherwise all, except that of a corrected
-    /// number.
+    /// all messages without regard to why they waited. Otherwise all, except those of a number that
+    /// may be a stranger's.
     InBulk,
     Only(ReasonCode),
     Operators(OperatorHold),
@@ -49,10 +49,20 @@ impl Lift {
             Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => holds
                 .without(ReasonCode::Adopted)
                 .without(ReasonCode::MayBeSent),
-            Self::InBulk => holds.only(|code| code == ReasonCode::NumberCorrected),
+            Self::InBulk => holds.only(doubts_the_number),
             Self::All => Holds::default(),
         }
     }
+}
+
+fn doubts_the_number(code: ReasonCode) -> bool {
+    matches!(code, ReasonCode::NumberCorrected | ReasonCode::OtherRegion)
+}
+
+/// Whether a bulk release would lift none of this message's holds.
+pub(crate) fn is_kept_in_bulk(record: &Record) -> bool {
+    let holds = record.holds();
+    !holds.is_empty() && holds.iter().all(|hold| doubts_the_number(hold.code))
 }
 
 /// Lifts only the holds that `hold` placed.

@@ -30,6 +30,7 @@ use crate::store::inbox::actions::resend::{
 };
 use crate::store::inbox::actions::skips::{has_matched_cancellation, is_offered_in_bulk};
 use crate::store::inbox::actions::{age, overtaken};
+use crate::store::inbox::destinations::failover;
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Did, Record};
@@ -196,8 +197,23 @@ fn opted_out(records: &[Record], operator: &Operator) -> HashSet<i64> {
     let blocked = records
         .iter()
         .zip(verdicts)
-        .filter(|(_, is_blocked)| *is_blocked);
+        .filter(|(record, is_blocked)| *is_blocked && !can_return(record, operator));
     blocked.map(|(record, _)| record.id).collect()
+}
+
+/// Whether the message has failed over, and no opt-out covers it at its first destination.
+fn can_return(record: &Record, operator: &Operator) -> bool {
+    let mut message = record.message.clone();
+    let first = operator
+        .read()
+        .ok()
+        .and_then(|inbox| failover::origin(&inbox, &message.message_id).ok()?);
+    let Some(first) = first else {
+        return false;
+    };
+
+    message.destination = first;
+    verdict::opted_out(operator, &[&message]) == [false]
 }
 
 fn has_opted_out() -> Remark {
@@ -282,7 +298,7 @@ fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, R
             "발송 기한이 지나 다시 보낼 수 없습니다. 필요하면 고객에게 따로 알려 주세요"
         ));
     }
-    if record.may_have_fallen_back() {
+    if !record.wiped && record.may_have_fallen_back() {
         return Err(remark!(
             "FAILURE_UNPROVEN",
             "the customer may have it: after this refusal, the vendor can send the fallback text",

@@ -67,17 +67,22 @@ pub(crate) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
 
 /// When the advertising hours begin, if the message would wait for them even if it were due now.
 pub(crate) fn hours_begin_ms(record: &Record, policy: &Policy) -> Option<i64> {
+    let due_now = Message {
+        not_before_ms: clock::wall_ms(),
+        ..record.outgoing()
+    };
+    hours_after_ms(&due_now, policy)
+}
+
+/// When the advertising hours begin, if the message is to go outside them.
+pub(crate) fn hours_after_ms(message: &Message, policy: &Policy) -> Option<i64> {
     // A wait for the clock would hide the hours.
     let now = clock::Now {
         trusted: true,
         ..clock::now()
     };
-    let due_now = Message {
-        not_before_ms: now.ms,
-        ..record.outgoing()
-    };
 
-    match policy.judge(&due_now, Stage::Claim, now) {
+    match policy.judge(message, Stage::Claim, now) {
         Verdict::Wait { until_ms, reason } if Reason::parse(&reason).code == ReasonCode::Window => {
             Some(until_ms)
         }

@@ -246,6 +246,8 @@ impl Settle {
             edits.allows(record, &operator.settings)?;
             vendors.allows_sending(record)?;
             destination = check_sendable(record, operator)?;
+        }
+        if self.fate == Fate::NotSent {
             check_cannot_arrive(record, operator)?;
         }
 

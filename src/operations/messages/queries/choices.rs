@@ -6,7 +6,7 @@ use super::story::Telling;
 use crate::base::clock;
 use crate::base::text::shell;
 use crate::model::lifecycle::Status;
-use crate::model::message::MessageId;
+use crate::model::message::{Class, MessageId};
 use crate::operations::messages::actions::change::{Action, way_to_send};
 use crate::operations::messages::actions::replace;
 use crate::operations::messages::actions::sendable::hours_begin_ms;
@@ -60,6 +60,13 @@ impl Choice {
 }
 
 impl Telling<'_> {
+    /// Whether it is due, and its deadline or the advertising hours need a trusted clock.
+    fn waits_for_the_clock_anyway(&self) -> bool {
+        let (message, now) = (self.record.outgoing(), clock::now());
+        let needs_clock = message.class == Class::Advertising || message.expires_at_ms.is_some();
+        needs_clock && !now.trusted && message.not_before_ms <= now.ms
+    }
+
     /// The actions that the message's state allows. A message with an unknown outcome is resent
     /// only on explicit request.
     pub(crate) fn choices(&self) -> Vec<Choice> {
@@ -73,6 +80,7 @@ impl Telling<'_> {
                 let mut all = Choice::to_stop(id);
                 all.retain(|choice| can_move || *choice != Choice::to_reschedule(id));
                 if self.record.due_ms > clock::wall_ms()
+                    && !self.waits_for_the_clock_anyway()
                     && way_to_send(self.record, self.operator).is_some()
                 {
                     // No release gets round the advertising hours.

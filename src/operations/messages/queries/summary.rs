@@ -2,14 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::clock;
 use crate::model::lifecycle::Status;
-use crate::model::message::Message;
+use crate::model::message::{Class, Message};
 use crate::model::reason::{self, Reason, ReasonCode};
 use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::Operator;
+use crate::operations::messages::actions::sendable::hours_after_ms;
 use crate::operations::opt_outs::verdict;
 use crate::operations::text::words;
+use crate::policy::Policy;
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::store::inbox::{self, Record};
 use crate::store::outbox::shared::SharedRow;
@@ -119,6 +122,11 @@ pub(super) fn with_opt_outs<'a>(
     all: impl IntoIterator<Item = (Summary, &'a Message)>,
 ) -> Vec<Summary> {
     let mut all = Vec::from_iter(all);
+    let policy = Policy::new(&operator.settings);
+    for (summary, message) in &mut all {
+        summary.wait_for_hours(message, &policy);
+    }
+
     let unsent = all.iter_mut().filter(|(summary, _)| {
         matches!(
             summary.status,
@@ -159,6 +167,18 @@ impl Summary {
     pub(crate) fn expected_ms(&self) -> Option<i64> {
         self.due_ms
             .filter(|_| self.reason_code != Some(ReasonCode::Clock))
+    }
+
+    /// The dispatcher looks at a scheduled advertisement's hours only once it is due.
+    fn wait_for_hours(&mut self, message: &Message, policy: &Policy) {
+        let is_scheduled = message.not_before_ms > clock::wall_ms();
+        if self.due_ms.is_some() && is_scheduled && self.class == Class::Advertising.as_str() {
+            let advertisement = Message {
+                class: Class::Advertising,
+                ..message.clone()
+            };
+            self.due_ms = self.due_ms.max(hours_after_ms(&advertisement, policy));
+        }
     }
 
     pub(super) fn add_sheet_row(&mut self, inbox: &rusqlite::Connection) -> rusqlite::Result<()> {

@@ -13,13 +13,20 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
+use crate::policy::route::MANUAL_KIND;
+use crate::store::inbox::lists::batches;
 use crate::store::inbox::{Fact, Record, Turn, Waiting, inspection, named, records};
 
 impl Record {
     /// Whether a neutral message is bound to Korea only by the region of its ingest.
     fn stays_korean(&self, current: Region) -> bool {
+        let message = &self.message;
+        // Lists and the page write that region into the payload themselves.
+        let is_composed =
+            message.dedup_key.starts_with(batches::PREFIX) || message.kind == MANUAL_KIND;
+
         self.former_region(current) == Some(Region::KOREA)
-            && content::region(&self.message.payload).is_none()
+            && (is_composed || content::region(&message.payload).is_none())
     }
 
     /// Like [`Self::stays_korean`], for a message whose number an HTTP template reads.

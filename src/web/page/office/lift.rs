@@ -7,6 +7,7 @@ use crate::model::message::Class;
 use crate::operations::opt_outs::{Covers, Lifting, Listed, Origin};
 use crate::operations::text::words::masked;
 use crate::operations::{Kind, Refusal};
+use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::opt_outs::alias::is_alias;
 use crate::web::page::words::say;
 use crate::web::page::{Privacy, Visit};
@@ -15,7 +16,7 @@ impl Visit<'_> {
     pub(in crate::web::page) fn ask_to_lift(&self) -> Result<Answer, Refusal> {
         self.require_changes()?;
         match self.lifting()? {
-            Some(lifting) => Ok(self.question(&lifting, Privacy::Masked)),
+            Some(lifting) => self.question(&lifting, Privacy::Masked),
             None => Ok(self.render("lift.html", context! {})),
         }
     }
@@ -33,15 +34,16 @@ impl Visit<'_> {
 
         if self.field("reveal").is_some() {
             lifting.reveal(self.operator, who)?;
-            return Ok(self.question(&lifting, Privacy::Revealed));
+            return self.question(&lifting, Privacy::Revealed);
         }
         if !self.is_confirmed() {
             return Err(self.unconfirmed());
         }
 
+        let described = self.describe_lifting(&lifting, Privacy::Masked)?;
         let done = lifting.apply(self.operator, who)?;
         let values = context! {
-            ..self.describe_lifting(&lifting, Privacy::Masked),
+            ..described,
             ..self.opt_outs_changed(&done)
         };
         Ok(self.render("lift.html", values))
@@ -55,16 +57,16 @@ impl Visit<'_> {
         }
     }
 
-    fn question(&self, lifting: &Lifting, privacy: Privacy) -> Answer {
+    fn question(&self, lifting: &Lifting, privacy: Privacy) -> Result<Answer, Refusal> {
         let values = context! {
             fields => vec![("confirm", "yes")],
             can_reveal => privacy == Privacy::Masked && !is_alias(&lifting.opt_out.recipient),
-            ..self.describe_lifting(lifting, privacy)
+            ..self.describe_lifting(lifting, privacy)?
         };
-        self.render("lift.html", values)
+        Ok(self.render("lift.html", values))
     }
 
-    fn describe_lifting(&self, lifting: &Lifting, privacy: Privacy) -> Value {
+    fn describe_lifting(&self, lifting: &Lifting, privacy: Privacy) -> Result<Value, Refusal> {
         let words = self.words;
         let one = &lifting.opt_out;
         let number = if is_alias(&one.recipient) {
@@ -75,9 +77,9 @@ impl Visit<'_> {
             masked(&one.recipient)
         };
 
-        let origin = Origin::of(one.note.as_deref());
+        let origin = Origin::of(one.note.as_deref(), &Origin::names(self.operator)?);
         let remaining = lifting.remaining.iter();
-        context! {
+        Ok(context! {
             number,
             scope => self.scope(&one.covers),
             since => words.time(one.at_ms, "%F %H:%M"),
@@ -87,12 +89,12 @@ impl Visit<'_> {
             note => own_note(origin),
             remaining => Vec::from_iter(remaining.map(|other| self.scope(&other.covers))),
             ways_back => Vec::from_iter(lifting.ways_back.iter().map(|one| self.remark(one))),
-        }
+        })
     }
 
     /// A row of the list of opt-outs. Its recipient is masked already.
-    pub(super) fn opt_out_row(&self, one: &Listed) -> Value {
-        let origin = Origin::of(one.note.as_deref());
+    pub(super) fn opt_out_row(&self, one: &Listed, names: &Names) -> Value {
+        let origin = Origin::of(one.note.as_deref(), names);
         let note = own_note(origin).map(|note| self.masked(note, ""));
         let note = Vec::from_iter(self.origin(origin).into_iter().chain(note));
 

@@ -8,8 +8,9 @@ use onceward_wire::Answer;
 
 use super::ROWS_SHOWN;
 use crate::base::text::pattern::captures;
+use crate::model::message::Class;
 use crate::model::recipient::{Recipient, strict};
-use crate::operations::opt_outs::{Covers, OptOutsChanged};
+use crate::operations::opt_outs::{Covers, OptOutsChanged, Origin};
 use crate::operations::text::words::sentence;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal};
@@ -34,8 +35,18 @@ impl Visit<'_> {
             return Ok(self.ask_for_number_again("opt_outs.html", context! { number }));
         }
 
-        let rows = page.opt_outs.iter().map(|one| self.opt_out_row(one));
-        let values = context! { number, rows => Vec::from_iter(rows), next => page.next };
+        let names = Origin::names(self.operator)?;
+        let rows = page
+            .opt_outs
+            .iter()
+            .map(|one| self.opt_out_row(one, &names));
+        let is_advertising = |class: &str| Class::parse(class) == Some(Class::Advertising);
+        let values = context! {
+            number,
+            rows => Vec::from_iter(rows),
+            next => page.next,
+            only_advertising => page.opt_outs.iter().all(|one| is_advertising(&one.covers.class)),
+        };
         Ok(self.render("opt_outs.html", values))
     }
 

@@ -102,3 +102,71 @@ fn an_erasure_is_true_on_every_screen() {
     world.ends(&id, "FAILED", 1);
     staff.open("/").sees("Nothing needs attention");
 }
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn a_button_that_promises_to_send_nothing_sends_nothing() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    let id = send(world, "order", "0500", "ERROR");
+    world.exits(0, &["suppress", "add", "01020000500"]);
+
+    staff.open("/message?id=order").sees("Record as skipped");
+    staff.browser.click("[name=asked]");
+    world.exits(0, &["suppress", "remove", "01020000500"]);
+    staff.press("Never received").sees("Nothing was recorded");
+    world.ends(&id, "ERROR", 1);
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn a_bulk_action_says_what_it_cannot_take() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    for key in ["a", "b"] {
+        world.exits(0, &["hold", &schedule(world, key, "0001")]);
+    }
+
+    staff
+        .open("/cancel?show=HELD&q=0001")
+        .sees("another customer");
+    world.exits(0, &["release", "a", "--now"]);
+    staff.press("Cancel 2 messages").sees("1 left unchanged");
+    staff.sees("may have been sent");
+
+    // Only a release by its ID sends the original of a corrected number.
+    let original = schedule(world, "visit", "0002");
+    world.insert_with("visit", &[("recipient", "'01020000003'")]);
+    wait("it is held", || world.status(&original) == "HELD");
+    staff
+        .open("/list?show=HELD&q=01020000002")
+        .lacks("Send all");
+    world.exits(1, &["release", "--all", "--to", "01020000002", "--yes"]);
+    staff
+        .open(&format!("/message?id={original}"))
+        .lacks("decided");
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn an_advertisement_shows_the_time_at_which_it_goes() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    let due = (world.now_ms() + 3_600_000).to_string();
+    let payload = r#"'{"type":"sms","content":{"sms":{"message":"(광고) Sale 080-123-4567"}}}'"#;
+    let columns = [
+        ("class", "'ADVERTISING'"),
+        ("not_before_ms", &due),
+        ("payload", payload),
+    ];
+    let id = world.insert_with("sale", &columns);
+    wait("it is ingested", || world.status(&id) == "PENDING");
+
+    for _ in 0..2 {
+        staff.open("/message?id=sale").press("Change the time");
+        staff.browser.ask("at.value = '2100-01-01T23:00'");
+        staff.press("Change the time").sees("Advertising");
+        staff.sees("2 Jan").sees("08:00");
+    }
+    assert_eq!(staff.text().matches("changed the time").count(), 1);
+}

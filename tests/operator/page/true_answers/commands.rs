@@ -34,6 +34,18 @@ fn never_received_ends_a_message_that_cannot_go_and_sends_one_that_can() {
 }
 
 #[test]
+fn never_received_waits_for_a_late_request_of_an_erased_customer_too() {
+    let page = shop();
+    let world = &page.world;
+    world.faults(&["recipient=0505,reset,report=no"]);
+    let id = send(world, "erased", "0505", "ERROR");
+    world.exits(0, &["erase", "--to", "01020000505", "--yes"]);
+
+    let said = world.exits(1, &["settle", "--not-sent", "--note", "asked", &id]);
+    assert!(said.contains("can still reach the vendor"), "{said}");
+}
+
+#[test]
 fn an_opt_out_does_not_use_up_the_only_copy() {
     let page = shop();
     let world = &page.world;

@@ -11,7 +11,9 @@ fn a_mistyped_opt_out_is_lifted_after_a_question() {
     let page = shop();
     let (world, staff) = (&page.world, Staff::at(&page));
 
-    staff.open("/opt-outs/add").write("[name=note]", "by phone");
+    staff
+        .open("/opt-outs/add")
+        .write("[name=note]", "reported by phone");
     staff.write("[name=number]", "010-2000");
     staff.press("Add the opt-out").sees("Enter one full");
     staff.write("[name=number]", "010-2000-0001");
@@ -77,4 +79,19 @@ fn the_question_says_what_brings_an_opt_out_back() {
 
     staff.open("/opt-outs?lang=ko");
     staff.lacks("reported by").lacks("job:");
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn an_open_question_does_not_lift_a_refusal_that_was_repeated() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    let add = ["suppress", "add", "010-2000-0001", "--class", "ADVERTISING"];
+    world.exits(0, &add);
+
+    staff.open("/opt-outs?number=01020000001");
+    staff.sees("opted out of advertising").press("Lift");
+    world.exits(0, &add);
+    staff.press("Lift the opt-out").sees("did nothing");
+    assert_eq!(world.rows("outbox", COUNT), "1");
 }

@@ -26,6 +26,7 @@ fn digits_that_can_be_a_key_or_a_numbers_end_open_neither() {
     staff.search("3456").sees("2 found").sees("By the number");
     staff.sees("By the key “3456”");
     assert_eq!(staff.rows(), 2);
+    staff.search("３４５６").sees("2 found");
 
     staff.search("ORDER:1").sees("Yes, it was delivered.");
 }
@@ -93,8 +94,12 @@ fn a_read_only_login_finds_no_number_in_a_key_or_a_note() {
     world.exits(0, &["erase", "--to", "01020000500", "--yes"]);
     let note = "asked on 010-2000-0003";
     world.exits(0, &["suppress", "add", "01020000003", "--note", note]);
+    let note = "reported by 010-2000-0004";
+    world.exits(0, &["suppress", "add", "01020000004", "--note", note]);
+    world.exits(0, &["pause", "--note", "ask 010–2000–0005"]);
 
     let reader = Staff::read_only(&page);
+    reader.open("/").sees("ask 010****05");
     let mut paths = Vec::from(["/", "/list", "/opt-outs", "/cancel?show=HELD"].map(String::from));
     for id in [&held, &correction, &erased, &unknown] {
         paths.push(format!("/message?id={id}"));

@@ -147,6 +147,11 @@ impl Names {
             .filter(move |old| *old != name && self.current(old) == name)
     }
 
+    /// Whether a destination has this name, or ever had it.
+    pub(crate) fn has_had(&self, name: &str) -> bool {
+        self.ever.contains(name) || self.former.contains_key(name)
+    }
+
     /// Whether a destination that is no longer configured had `bulk_resend = false`.
     pub(crate) fn forbade_bulk_resend(&self, name: &str) -> bool {
         self.without_bulk_resend.contains(name)
