@@ -72,7 +72,7 @@
 #![forbid(unsafe_code)]
 #![warn(unreachable_pub)]
 // Much of the code for shared outboxes is unused without a database that implements them.
-#![cfg_attr(not(feature = "postgres"), allow(unused))]
+#![cfg_attr(not(feature = "postgres"), allow(unused, unreachable_pub))]
 
 // Each module imports only from those before it, which tests/repository/layers.rs checks.
 

@@ -37,7 +37,7 @@ pub struct StatusChange {
     pub message_id: MessageId,
     /// The current status.
     pub status: Status,
-    /// The result of [`reason_in_outbox`].
+    /// The result of `reason_in_outbox`.
     pub reason: Option<String>,
     /// The time of the change, UTC milliseconds.
     pub at_ms: i64,
