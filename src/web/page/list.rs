@@ -399,7 +399,7 @@ impl Visit<'_> {
 
     /// When a message was sent, or else when it is or was meant to go.
     pub(super) fn send_time(&self, one: &Summary) -> Result<i64, Refusal> {
-        if let Some(due_ms) = one.expected_ms() {
+        if let Some(due_ms) = one.expected_ms().max(one.hours_ms) {
             return Ok(due_ms.max(one.created_at_ms));
         }
         if one.status == Status::Sending {

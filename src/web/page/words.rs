@@ -311,7 +311,7 @@ impl Words {
                 .into();
         }
 
-        let at = self.at(message.due_ms.unwrap_or(self.now_ms));
+        let at = self.at(message.due_ms.max(message.hours_ms).unwrap_or(self.now_ms));
         let destination = || {
             let to = overview
                 .destinations

@@ -75,6 +75,9 @@ pub struct Summary {
     /// For the page, which masks it in the key and the notes. Empty once it is wiped.
     #[serde(skip)]
     pub(crate) full_recipient: String,
+    /// For the page: when the advertising hours begin, if it is scheduled outside them.
+    #[serde(skip)]
+    pub(crate) hours_ms: Option<i64>,
 }
 
 impl From<&Record> for Summary {
@@ -105,6 +108,7 @@ impl From<&Record> for Summary {
             waits_for: None,
             sheet_row: None,
             probably_undelivered: false,
+            hours_ms: None,
         }
     }
 }
@@ -177,7 +181,7 @@ impl Summary {
                 class: Class::Advertising,
                 ..message.clone()
             };
-            self.due_ms = self.due_ms.max(hours_after_ms(&advertisement, policy));
+            self.hours_ms = hours_after_ms(&advertisement, policy);
         }
     }
 

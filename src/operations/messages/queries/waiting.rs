@@ -48,6 +48,7 @@ impl Summary {
             status: Status::Pending,
             reason: None,
             due_ms: Some(not_before_ms),
+            hours_ms: None,
             ..self.clone()
         };
         Ok(Self {
