@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Covers, OptOutsChanged, find, record, replicate, scope, sync};
+use super::{Covers, OptOutsChanged, find, record, repeats, replicate, scope, sync};
 use crate::base::clock;
 use crate::base::text::remark::remark;
 use crate::config::Settings;
@@ -87,6 +87,7 @@ impl Request for ImportOptOuts {
             return Ok(result.summarize("would be added", "already there"));
         }
 
+        repeats::note(&valid, operator.settings.agent.region);
         let by = By::new(who, Did::OptOut, self.note.clone());
         replicate::additions(operator, &valid, &scope, self.note.as_deref(), &mut result)?;
         sync(operator, &mut result);
@@ -213,8 +214,6 @@ impl ImportOptOuts {
 
         if !self.dry_run {
             let is_replicated = !operator.settings.sources.is_empty();
-            // One number is a customer who has just asked again. A file repeats old refusals.
-            let is_request = self.recipients.len() == 1;
             let note = self.note.as_deref();
             // Known recipients too: the program that wrote another spelling may delete its row.
             let added = Vec::from_iter(
@@ -232,9 +231,8 @@ impl ImportOptOuts {
                     }
 
                     rows::take_over_from_job(tx, row)?;
-                    if is_replicated || is_request {
-                        // An earlier removal may not have arrived yet, from another server or from
-                        // a question that is still open on the page.
+                    if is_replicated {
+                        // An earlier removal on another server may not have arrived yet.
                         rows::set_time(tx, &row.identity, at_ms)?;
                     } else if !indexed.contains(&row.identity) {
                         // Somebody has deleted its copy from the inbox.

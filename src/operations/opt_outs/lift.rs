@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Listed, OptOutsChanged, RemoveOptOuts, find, in_outbox, origin};
+use super::{Listed, OptOutsChanged, RemoveOptOuts, find, in_outbox, origin, repeats};
 use crate::base::text::remark::Remark;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
@@ -16,6 +16,8 @@ pub(crate) struct Lifting {
     /// The recipient's opt-outs with other scopes, which stay.
     pub(crate) remaining: Vec<Listed>,
     pub(crate) ways_back: Vec<Remark>,
+    /// Grows whenever somebody asks for an opt-out of this recipient.
+    pub(crate) requests: usize,
 }
 
 impl Lifting {
@@ -35,6 +37,7 @@ impl Lifting {
         let notes = BTreeSet::from_iter(notes.filter_map(|one| one.note.clone()));
         Ok(Some(Self {
             ways_back: origin::ways_back(operator, &notes)?,
+            requests: repeats::count(&opt_out.recipient, operator.settings.agent.region),
             opt_out,
             remaining,
         }))

@@ -10,6 +10,7 @@ mod list;
 mod of_jobs;
 mod origin;
 mod remove;
+mod repeats;
 mod replicate;
 mod scope;
 pub(crate) mod verdict;

@@ -24,10 +24,12 @@ impl Visit<'_> {
     /// Lifts the opt-out, or repeats the question with the full number.
     pub(in crate::web::page) fn lift(&self) -> Result<Answer, Refusal> {
         let who = &self.login.who;
-        let Some(lifting) = self.lifting()? else {
+        let seen = self.field("requests").and_then(|count| count.parse().ok());
+        let is_as_seen = |lifting: &Lifting| seen.is_none_or(|seen| lifting.requests <= seen);
+        let Some(lifting) = self.lifting()?.filter(is_as_seen) else {
             let text = self.words.say(
-                "This opt-out has been lifted or changed meanwhile, so your click did nothing.",
-                "이미 해제되었거나 바뀐 수신 거부여서 처리하지 않았습니다.",
+                "This opt-out has been lifted, changed or repeated meanwhile, so your click did nothing.",
+                "그사이 해제되었거나 바뀌었거나 다시 접수된 수신 거부여서 처리하지 않았습니다.",
             );
             return Ok(self.refused(Kind::Conflict, text));
         };
@@ -59,7 +61,7 @@ impl Visit<'_> {
 
     fn question(&self, lifting: &Lifting, privacy: Privacy) -> Result<Answer, Refusal> {
         let values = context! {
-            fields => vec![("confirm", "yes")],
+            fields => vec![("confirm", "yes".to_owned()), ("requests", lifting.requests.to_string())],
             can_reveal => privacy == Privacy::Masked && !is_alias(&lifting.opt_out.recipient),
             ..self.describe_lifting(lifting, privacy)?
         };
