@@ -2,7 +2,7 @@
 
 use super::{SETTINGS, clinic, json, patients, says, send, upload};
 use crate::postgres::Server;
-use crate::support::{Agent, World, wait};
+use crate::support::{Agent, World, side_by_side, wait};
 
 fn start_both(worlds: &[World; 2], server: &Server) -> [Agent; 2] {
     let agents = worlds.each_ref().map(|world| {
@@ -39,15 +39,15 @@ fn servers_share_a_batch() {
         upload(second, &patients(0..8), &["--dry-run"]).code == 0
     });
 
-    std::thread::scope(|scope| {
-        scope.spawn(|| send(first, &patients(0..8), &["--at", "2h"]));
-        scope.spawn(|| {
-            send(
-                second,
-                &patients(0..8).replace("P7", "Other"),
-                &["--at", "2h"],
-            )
-        });
+    // The later of the two is refused if it sees the other's last row, which has another text.
+    let files = [patients(0..8), patients(0..8).replace("P7", "Other")];
+    side_by_side(worlds.iter().zip(&files), |(world, file)| {
+        let done = upload(world, file, &["--yes", "--at", "2h"]);
+        let is_refused = done
+            .unwrapped()
+            .to_lowercase()
+            .contains("nothing was queued");
+        assert!(done.code == 0 || is_refused, "{}", done.text());
     });
     assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "7");
     says(

@@ -102,6 +102,7 @@ fn every_state_is_erased_and_a_repeated_event_sends_nothing() {
         "{BIZ}[[template]]\nname = 'hello'\ntext = 'Hello #{{name}}'"
     ));
     unknown(&world, "error", NUMBER);
+    world.outwait_requests();
     let _agent = world.start();
     let template = [
         ("destination", "'biz'"),

@@ -157,6 +157,8 @@ fn copy_of(world: &World, key: &str) -> String {
 /// and 0431 has opted out at the vendor.
 fn shop() -> Page {
     let page = branch();
+    // Otherwise the branch's alerts fail, which needs attention as soon as one is due.
+    page.world.write("works", "");
     page.world.faults(&[
         "recipient=0400,code=2000",
         "recipient=0500,code=9000",
