@@ -5,7 +5,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::change::way_to_send;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::actions::lift::is_kept_in_bulk;
-use crate::operations::messages::actions::resend::{is_possible, is_possible_in_bulk};
+use crate::operations::messages::actions::resend::offers::{is_possible, is_possible_in_bulk};
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Action, Filter, Refusal};
 use crate::store::inbox::actions::resend::Proof;

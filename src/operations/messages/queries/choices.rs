@@ -9,6 +9,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Class, MessageId};
 use crate::operations::messages::actions::change::{Action, way_to_send};
 use crate::operations::messages::actions::replace;
+use crate::operations::messages::actions::resend::offers;
 use crate::operations::messages::actions::sendable::hours_begin_ms;
 use crate::operations::messages::actions::settle::NeverReceived;
 use crate::policy::Policy;
@@ -150,7 +151,7 @@ impl Telling<'_> {
                 all
             }
             Status::Failed | Status::Sent
-                if crate::operations::messages::actions::resend::is_possible(
+                if offers::is_possible(
                     self.record,
                     Proof::Complete,
                     self.operator,

@@ -18,7 +18,7 @@ use crate::model::reports::Resemblance;
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::actions::correction::Part;
-use crate::operations::messages::actions::resend;
+use crate::operations::messages::actions::resend::offers;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::fitness;
@@ -243,7 +243,7 @@ impl Show {
         next += &telling.explain_corrections()?;
 
         let no_resend = match successor {
-            None => resend::why_impossible(record, operator, reader)?,
+            None => offers::why_impossible(record, operator, reader)?,
             Some(_) => None,
         };
         if let Some(why) = &no_resend {

@@ -16,7 +16,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::actions::change::way_to_send;
 use crate::operations::messages::actions::correction::Caution;
 use crate::operations::messages::actions::replace;
-use crate::operations::messages::actions::resend;
+use crate::operations::messages::actions::resend::offers;
 use crate::operations::messages::actions::sendable::can_go;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
@@ -169,7 +169,7 @@ impl Telling<'_> {
         let mut text = String::from(
             " The account had no credit, so its fallback text probably did not go either, but the vendor has not confirmed that.",
         );
-        if resend::is_possible(
+        if offers::is_possible(
             self.record,
             Proof::WithoutFallback,
             self.operator,
@@ -192,7 +192,7 @@ impl Telling<'_> {
             ..
         } = *self;
         let is_skipped = has_matched_cancellation(reader, record.message.message_id.as_str())?
-            && resend::is_possible(record, Proof::WithoutFallback, operator, reader);
+            && offers::is_possible(record, Proof::WithoutFallback, operator, reader);
 
         Ok(if is_skipped {
             " It has matched a bulk cancellation, so bulk resends skip it."
