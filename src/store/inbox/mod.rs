@@ -8,6 +8,7 @@
 //! - `queue`: ingest, scheduling, claims and outcomes.
 //! - `results`: delivery reports, lookups and the state of vendor accounts.
 //! - `doubt`: messages that may have been sent, and whether they may be sent again.
+//! - `holds`: the rules by which the agent puts a message on hold.
 //! - `actions`: hold, release, cancel, reschedule, settle and resend.
 //! - `history`: the audit log, and the facts that actions establish.
 //! - `queries`, `events`: what operators read, and the event feed for applications.
@@ -24,6 +25,7 @@ pub(crate) mod destinations;
 pub(crate) mod doubt;
 pub(crate) mod events;
 pub(crate) mod history;
+pub(crate) mod holds;
 pub(crate) mod inspection;
 pub(crate) mod jobs;
 pub(crate) mod lists;
@@ -50,6 +52,7 @@ pub use self::destinations::DestinationState;
 pub(crate) use self::events::EventWebhookStatus;
 pub(crate) use self::history::By;
 pub(crate) use self::history::{Did, Fact};
+pub(crate) use self::holds::{has_restore_holds, held_for, on_hold};
 pub(crate) use self::logins::Login;
 pub(crate) use self::logins::{StoredLogin, login};
 pub(crate) use self::meta_keys::Meta;
@@ -79,8 +82,6 @@ pub(crate) use self::queue::due::Waiting;
 pub(crate) use self::queue::due::next_due_ms;
 pub(crate) use self::queue::due::queue_heads;
 pub(crate) use self::queue::epoch::last_row;
-pub(crate) use self::queue::holds::on_hold;
-pub(crate) use self::queue::holds::{has_restore_holds, held_for};
 pub(crate) use self::queue::ingest::known_key;
 pub(crate) use self::queue::ingest::new_message_id;
 pub use self::queue::ingest::{Arrival, InitialStatus};
@@ -112,8 +113,8 @@ use crate::store::db::boot::{self, LastWrite};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::{self, RewriteError};
 use crate::store::db::{self, DbError, FilePlace, Lossy, Use, from_row};
+use crate::store::inbox::holds::other_sources::SourcesWithMessages;
 use crate::store::inbox::queue::behind::Behind::Requests;
-use crate::store::inbox::queue::other_sources::SourcesWithMessages;
 
 /// The open database.
 #[derive(Debug)]

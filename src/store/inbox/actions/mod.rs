@@ -6,14 +6,12 @@
 //! - `age`: the age that a copy inherits.
 //! - `skips`: which messages a bulk action leaves to a person.
 //! - `versions`: replace a message with its correction.
-//! - `corrected_number`: hold and free a message whose correction has another number.
 //! - `seen`: whether a key has changed since a person was asked about it.
 //! - `printed`: which corrections a job still prints.
 //! - `handled`: close a message's problem.
 //! - `relation`, `event_group`: how the messages of one event are linked.
 
 pub(crate) mod age;
-pub(crate) mod corrected_number;
 pub(crate) mod event_group;
 pub(crate) mod handled;
 pub(super) mod manual;

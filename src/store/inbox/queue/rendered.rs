@@ -70,7 +70,7 @@ impl Record {
         Some(region)
     }
 
-    pub(super) fn region_of_phone(&self, current: Region) -> Option<Region> {
+    pub(in crate::store::inbox) fn region_of_phone(&self, current: Region) -> Option<Region> {
         // `phone` is only the most likely reading, so it may prevent a send to another number, but
         // not make an invalid one valid.
         let phone = self.phone.as_ref()?;

@@ -24,7 +24,6 @@
 //!   new name, so no query has to know about renames. Names from outside, such as those in opt-outs
 //!   and outbox rows, go through `Names`.
 
-mod mocks;
 mod relabel;
 #[cfg(test)]
 mod tests;
@@ -40,6 +39,7 @@ use crate::model::fingerprint;
 use crate::model::message::{DestinationName, Message};
 use crate::policy::consent::OptOut;
 use crate::store::db::{self, Lossy};
+use crate::store::inbox::holds::mocks;
 use crate::store::inbox::results::account;
 use crate::store::inbox::{Meta, meta};
 

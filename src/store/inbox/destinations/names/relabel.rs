@@ -5,6 +5,7 @@ use super::{Configured, KEY, Names, stored};
 use crate::config::Settings;
 use crate::policy::route;
 use crate::store::db::Lossy;
+use crate::store::inbox::holds::mocks;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// The name by which `RUST_LOG` knows this module.
@@ -130,7 +131,7 @@ impl Turn<'_> {
     pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
         let configured = Configured::all(settings);
         let mut names = Names::read(self)?.including(&stored(self)?, &configured);
-        names.mocks = super::mocks::candidates(settings, &names.mocks);
+        names.mocks = mocks::candidates(settings, &names.mocks);
         names.configured = configured
             .into_iter()
             .map(|one| (one.name, one.profile))

@@ -22,7 +22,7 @@ pub(in crate::store::inbox) struct SourcesWithMessages(RefCell<Option<Vec<String
 
 impl SourcesWithMessages {
     /// Call this before a message of the source is stored.
-    pub(super) fn note(&self, source: &str) {
+    pub(in crate::store::inbox) fn note(&self, source: &str) {
         if let Some(names) = &mut *self.0.borrow_mut()
             && !names.iter().any(|name| name == source)
         {

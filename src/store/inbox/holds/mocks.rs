@@ -23,16 +23,16 @@ use crate::store::inbox::{Meta, Turn, named, set_meta};
 const INGEST_MAX_MS: i64 = DAY_MS;
 
 /// By destination.
-pub(super) type Candidates = BTreeMap<String, Candidate>;
+pub(in crate::store::inbox) type Candidates = BTreeMap<String, Candidate>;
 
 /// An address that the mock vendor could have.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct Candidate {
+pub(in crate::store::inbox) struct Candidate {
     origin: String,
     is_mock: bool,
 }
 
-pub(super) fn candidates(settings: &Settings, before: &Candidates) -> Candidates {
+pub(in crate::store::inbox) fn candidates(settings: &Settings, before: &Candidates) -> Candidates {
     let mut found = Candidates::new();
     for destination in &settings.destinations {
         let origin = destination.origin();
@@ -60,7 +60,7 @@ fn reason() -> String {
 impl Turn<'_> {
     /// Holds the waiting messages of each former mock, and returns the candidates of these settings.
     /// The `renames` must have been applied.
-    pub(super) fn follow_mocks(
+    pub(in crate::store::inbox) fn follow_mocks(
         &self,
         settings: &Settings,
         before: &Candidates,

@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, HashSet};
 
 use rusqlite::{Connection, Result};
 
-use super::event_group::{self, Lineage};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
+use crate::store::inbox::actions::event_group::{self, Lineage};
 use crate::store::inbox::{By, Fact, Record, Turn, named, records};
 
 impl Record {

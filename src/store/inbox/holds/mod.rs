@@ -1,5 +1,10 @@
 //! Puts messages on hold. [`Holds`] defines the stored form.
 
+pub(crate) mod corrected_number;
+pub(super) mod mocks;
+mod other_region;
+pub(super) mod other_sources;
+
 use rusqlite::{Connection, params};
 
 use crate::model::lifecycle::Status;
