@@ -5,21 +5,18 @@
 //! is committed. A new gate needs a case in the view `wait_reason`, which tells operators why a
 //! message waits.
 //!
-//! # Adding a hold
+//! # A gate that holds
 //!
-//! A rule that holds a message is a gate. It is not in `policy/`, because a hold is written in the
-//! claim's transaction, and the worker's final check cannot make one.
+//! Most holds are set earlier, because a gate sees a scheduled message only when it is due.
+//! `src/store/inbox/holds/mod.rs` says where a new one belongs. A hold needs a gate only if it depends
+//! on the time or the settings at the claim, or if its message can return to the queue by a retry.
 //!
-//! 1. Add a reason code, as `src/model/reason/mod.rs` says. In `holds.rs` beside it, give the code
-//!    a new `HoldKind`, for which `is_set_by_a_gate` is true.
-//! 2. Add the gate before `within_limits`. It calls `Turn::hold`, and returns `Decision::Recorded`.
-//! 3. Store that the gate has held the message, and let such a message pass. A released message
-//!    meets every gate again, and would otherwise be held for ever. The limits use `limit_state`.
-//! 4. Restore that record when a message returns from a shared outbox, in
+//! 1. Add the gate before `within_limits`. It calls the rule, and returns `Decision::Recorded`.
+//! 2. Let a message pass that a person has released. It meets every gate again, and would otherwise
+//!    be held for ever. The limits store that in `limit_state`, and other rules in a `Fact`.
+//! 3. Restore that record when a message returns from a shared outbox, in
 //!    `src/store/inbox/shared/ownership.rs`.
-//! 5. Let a list's preview predict the hold, in `src/lists/forecast.rs`.
-//! 6. Test that `release` sends the message, that it stays HELD when another hold is lifted, and
-//!    that it is alerted if the gate holds it right after a release.
+//! 4. If the hold can meet a list, let the preview predict it, in `src/lists/forecast.rs`.
 
 use std::time::{Duration, Instant};
 

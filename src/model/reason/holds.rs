@@ -15,38 +15,84 @@ const SEPARATOR: &str = "; ";
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Holds<'a>(Vec<Reason<'a>>);
 
-/// What has made a message HELD.
+/// The step that sets a hold.
+#[derive(Clone, Copy, PartialEq)]
+enum SetBy {
+    /// A person's command, or the agent on a person's behalf.
+    Person,
+    /// `adopt`, a merge, or a failover of a shared outbox.
+    Recovery,
+    /// The relay or a job, when this message or a related one arrives or changes.
+    Ingest,
+    /// A list's upload.
+    List,
+    /// A start or a reload with other settings.
+    Settings,
+    /// The making of a copy.
+    Resend,
+    /// A gate of the claim.
+    Gate,
+}
+
+/// What a bulk release does with a hold.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum InBulk {
+    /// It lifts only this hold, which was put on all messages without regard to why they waited.
+    LiftedAlone,
+    Lifted,
+    /// Only a release that names the message, or this hold, lifts it.
+    Kept,
+}
+
+/// When a hold raises an alert.
+#[derive(Clone, Copy, PartialEq)]
+enum Alerts {
+    /// Not if it is set in the turn of a person's action on the message, who then knows of it.
+    UnlessCaused,
+    /// Also in such a turn, because the person may expect the message to go.
+    Always,
+}
+
+/// A row of the table in [`ReasonCode::hold_rule`].
 #[derive(Clone, Copy)]
-enum HoldKind {
-    Doubt,
-    /// An operator, or the agent on an operator's behalf.
-    Decision,
-    Row,
-    NewJob,
-    KeyConflict,
-    Limit,
-    Region,
+struct HoldRule {
+    in_bulk: InBulk,
+    alerts: Alerts,
+}
+
+impl HoldRule {
+    fn new(set_by: &[SetBy], in_bulk: InBulk, alerts: Alerts) -> Self {
+        // A gate can hold a message in the very turn in which a person releases it.
+        debug_assert!(alerts == Alerts::Always || !set_by.contains(&SetBy::Gate));
+        Self { in_bulk, alerts }
+    }
 }
 
 impl ReasonCode {
-    /// Whether this reason makes a message HELD. Any other reason that stops a waiting message
-    /// makes it PARKED.
-    pub(crate) fn is_hold(self) -> bool {
-        self.hold_kind().is_some()
-    }
-
-    /// This match has no wildcard, so that a new code does not compile until it is classified.
+    /// The table of holds. It has no wildcard, so that a new code does not compile until it is
+    /// classified. `src/store/inbox/holds/mod.rs` says how to add a hold.
     #[rustfmt::skip]
-    fn hold_kind(self) -> Option<HoldKind> {
-        use ReasonCode::*;
+    fn hold_rule(self) -> Option<HoldRule> {
+        use {Alerts::*, InBulk::*, ReasonCode::*, SetBy::*};
+        let hold = |set_by: &[SetBy], in_bulk, alerts| Some(HoldRule::new(set_by, in_bulk, alerts));
+
         match self {
-            Adopted | MayBeSent => Some(HoldKind::Doubt),
-            Hold | MockVendor => Some(HoldKind::Decision),
-            RowChanged | RowInvalid => Some(HoldKind::Row),
-            NewJob => Some(HoldKind::NewJob),
-            OtherContent | NumberCorrected | OtherSource => Some(HoldKind::KeyConflict),
-            LimitSameText | LimitPerRecipient | LimitTotal => Some(HoldKind::Limit),
-            OtherRegion => Some(HoldKind::Region),
+            Adopted           => hold(&[Recovery, List, Resend],   LiftedAlone, UnlessCaused),
+            // A gate only puts this hold back, and never after a release.
+            MayBeSent         => hold(&[Recovery],                 LiftedAlone, UnlessCaused),
+            // See also `Holds::OF_AGENT`.
+            Hold              => hold(&[Person],                   Lifted,      UnlessCaused),
+            RowChanged        => hold(&[Ingest, Recovery],         Lifted,      UnlessCaused),
+            RowInvalid        => hold(&[List],                     Lifted,      UnlessCaused),
+            NewJob            => hold(&[Ingest],                   Lifted,      UnlessCaused),
+            OtherContent      => hold(&[Ingest],                   Lifted,      UnlessCaused),
+            OtherSource       => hold(&[Ingest, Resend],           Lifted,      UnlessCaused),
+            MockVendor        => hold(&[Settings, Ingest],         Lifted,      UnlessCaused),
+            NumberCorrected   => hold(&[Ingest, Gate],             Kept,        Always),
+            OtherRegion       => hold(&[Resend, Gate],             Kept,        Always),
+            LimitSameText     => hold(&[Gate],                     Lifted,      Always),
+            LimitPerRecipient => hold(&[Gate],                     Lifted,      Always),
+            LimitTotal        => hold(&[Gate],                     Lifted,      Always),
 
             Consent | OptOuts | Environment | Deadline | Window | QuietHours | MaxAge | Clock
             | KindWaits | NoRoute | NoDestination | Damaged | TooLong | InvalidRecipient
@@ -65,18 +111,15 @@ impl ReasonCode {
         }
     }
 
-    /// Whether a gate of the claim sets this hold. It can do so in the very turn in which an
-    /// operator releases the message, and the operator must then be alerted.
-    pub(crate) fn is_set_by_a_gate(self) -> bool {
-        match self.hold_kind() {
-            Some(HoldKind::Limit | HoldKind::Region) => true,
-            // A gate only puts this hold back, and never after a release.
-            Some(HoldKind::Doubt) => false,
-            Some(HoldKind::Decision | HoldKind::Row | HoldKind::NewJob | HoldKind::KeyConflict) => {
-                false
-            }
-            None => false,
-        }
+    /// Whether this reason makes a message HELD. Any other reason that stops a waiting message
+    /// makes it PARKED.
+    pub(crate) fn is_hold(self) -> bool {
+        self.hold_rule().is_some()
+    }
+
+    /// What a bulk release does with this reason of a HELD or PARKED message.
+    pub(crate) fn in_bulk(self) -> InBulk {
+        self.hold_rule().map_or(InBulk::Lifted, |rule| rule.in_bulk)
     }
 
     /// Whether this reason, in an outbox row, means that the message may have been sent.
@@ -108,20 +151,42 @@ impl Holds<'_> {
     pub(crate) const ROW_RETURNED: &'static str = "HOLD: it was on hold when its row was removed";
     pub(crate) const BEHIND_UNRESOLVED: &'static str =
         "HOLD: it was waiting behind a message that was never resolved";
+    /// Release 0.5.0 wrote this for [`Self::BEHIND_UNRESOLVED`].
+    const BEHIND_UNDECIDED: &'static str =
+        "HOLD: it has waited behind a message that nobody decided";
 
-    const OF_AGENT: [&'static str; 5] = [
-        Self::AFTER_STOPPED_REMINDER,
-        Self::ROW_RETURNED,
-        Self::BEHIND_UNRESOLVED,
-        "HOLD: it has waited behind a message that nobody decided", // release 0.5.0
-        markers::FETCHED,
+    /// Their table. A bulk release lifts them like any `HOLD`.
+    const OF_AGENT: &'static [(&'static str, Alerts)] = &[
+        (Self::AFTER_STOPPED_REMINDER, Alerts::UnlessCaused),
+        (Self::ROW_RETURNED, Alerts::UnlessCaused),
+        (Self::BEHIND_UNRESOLVED, Alerts::UnlessCaused),
+        (Self::BEHIND_UNDECIDED, Alerts::UnlessCaused),
+        (markers::FETCHED, Alerts::UnlessCaused),
     ];
+
+    /// How the stored form of each hold begins that alerts also in the turn of a person's action.
+    pub(crate) fn always_alerting() -> Vec<String> {
+        let mut starts = Vec::new();
+        for code in ReasonCode::ALL {
+            if code.hold_rule().map(|rule| rule.alerts) == Some(Alerts::Always) {
+                starts.push(format!("{}:", code.as_str()));
+            }
+        }
+        for (text, alerts) in Self::OF_AGENT {
+            if *alerts == Alerts::Always {
+                starts.push((*text).to_owned());
+            }
+        }
+        starts
+    }
 }
 
 impl<'a> Reason<'a> {
     /// The stored note, if `hold` has placed this hold. Without `--note`, it is [`markers::NO_NOTE`].
     pub(crate) fn operators_note(self) -> Option<&'a str> {
-        let is_agents = Holds::OF_AGENT.map(Reason::parse).contains(&self);
+        let is_agents = Holds::OF_AGENT
+            .iter()
+            .any(|(text, _)| Reason::parse(text) == self);
         (self.code == ReasonCode::Hold && !is_agents).then_some(self.detail)
     }
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::Changed;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{Holds, Reason, ReasonCode, markers};
+use crate::model::reason::{Holds, InBulk, Reason, ReasonCode, markers};
 use crate::store::inbox::Record;
 
 /// How many causes a response lists.
@@ -17,9 +17,7 @@ pub(crate) const CAUSES_MAX: usize = 20;
 #[derive(Clone)]
 pub(crate) enum Lift {
     All,
-    /// Only the hold of a restore or a failover, where a message has one, because that was put on
-    /// all messages without regard to why they waited. Otherwise all, except those of a number that
-    /// may be a stranger's.
+    /// As [`InBulk`] says of each hold.
     InBulk,
     Only(ReasonCode),
     Operators(OperatorHold),
@@ -46,23 +44,27 @@ impl Lift {
             Self::Only(code) => holds.without(*code),
             Self::Operators(hold) if hold.is_among(&holds) => holds.without(ReasonCode::Hold),
             Self::Operators(_) => holds,
-            Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => holds
-                .without(ReasonCode::Adopted)
-                .without(ReasonCode::MayBeSent),
-            Self::InBulk => holds.only(doubts_the_number),
+            Self::InBulk
+                if holds
+                    .iter()
+                    .any(|hold| hold.code.in_bulk() == InBulk::LiftedAlone) =>
+            {
+                holds.only(|code| code.in_bulk() != InBulk::LiftedAlone)
+            }
+            Self::InBulk => holds.only(is_kept),
             Self::All => Holds::default(),
         }
     }
 }
 
-fn doubts_the_number(code: ReasonCode) -> bool {
-    matches!(code, ReasonCode::NumberCorrected | ReasonCode::OtherRegion)
+fn is_kept(code: ReasonCode) -> bool {
+    code.in_bulk() == InBulk::Kept
 }
 
 /// Whether a bulk release would lift none of this message's holds.
 pub(crate) fn is_kept_in_bulk(record: &Record) -> bool {
     let holds = record.holds();
-    !holds.is_empty() && holds.iter().all(|hold| doubts_the_number(hold.code))
+    !holds.is_empty() && holds.iter().all(|hold| is_kept(hold.code))
 }
 
 /// Lifts only the holds that `hold` placed.

@@ -1,4 +1,14 @@
-//! Puts messages on hold. [`Holds`] defines the stored form.
+//! Puts messages on hold. [`Holds`] defines the stored form, and the table beside it says of each hold
+//! who sets it, whether a bulk release lifts it, and whether it alerts. Each file here is one rule by
+//! which the agent holds a message.
+//!
+//! # Adding a hold
+//!
+//! 1. Add a reason code, as `src/model/reason/mod.rs` says, and its row in that table.
+//! 2. Write the rule in a file here, and call it at the earliest step that can know, so that a person
+//!    has time to decide. `src/engine/dispatcher/gates.rs` says when that must be the claim.
+//! 3. A stop follows its message. Decide what the rule does with a bulk release, a resend,
+//!    `settle --not-sent`, a correction, a list's update, a failover, and `adopt` after a dead disk.
 
 pub(crate) mod corrected_number;
 pub(super) mod mocks;

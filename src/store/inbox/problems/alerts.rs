@@ -8,7 +8,7 @@ use super::causes::{ACCOUNT_IS_BLAMED, REPORTED_CAUSE, ReportedCauses};
 use crate::base::text::identifier;
 use crate::model::examples::Examples;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{Reason, ReasonCode};
+use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::store::db::Lossy;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
@@ -79,13 +79,16 @@ fn changed_sql(last: &str) -> String {
     )
 }
 
-/// The SQL condition that a gate of the claim has held the current row.
-fn is_held_by_a_gate() -> String {
-    let codes = ReasonCode::ALL
-        .iter()
-        .filter(|code| code.is_set_by_a_gate());
-    let terms = codes.map(|code| format!("reason GLOB '{}:*'", code.as_str()));
-    Vec::from_iter(terms).join(" OR ")
+/// The SQL condition that the current row has one of the holds that always alert.
+fn has_alerting_hold() -> String {
+    let terms = Holds::always_alerting().into_iter().map(|start| {
+        let start = start.replace('\'', "''");
+        format!("instr('; ' || reason, '; {start}')")
+    });
+    format!(
+        "status = 'HELD' AND ({})",
+        Vec::from_iter(terms).join(" OR ")
+    )
 }
 
 /// The messages that got into trouble with a change number above `after` and up to `last`, and that
@@ -95,7 +98,7 @@ pub(crate) fn trouble_between(
     after: i64,
     last: i64,
 ) -> rusqlite::Result<Vec<Explained>> {
-    let is_held_by_a_gate = is_held_by_a_gate();
+    let has_alerting_hold = has_alerting_hold();
     let changed = changed_sql("?2");
     let mut statement = inbox
         .prepare_cached(&format!(
@@ -104,7 +107,7 @@ pub(crate) fn trouble_between(
                     iif(status = 'SENT', {ACCOUNT_IS_BLAMED}, FALSE) AS blames_account
                FROM inbox NOT INDEXED
               WHERE id IN (SELECT id FROM ({changed})) AND fingerprint IS NULL
-                AND ({is_held_by_a_gate} -- a gate can hold a message in the turn that releases it
+                AND ({has_alerting_hold}
                      OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'
                                        AND (did <> 'RESCHEDULE' OR {IS_HELD_BY_OPERATOR})))
                 AND (status IN ('ERROR', 'HELD', 'PARKED')
