@@ -7,13 +7,13 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use ring::hmac;
 
-use super::day_words::DayWords;
 use super::key::RowKey;
 use super::members::Person;
 use super::row_times::RowTimes;
 use super::schedule::{Appointment, Common, NO_DEADLINE, Timing, end_of_day};
 use super::wording::Wording;
 use super::{ListError, ListOptions, RowRemark, objections, text};
+use crate::base::text::day_words::DayWords;
 use crate::base::text::normalize;
 use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};

@@ -35,7 +35,6 @@ mod compose;
 mod confirmation;
 mod corrections;
 mod date_order;
-mod day_words;
 mod definition;
 mod doubts;
 pub(crate) mod erased_conditions;

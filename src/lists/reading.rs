@@ -122,9 +122,10 @@ impl Plan<'_> {
                 return Err(vec![problem]);
             }
             if let Some((words, own)) = self.composer.day_words.as_ref().zip(appointment) {
-                words
-                    .check(self.calendar.day(input.not_before_ms), own.at.date())
-                    .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
+                let days = (own.at.date() - self.calendar.day(input.not_before_ms)).get_days();
+                if !words.mean(days) {
+                    return Err(vec![RowRemark::new(row.number, wrong_day(words.first()))]);
+                }
             }
         }
 
@@ -294,5 +295,13 @@ pub(super) fn not_a_customer() -> Remark {
         remark_code::NOT_A_CUSTOMER,
         "the row is a heading, a comment, a total or a footer",
         "제목, 메모 또는 합계 행입니다"
+    )
+}
+
+fn wrong_day(word: &str) -> Remark {
+    remark!(
+        remark_code::WRONG_DAY,
+        "the text says {word:?}, which is not the day of the appointment when the reminder is due. Change the text or the send time. If the word is about something else, send without a deadline",
+        "내용에 ‘{word}’이(가) 있지만, 보내는 날을 기준으로 하면 예약일과 맞지 않습니다. 내용이나 보내는 때를 고쳐 주세요. 예약일을 가리키는 말이 아니라면 발송 기한 없이 보내 주세요"
     )
 }

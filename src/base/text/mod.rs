@@ -2,6 +2,7 @@
 //! times.
 
 pub(crate) mod charset;
+pub(crate) mod day_words;
 pub(crate) mod euckr;
 pub(crate) mod format;
 pub(crate) mod identifier;

@@ -1,22 +1,18 @@
 //! Finds words such as "tomorrow", which are true only on the day for which a text was planned.
-//! A message with one expires at the end of its sending day, and a reminder for which the word is
-//! wrong as planned is invalid. `--expires none` overrules both.
+//! A list's message with one expires at the end of its sending day, and a reminder for which the word
+//! is wrong as planned is invalid. `--expires none` overrules both.
 //!
 //! Only whole words of the text count, with their particles. Cells do not, and neither do names
 //! such as 명일동.
 
-use jiff::civil::Date;
-
 use crate::base::text::pattern::captures;
-use crate::base::text::remark::{Remark, remark};
-use crate::model::remark_code;
 
 /// The words of one text, each with its number of days after the sending day. Never empty.
-pub(super) struct DayWords(Vec<(String, i32)>);
+pub(crate) struct DayWords(Vec<(String, i32)>);
 
 impl DayWords {
     /// A word for today does not count in a reminder, because greetings have it.
-    pub(super) fn find(text: &str, is_reminder: bool) -> Option<Self> {
+    pub(crate) fn find(text: &str, is_reminder: bool) -> Option<Self> {
         let words = text.split(|c: char| !c.is_alphabetic());
         let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
 
@@ -39,23 +35,13 @@ impl DayWords {
         (!found.is_empty()).then_some(Self(found))
     }
 
-    pub(super) fn first(&self) -> &str {
+    pub(crate) fn first(&self) -> &str {
         &self.0[0].0
     }
 
-    /// Refuses a reminder if none of the words is the day of its appointment.
-    pub(super) fn check(&self, sending_day: Date, appointment: Date) -> Result<(), Remark> {
-        let days = (appointment - sending_day).get_days();
-        if self.0.iter().any(|(_, meant)| *meant == days) {
-            return Ok(());
-        }
-
-        let word = self.first();
-        Err(remark!(
-            remark_code::WRONG_DAY,
-            "the text says {word:?}, which is not the day of the appointment when the reminder is due. Change the text or the send time. If the word is about something else, send without a deadline",
-            "내용에 ‘{word}’이(가) 있지만, 보내는 날을 기준으로 하면 예약일과 맞지 않습니다. 내용이나 보내는 때를 고쳐 주세요. 예약일을 가리키는 말이 아니라면 발송 기한 없이 보내 주세요"
-        ))
+    /// Whether one of the words is this many days after the sending day.
+    pub(crate) fn mean(&self, days: i32) -> bool {
+        self.0.iter().any(|(_, meant)| *meant == days)
     }
 }
 
