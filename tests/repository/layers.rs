@@ -12,6 +12,13 @@ const INNER_ORDERS: &[(&str, &[&str])] = &[
     ("store", &["db", "inbox", "outbox", "restore", "lock"]),
     ("engine", &["destination", "dispatcher", "worker", "relay"]),
     (
+        "lists",
+        &[
+            "options", "row", "stored", "report", "plan", "overlaps", "preview", "apply",
+            "requests",
+        ],
+    ),
+    (
         "service",
         &[
             "last_backup",
@@ -201,6 +208,19 @@ fn only_their_front_ends_and_named_callers_import_lists() {
         })
     });
     assert_eq!(found, []);
+}
+
+#[test]
+fn only_its_own_folder_has_methods_of_a_lists_plan() {
+    let lists = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lists");
+    let methods = Regex::new(r"\bimpl(<[^>]*>)? ([\w:]*::)?Plan\b").unwrap();
+
+    let mut found = source_files(&lists);
+    found.retain(|file| methods.is_match(&fs::read_to_string(file).unwrap()));
+    assert!(found.contains(&lists.join("plan/mod.rs")));
+
+    found.retain(|file| !file.starts_with(lists.join("plan")));
+    assert!(found.is_empty(), "{found:?}");
 }
 
 #[test]

@@ -16,7 +16,7 @@
 //!    be held for ever. The limits store that in `limit_state`, and other rules in a `Fact`.
 //! 3. Restore that record when a message returns from a shared outbox, in
 //!    `src/store/inbox/shared/ownership.rs`.
-//! 4. If the hold can meet a list, let the preview predict it, in `src/lists/forecast.rs`.
+//! 4. If the hold can meet a list, let the preview predict it, in `src/lists/preview/forecast.rs`.
 
 use std::time::{Duration, Instant};
 

@@ -12,10 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::DateTime;
 
 use super::{ANY_NAME, Bookings, Claim, Other, load_claims};
-use crate::lists::key::RowKey;
-use crate::lists::members::{Known, Person};
+use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::report::RelatedReminder;
+use crate::lists::row::person::Person;
+use crate::lists::stored::members::Known;
 use crate::model::content::Number;
 use crate::model::lifecycle::Status;
 use crate::operations::sources::store::OwnOutbox;
@@ -39,190 +40,187 @@ pub(super) struct Booking {
     is_before_file: bool,
 }
 
-impl Plan<'_> {
-    /// The appointments from today on that this update drops, including those of its claims.
-    pub(super) fn dropped_appointments(
-        &self,
-        claims: &BTreeMap<RowKey, Claim>,
-        bookings: &Bookings,
-    ) -> Dropped {
-        let mut dropped = Dropped::new();
-        if self.update.is_none()
-            || !self.composer.has_appointments()
-            || self.report.is_stopped_by_rows()
-        {
-            return dropped;
-        }
-
-        let first_day = LazyCell::new(|| self.first_day());
-        let mut add = |key, at: DateTime, person, is_fresh, has_moved: bool| {
-            if at.date() >= self.calendar.day(self.now_ms) {
-                dropped.entry(at).or_default().push(Booking {
-                    key,
-                    person,
-                    is_fresh,
-                    is_before_file: !has_moved && Some(at.date()) < *first_day,
-                });
-            }
-        };
-
-        let origins = BTreeSet::from_iter(self.pairing.moved_from.values());
-        for (key, known) in self.missing() {
-            let at = self.calendar.appointment_of(known);
-            if let Some(time) = at
-                && (!self.may_be_invalid(*key, known) || self.unreadable.objects_to(*key, at))
-            {
-                let is_fresh = known.has_row && known.content.is_some();
-                add(*key, time, known.person, is_fresh, origins.contains(key));
-            }
-        }
-        for row in self.in_file.values().filter(|row| row.has_moved) {
-            if let Some(known) = self.members.get(&row.key)
-                && let Some(at) = self.calendar.appointment_of(known)
-            {
-                add(row.key, at, known.person, known.is_changeable(), true);
-            }
-        }
-        // A row that cannot be read may be that of a claim.
-        if self.unreadable.has_only_objections() {
-            for (key, claim) in claims {
-                if !bookings.have(*key, claim.at, claim.person.name) {
-                    add(*key, claim.at, claim.person, claim.is_current, false);
-                }
-            }
-        }
-        dropped
+/// The appointments from today on that this update drops, including those of its claims.
+pub(super) fn dropped_appointments(
+    plan: &Plan<'_>,
+    claims: &BTreeMap<RowKey, Claim>,
+    bookings: &Bookings,
+) -> Dropped {
+    let mut dropped = Dropped::new();
+    if plan.update.is_none()
+        || !plan.composer.has_appointments()
+        || plan.report.is_stopped_by_rows()
+    {
+        return dropped;
     }
 
-    /// Lists the other batch's waiting reminders of dropped appointments.
-    pub(super) fn find_related(
-        &mut self,
-        operator: &Operator,
-        other: &Other<'_>,
-        dropped: &Dropped,
-        bookings: &Bookings,
-        claims: &BTreeMap<RowKey, Claim>,
-    ) -> Result<(), Refusal> {
-        let batch = other.calendar.batch;
-        let mut outbox = OwnOutbox::open(operator)?;
-
-        let mut gone = Bookings::default();
-        let mut fresh = Bookings::default();
-        for (at, all) in dropped {
-            for one in all.iter().filter(|one| !one.is_before_file) {
-                let booking = (one.key.number(), *at, one.person.name, 0);
-                gone.0.insert(booking);
-                if one.is_fresh {
-                    fresh.0.insert(booking);
-                }
-            }
-        }
-
-        for (key, known) in &other.members {
-            if !known.may_still_go() {
-                continue;
-            }
-            let Some(at) = other
-                .calendar
-                .appointment_of(known)
-                .filter(|at| dropped.contains_key(at))
-            else {
-                continue;
-            };
-            let dedup_key = format!("{}:{key}", batch.key());
-            let Some((number, text)) = self.read_message(&mut outbox, &dedup_key)? else {
-                continue;
-            };
-
-            let own = self.composer.key_of_number(&number);
-            let name = known.person.name;
-            let is_anothers =
-                || name.is_none() && self.quotes_none(&text, bookings.rows(own, at, ANY_NAME));
-            let is_related =
-                gone.have(own, at, name) && (!bookings.have(own, at, name) || is_anothers());
-            if !is_related {
-                continue;
-            }
-
-            let row = sheet_rows::of_key(&*operator.read()?, &dedup_key)?.unwrap_or_default();
-            let note = SheetRow {
-                number: None,
-                appointment: Some(at.to_string()),
-                ..row.clone()
-            };
-            let spare_key = self.composer.spare_key(&number, at, known.person);
-            self.claims
-                .dropped
-                .push((spare_key, note, known.timing.not_before_ms));
-            let was_held_once = claims.contains_key(&spare_key) && !fresh.have(own, at, name);
-            self.report.related.push(RelatedReminder {
-                is_held: !was_held_once || known.status == Some(Status::Held),
-                needs_hold: !was_held_once && !known.is_held_for_its_row(),
-                batch: batch.name.clone(),
-                row,
-                not_before_ms: Some(known.timing.not_before_ms).filter(|ms| *ms > self.now_ms),
-                recipient: words::masked(&number.for_region(self.settings.agent.region)),
-                dedup_key,
+    let first_day = LazyCell::new(|| plan.first_day());
+    let mut add = |key, at: DateTime, person, is_fresh, has_moved: bool| {
+        if at.date() >= plan.calendar.day(plan.now_ms) {
+            dropped.entry(at).or_default().push(Booking {
+                key,
+                person,
+                is_fresh,
+                is_before_file: !has_moved && Some(at.date()) < *first_day,
             });
         }
-        Ok(())
+    };
+
+    let origins = BTreeSet::from_iter(plan.pairing.moved_from.values());
+    for (key, known) in plan.missing() {
+        let at = plan.calendar.appointment_of(known);
+        if let Some(time) = at
+            && (!plan.may_be_invalid(*key, known) || plan.unreadable.objects_to(*key, at))
+        {
+            let is_fresh = known.has_row && known.content.is_some();
+            add(*key, time, known.person, is_fresh, origins.contains(key));
+        }
     }
-
-    /// Whether a text quotes none of the cells of these rows. Without names, that shows that a
-    /// reminder for a time that the file still has is somebody else's.
-    fn quotes_none(&self, text: &str, mut rows: impl Iterator<Item = u32>) -> bool {
-        let first_rows = rows.by_ref().take(QUOTED_ROWS_MAX);
-        let values =
-            Vec::from_iter(first_rows.flat_map(|row| self.composer.other_values(&self.row(row))));
-        rows.next().is_none()
-            && !values.is_empty()
-            && values.iter().all(|value| !text.contains(value.as_str()))
+    for row in plan.in_file.values().filter(|row| row.has_moved) {
+        if let Some(known) = plan.members.get(&row.key)
+            && let Some(at) = plan.calendar.appointment_of(known)
+        {
+            add(row.key, at, known.person, known.is_changeable(), true);
+        }
     }
-
-    /// Counts the dropped appointments that the other batch has left to this one.
-    pub(super) fn count_uncovered(
-        &self,
-        operator: &Operator,
-        other: &Other<'_>,
-        dropped: &Dropped,
-    ) -> Result<u32, Refusal> {
-        let claims = load_claims(operator, &other.calendar.batch.key(), &other.members)?;
-        let current = claims
-            .iter()
-            .filter(|(_, claim)| claim.is_current)
-            .map(|(key, claim)| (key.number(), claim.at, claim.person.name, 0));
-        let current = Bookings(current.collect());
-
-        let mut outbox = OwnOutbox::open(operator)?;
-        let mut count = 0;
-        for at in BTreeSet::from_iter(claims.values().map(|claim| claim.at)) {
-            let is_waiting =
-                |one: &&Booking| self.members.get(&one.key).is_some_and(Known::is_changeable);
-            for Booking { key, person, .. } in
-                dropped.get(&at).into_iter().flatten().filter(is_waiting)
-            {
-                let dedup_key = self.composer.dedup_key(*key);
-                if let Some((number, _)) = self.read_message(&mut outbox, &dedup_key)?
-                    && current.have(other.key_of(&number), at, person.name)
-                {
-                    count += 1;
-                }
+    // A row that cannot be read may be that of a claim.
+    if plan.unreadable.has_only_objections() {
+        for (key, claim) in claims {
+            if !bookings.have(*key, claim.at, claim.person.name) {
+                add(*key, claim.at, claim.person, claim.is_current, false);
             }
         }
-        Ok(count)
+    }
+    dropped
+}
+
+/// Lists the other batch's waiting reminders of dropped appointments.
+pub(super) fn find_related(
+    plan: &mut Plan<'_>,
+    operator: &Operator,
+    other: &Other<'_>,
+    dropped: &Dropped,
+    bookings: &Bookings,
+    claims: &BTreeMap<RowKey, Claim>,
+) -> Result<(), Refusal> {
+    let batch = other.calendar.batch;
+    let mut outbox = OwnOutbox::open(operator)?;
+
+    let mut gone = Bookings::default();
+    let mut fresh = Bookings::default();
+    for (at, all) in dropped {
+        for one in all.iter().filter(|one| !one.is_before_file) {
+            let booking = (one.key.number(), *at, one.person.name, 0);
+            gone.0.insert(booking);
+            if one.is_fresh {
+                fresh.0.insert(booking);
+            }
+        }
     }
 
-    /// The number and the payload of a message in `outbox.db`.
-    fn read_message(
-        &self,
-        outbox: &mut OwnOutbox,
-        dedup_key: &str,
-    ) -> Result<Option<(Number, String)>, Refusal> {
-        let Some((message, _)) = outbox.run(|outbox| batches::with_key(outbox, dedup_key))? else {
-            return Ok(None);
+    for (key, known) in &other.members {
+        if !known.may_still_go() {
+            continue;
+        }
+        let Some(at) = other
+            .calendar
+            .appointment_of(known)
+            .filter(|at| dropped.contains_key(at))
+        else {
+            continue;
+        };
+        let dedup_key = format!("{}:{key}", batch.key());
+        let Some((number, text)) = read_message(plan, &mut outbox, &dedup_key)? else {
+            continue;
         };
 
-        let number = Number::parse(&message.recipient, self.settings.agent.region).ok();
-        Ok(number.map(|number| (number, message.payload)))
+        let own = plan.composer.key_of_number(&number);
+        let name = known.person.name;
+        let is_anothers =
+            || name.is_none() && quotes_none(plan, &text, bookings.rows(own, at, ANY_NAME));
+        let is_related =
+            gone.have(own, at, name) && (!bookings.have(own, at, name) || is_anothers());
+        if !is_related {
+            continue;
+        }
+
+        let row = sheet_rows::of_key(&*operator.read()?, &dedup_key)?.unwrap_or_default();
+        let note = SheetRow {
+            number: None,
+            appointment: Some(at.to_string()),
+            ..row.clone()
+        };
+        let spare_key = plan.composer.spare_key(&number, at, known.person);
+        plan.claims
+            .dropped
+            .push((spare_key, note, known.timing.not_before_ms));
+        let was_held_once = claims.contains_key(&spare_key) && !fresh.have(own, at, name);
+        plan.report.related.push(RelatedReminder {
+            is_held: !was_held_once || known.status == Some(Status::Held),
+            needs_hold: !was_held_once && !known.is_held_for_its_row(),
+            batch: batch.name.clone(),
+            row,
+            not_before_ms: Some(known.timing.not_before_ms).filter(|ms| *ms > plan.now_ms),
+            recipient: words::masked(&number.for_region(plan.settings.agent.region)),
+            dedup_key,
+        });
     }
+    Ok(())
+}
+
+/// Whether a text quotes none of the cells of these rows. Without names, that shows that a
+/// reminder for a time that the file still has is somebody else's.
+fn quotes_none(plan: &Plan<'_>, text: &str, mut rows: impl Iterator<Item = u32>) -> bool {
+    let first_rows = rows.by_ref().take(QUOTED_ROWS_MAX);
+    let values =
+        Vec::from_iter(first_rows.flat_map(|row| plan.composer.other_values(&plan.row(row))));
+    rows.next().is_none()
+        && !values.is_empty()
+        && values.iter().all(|value| !text.contains(value.as_str()))
+}
+
+/// Counts the dropped appointments that the other batch has left to this one.
+pub(super) fn count_uncovered(
+    plan: &Plan<'_>,
+    operator: &Operator,
+    other: &Other<'_>,
+    dropped: &Dropped,
+) -> Result<u32, Refusal> {
+    let claims = load_claims(operator, &other.calendar.batch.key(), &other.members)?;
+    let current = claims
+        .iter()
+        .filter(|(_, claim)| claim.is_current)
+        .map(|(key, claim)| (key.number(), claim.at, claim.person.name, 0));
+    let current = Bookings(current.collect());
+
+    let mut outbox = OwnOutbox::open(operator)?;
+    let mut count = 0;
+    for at in BTreeSet::from_iter(claims.values().map(|claim| claim.at)) {
+        let is_waiting =
+            |one: &&Booking| plan.members.get(&one.key).is_some_and(Known::is_changeable);
+        for Booking { key, person, .. } in dropped.get(&at).into_iter().flatten().filter(is_waiting)
+        {
+            let dedup_key = plan.composer.dedup_key(*key);
+            if let Some((number, _)) = read_message(plan, &mut outbox, &dedup_key)?
+                && current.have(other.key_of(&number), at, person.name)
+            {
+                count += 1;
+            }
+        }
+    }
+    Ok(count)
+}
+
+/// The number and the payload of a message in `outbox.db`.
+fn read_message(
+    plan: &Plan<'_>,
+    outbox: &mut OwnOutbox,
+    dedup_key: &str,
+) -> Result<Option<(Number, String)>, Refusal> {
+    let Some((message, _)) = outbox.run(|outbox| batches::with_key(outbox, dedup_key))? else {
+        return Ok(None);
+    };
+
+    let number = Number::parse(&message.recipient, plan.settings.agent.region).ok();
+    Ok(number.map(|number| (number, message.payload)))
 }

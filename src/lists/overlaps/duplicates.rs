@@ -17,11 +17,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::warnings::{Visits, has_visit_elsewhere};
 use super::{Bookings, Claim, Other, is_claimed};
 use crate::base::text::remark::remark;
-use crate::lists::key::RowKey;
-use crate::lists::members::Known;
+use crate::lists::options::key::RowKey;
+use crate::lists::options::schedule::{Appointment, Timing};
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
-use crate::lists::schedule::{Appointment, Timing};
+use crate::lists::stored::members::Known;
 use crate::model::content::Number;
 use crate::model::lifecycle::Status;
 use crate::model::mark::{self, MarkKind};
@@ -111,183 +111,180 @@ pub(super) fn makes_a_copy_needless(known: &Known) -> bool {
     known.may_still_go() || may_arrive || is_unwanted || known.was_skipped_for_opt_out()
 }
 
-impl Plan<'_> {
-    /// Compares the rows to queue or change with another batch. Adds each duplicate to
-    /// `duplicates`, with that batch's name.
-    pub(super) fn find_overlap(
-        &self,
-        other: &Other<'_>,
-        bookings: &Bookings,
-        claims: &BTreeMap<RowKey, Claim>,
-        duplicates: &mut BTreeMap<u32, String>,
-    ) -> Overlap {
-        let batch = other.calendar.batch;
-        let mut rows = Vec::from_iter(self.to_send().chain(self.to_change()));
-        rows.sort_by_key(|row| row.key);
+/// Compares the rows to queue or change with another batch. Adds each duplicate to
+/// `duplicates`, with that batch's name.
+pub(super) fn find_overlap(
+    plan: &Plan<'_>,
+    other: &Other<'_>,
+    bookings: &Bookings,
+    claims: &BTreeMap<RowKey, Claim>,
+    duplicates: &mut BTreeMap<u32, String>,
+) -> Overlap {
+    let batch = other.calendar.batch;
+    let mut rows = Vec::from_iter(plan.to_send().chain(plan.to_change()));
+    rows.sort_by_key(|row| row.key);
 
-        let mut overlap = Overlap {
-            batch: batch.name.clone(),
-            ..Overlap::default()
+    let mut overlap = Overlap {
+        batch: batch.name.clone(),
+        ..Overlap::default()
+    };
+    for rows in rows.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
+        let Ok(number) = plan.composer.number(&plan.row(rows[0].row)) else {
+            continue;
         };
-        for rows in rows.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
-            let Ok(number) = self.composer.number(&self.row(rows[0].row)) else {
-                continue;
-            };
-            let household = other.household(&number);
-            if household.messages.is_empty() {
-                continue;
-            }
-
-            // One number can have a whole list, so each slot and each name is compared once.
-            let mut by_slot = BTreeMap::new();
-            let mut by_name = BTreeMap::new();
-            for row in rows {
-                let own = row.appointment.expect("the batch has appointments");
-                let alike = by_slot
-                    .entry(own.at)
-                    .or_insert_with(|| self.alike(other, &household, own, row));
-                overlap.is_twin |= alike.has_same_day;
-
-                // The text of a reminder in doubt is lost, so only a later sending day can tell a
-                // second reminder from a copy.
-                let is_due_by_today =
-                    self.calendar.day(row.timing.not_before_ms) <= self.calendar.day(self.now_ms);
-                let has_its_text = alike.texts.contains(&Some(row.wording))
-                    || alike.texts.contains(&None)
-                    || !alike.texts.is_empty() && is_claimed(claims, row);
-                if has_its_text || alike.may_have_gone && is_due_by_today {
-                    duplicates
-                        .entry(row.row)
-                        .or_insert_with(|| batch.name.clone());
-                    overlap.left_out += 1;
-                } else if alike.may_have_gone || alike.is_live {
-                    overlap.rows.push(row.row);
-                } else if alike.exists {
-                    overlap.cancelled_rows.push(row.row);
-                } else {
-                    let name = self.composer.person(&self.row(row.row)).name;
-                    let is_elsewhere = *by_name.entry(name).or_insert_with(|| {
-                        has_visit_elsewhere(&household.visits, bookings, row.key, name)
-                    });
-                    if is_elsewhere {
-                        overlap.moved_rows.push(row.row);
-                    }
-                }
-            }
+        let household = other.household(&number);
+        if household.messages.is_empty() {
+            continue;
         }
 
-        overlap.rows.sort_unstable();
-        overlap.cancelled_rows.sort_unstable();
-        overlap.moved_rows.sort_unstable();
-        overlap
-    }
+        // One number can have a whole list, so each slot and each name is compared once.
+        let mut by_slot = BTreeMap::new();
+        let mut by_name = BTreeMap::new();
+        for row in rows {
+            let own = row.appointment.expect("the batch has appointments");
+            let alike = by_slot
+                .entry(own.at)
+                .or_insert_with(|| alike(plan, other, &household, own, row));
+            overlap.is_twin |= alike.has_same_day;
 
-    fn alike(
-        &self,
-        other: &Other<'_>,
-        household: &Household<'_>,
-        appointment: Appointment,
-        row: &Checked,
-    ) -> Alike {
-        // A reminder without a stored appointment counts if its deadline fits the row's slot.
-        let deadlines = other.calendar.deadlines_ms(appointment, row.timing);
-        let deadlines = deadlines.into_iter().map(Some).chain([None]);
-        let mut subjects = vec![Subject::Appointment(mark::time(appointment.at))];
-        subjects.extend(deadlines.map(Subject::Deadline));
-
-        let has_mark = |kind| {
-            subjects
-                .iter()
-                .any(|subject| household.marks.contains(&(kind, *subject)))
-        };
-        let mut alike = Alike {
-            may_have_gone: has_mark(MarkKind::InDoubt),
-            exists: has_mark(MarkKind::Cancelled),
-            ..Alike::default()
-        };
-
-        let messages = subjects
-            .iter()
-            .filter_map(|subject| household.messages.get(subject));
-        for known in messages.flatten() {
-            alike.exists = true;
-            alike.is_live |= is_live(known);
-            // Release 0.4.0 removed a reminder in doubt without a mark.
-            alike.may_have_gone |= known.was_removed()
-                && known.was_requested
-                && known.timing.not_before_ms <= self.now_ms;
-            if self.has_same_day(row, known) {
-                alike.has_same_day = true;
-                if makes_a_copy_needless(known) {
-                    alike.texts.insert(known.wording());
-                }
-            }
-        }
-        alike
-    }
-
-    /// Whether a row and a reminder have a sending day in common. An overdue reminder has every day
-    /// from that for which it was meant to that on which it goes.
-    fn has_same_day(&self, row: &Checked, known: &Known) -> bool {
-        let days = |timing: Timing, goes_ms: i64| {
-            (
-                self.calendar.day(timing.not_before_ms),
-                self.calendar.day(timing.not_before_ms.max(goes_ms)),
-            )
-        };
-        let went_ms = if known.was_requested && !known.may_still_go() {
-            known.changed_at_ms
-        } else {
-            Some(self.now_ms)
-        };
-
-        let ours = days(row.timing, self.now_ms);
-        let theirs = days(known.timing, went_ms.unwrap_or(0));
-        ours.0 <= theirs.1 && theirs.0 <= ours.1
-    }
-
-    /// Takes the duplicates out of the plan. A new appointment becomes a claim, and the waiting
-    /// message of a changed row is removed.
-    pub(super) fn leave_out_duplicates(&mut self, duplicates: &BTreeMap<u32, String>) {
-        self.claims.in_file = self
-            .additions
-            .extract_if(.., |row| duplicates.contains_key(&row.row))
-            .filter(|row| row.appointment.is_some() && !self.members.contains_key(&row.key))
-            .collect();
-        if let Some(update) = &mut self.update {
-            let needless = update
-                .changed
-                .extract_if(.., |row| duplicates.contains_key(&row.row));
-            update.removed.extend(needless.map(|row| row.key));
-        }
-
-        for (row, batch) in duplicates {
-            self.digest.update(format!("without {row}").as_bytes());
-            self.report.duplicates += 1;
-            let remark = if self.composer.has_appointments() {
-                remark!(
-                    remark_code::IN_OTHER_BATCH,
-                    "the list {batch} already has this reminder",
-                    "‘{batch}’ 명단에 같은 알림이 이미 있습니다"
-                )
+            // The text of a reminder in doubt is lost, so only a later sending day can tell a
+            // second reminder from a copy.
+            let is_due_by_today =
+                plan.calendar.day(row.timing.not_before_ms) <= plan.calendar.day(plan.now_ms);
+            let has_its_text = alike.texts.contains(&Some(row.wording))
+                || alike.texts.contains(&None)
+                || !alike.texts.is_empty() && is_claimed(claims, row);
+            if has_its_text || alike.may_have_gone && is_due_by_today {
+                duplicates
+                    .entry(row.row)
+                    .or_insert_with(|| batch.name.clone());
+                overlap.left_out += 1;
+            } else if alike.may_have_gone || alike.is_live {
+                overlap.rows.push(row.row);
+            } else if alike.exists {
+                overlap.cancelled_rows.push(row.row);
             } else {
-                let remark = remark!(
-                    remark_code::IN_OTHER_BATCH,
-                    "the list {batch} already had this message for this number. If it was rejected, resend it there. To send another, start a new list with other words",
-                    "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 발송에 실패했다면 그 명단에서 다시 보내 주세요. 또 보내려면 내용을 바꾸어 새 명단으로 보내 주세요"
-                );
-                self.keep_left_out(&self.row(*row), remark.clone(), None);
-                remark
-            };
-            self.report.leave_out(*row, remark);
+                let name = plan.composer.person(&plan.row(row.row)).name;
+                let is_elsewhere = *by_name.entry(name).or_insert_with(|| {
+                    has_visit_elsewhere(&household.visits, bookings, row.key, name)
+                });
+                if is_elsewhere {
+                    overlap.moved_rows.push(row.row);
+                }
+            }
         }
+    }
 
-        // A row that is left out needs no warning that it will be sent.
-        let is_sent = |row: &u32| !duplicates.contains_key(row);
-        for overlap in &mut self.report.overlaps {
-            overlap.moved_rows.retain(is_sent);
-            overlap.rows.retain(is_sent);
-            overlap.cancelled_rows.retain(is_sent);
+    overlap.rows.sort_unstable();
+    overlap.cancelled_rows.sort_unstable();
+    overlap.moved_rows.sort_unstable();
+    overlap
+}
+
+fn alike(
+    plan: &Plan<'_>,
+    other: &Other<'_>,
+    household: &Household<'_>,
+    appointment: Appointment,
+    row: &Checked,
+) -> Alike {
+    // A reminder without a stored appointment counts if its deadline fits the row's slot.
+    let deadlines = other.calendar.deadlines_ms(appointment, row.timing);
+    let deadlines = deadlines.into_iter().map(Some).chain([None]);
+    let mut subjects = vec![Subject::Appointment(mark::time(appointment.at))];
+    subjects.extend(deadlines.map(Subject::Deadline));
+
+    let has_mark = |kind| {
+        subjects
+            .iter()
+            .any(|subject| household.marks.contains(&(kind, *subject)))
+    };
+    let mut alike = Alike {
+        may_have_gone: has_mark(MarkKind::InDoubt),
+        exists: has_mark(MarkKind::Cancelled),
+        ..Alike::default()
+    };
+
+    let messages = subjects
+        .iter()
+        .filter_map(|subject| household.messages.get(subject));
+    for known in messages.flatten() {
+        alike.exists = true;
+        alike.is_live |= is_live(known);
+        // Release 0.4.0 removed a reminder in doubt without a mark.
+        alike.may_have_gone |=
+            known.was_removed() && known.was_requested && known.timing.not_before_ms <= plan.now_ms;
+        if has_same_day(plan, row, known) {
+            alike.has_same_day = true;
+            if makes_a_copy_needless(known) {
+                alike.texts.insert(known.wording());
+            }
         }
+    }
+    alike
+}
+
+/// Whether a row and a reminder have a sending day in common. An overdue reminder has every day
+/// from that for which it was meant to that on which it goes.
+fn has_same_day(plan: &Plan<'_>, row: &Checked, known: &Known) -> bool {
+    let days = |timing: Timing, goes_ms: i64| {
+        (
+            plan.calendar.day(timing.not_before_ms),
+            plan.calendar.day(timing.not_before_ms.max(goes_ms)),
+        )
+    };
+    let went_ms = if known.was_requested && !known.may_still_go() {
+        known.changed_at_ms
+    } else {
+        Some(plan.now_ms)
+    };
+
+    let ours = days(row.timing, plan.now_ms);
+    let theirs = days(known.timing, went_ms.unwrap_or(0));
+    ours.0 <= theirs.1 && theirs.0 <= ours.1
+}
+
+/// Takes the duplicates out of the plan. A new appointment becomes a claim, and the waiting
+/// message of a changed row is removed.
+pub(super) fn leave_out_duplicates(plan: &mut Plan<'_>, duplicates: &BTreeMap<u32, String>) {
+    plan.claims.in_file = plan
+        .additions
+        .extract_if(.., |row| duplicates.contains_key(&row.row))
+        .filter(|row| row.appointment.is_some() && !plan.members.contains_key(&row.key))
+        .collect();
+    if let Some(update) = &mut plan.update {
+        let needless = update
+            .changed
+            .extract_if(.., |row| duplicates.contains_key(&row.row));
+        update.removed.extend(needless.map(|row| row.key));
+    }
+
+    for (row, batch) in duplicates {
+        plan.digest.update(format!("without {row}").as_bytes());
+        plan.report.duplicates += 1;
+        let remark = if plan.composer.has_appointments() {
+            remark!(
+                remark_code::IN_OTHER_BATCH,
+                "the list {batch} already has this reminder",
+                "‘{batch}’ 명단에 같은 알림이 이미 있습니다"
+            )
+        } else {
+            let remark = remark!(
+                remark_code::IN_OTHER_BATCH,
+                "the list {batch} already had this message for this number. If it was rejected, resend it there. To send another, start a new list with other words",
+                "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 발송에 실패했다면 그 명단에서 다시 보내 주세요. 또 보내려면 내용을 바꾸어 새 명단으로 보내 주세요"
+            );
+            plan.keep_left_out(&plan.row(*row), remark.clone(), None);
+            remark
+        };
+        plan.report.leave_out(*row, remark);
+    }
+
+    // A row that is left out needs no warning that it will be sent.
+    let is_sent = |row: &u32| !duplicates.contains_key(row);
+    for overlap in &mut plan.report.overlaps {
+        overlap.moved_rows.retain(is_sent);
+        overlap.rows.retain(is_sent);
+        overlap.cancelled_rows.retain(is_sent);
     }
 }

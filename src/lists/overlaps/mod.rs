@@ -12,7 +12,7 @@
 mod dropped;
 mod duplicates;
 mod repeats;
-mod warnings;
+pub(super) mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -20,16 +20,22 @@ use std::ops::RangeInclusive;
 use jiff::civil::DateTime;
 use ring::hmac;
 
-use self::repeats::Repeats;
-use super::appointments::Place;
-use super::key::RowKey;
-use super::members::{self, Marks, Members, Person};
-use super::plan::{Checked, Plan};
-use super::schedule::Calendar;
-use super::{ListError, identity};
+use self::dropped::{count_uncovered, dropped_appointments, find_related};
+use self::duplicates::{find_overlap, leave_out_duplicates};
+use self::repeats::find_repeats;
+use self::warnings::is_worth_a_warning;
+use crate::lists::options::error::ListError;
+use crate::lists::options::key::RowKey;
+use crate::lists::plan::appointments::Place;
+use crate::lists::plan::{Checked, Plan};
+use crate::lists::row::person::Person;
+use crate::lists::stored::calendar::Calendar;
+use crate::lists::stored::identity;
+use crate::lists::stored::members::{self, Marks, Members};
+use crate::lists::stored::repeats::Repeats;
 use crate::model::content::Number;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
+use crate::store::inbox::lists::sheet_rows;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 
@@ -44,20 +50,6 @@ struct Claim {
     person: Person,
     /// The batch's latest upload still had the row.
     is_current: bool,
-}
-
-/// The changes that an upload makes to its batch's claims.
-#[derive(Default)]
-pub(super) struct Claims {
-    /// The appointments of this file that are left to another batch.
-    pub(super) in_file: Vec<Checked>,
-    /// The stored claims whose rows the file no longer has.
-    pub(super) gone: Vec<RowKey>,
-    /// Dropped appointments of which another batch still reminds, with that reminder's send time.
-    /// They are stored so that a later update can still cancel it, and does not hold it again.
-    pub(super) dropped: Vec<(RowKey, SheetRow, i64)>,
-    /// The rows without appointments that are left to another batch.
-    repeats: Repeats,
 }
 
 fn load_claims(
@@ -138,116 +130,114 @@ fn names_matching(name: Option<u64>) -> RangeInclusive<Option<u64>> {
     }
 }
 
-impl Plan<'_> {
-    pub(super) fn compare_with_other_batches(
-        &mut self,
-        operator: &Operator,
-    ) -> Result<(), ListError> {
-        let claims = load_claims(operator, &self.composer.blank.dedup_key, self.members)?;
-        let bookings = self.bookings();
-        let dropped = self.dropped_appointments(&claims, &bookings);
-        if dropped.is_empty() && self.to_send().chain(self.to_change()).next().is_none() {
-            return Ok(());
-        }
-
-        let has_appointments = self.composer.has_appointments();
-        let mut duplicates = BTreeMap::new();
-        let mut repeats = Repeats::read(operator, &self.composer.blank.dedup_key)?;
-        let mut names = BTreeMap::new();
-        for batch in identity::latest_definitions(operator)? {
-            names.insert(self.composer.digest(&batch.name), batch.name.clone());
-            if !self.is_recent(operator, &batch) || batch.key() == self.composer.blank.dedup_key {
-                continue;
-            }
-
-            let wording = &self.composer.wording;
-            let (members, marks) =
-                members::load_to_compare(operator, &batch, wording, has_appointments)?;
-            let other = Other {
-                members,
-                marks,
-                secret: batch.digest_key(),
-                calendar: Calendar {
-                    batch: &batch,
-                    ..self.calendar
-                },
-            };
-
-            let mut overlap = if has_appointments && batch.written.before.is_some() {
-                self.find_overlap(&other, &bookings, &claims, &mut duplicates)
-            } else {
-                self.find_repeats(&other, &mut repeats, &mut duplicates)
-                    .map_err(ListError::Conflict)?
-            };
-            if !dropped.is_empty() && batch.source == OWN {
-                self.find_related(operator, &other, &dropped, &bookings, &claims)?;
-                overlap.uncovered = self.count_uncovered(operator, &other, &dropped)?;
-            }
-            if self.is_worth_a_warning(&other, &overlap) {
-                self.report.overlaps.push(overlap);
-            }
-        }
-
-        for row in self.to_send() {
-            if let Some(list) = repeats.list_of(row.key) {
-                let name = || names.get(&list).cloned().unwrap_or("(removed)".to_owned());
-                duplicates.entry(row.row).or_insert_with(name);
-            }
-        }
-
-        self.claims.repeats = repeats;
-        self.leave_out_duplicates(&duplicates);
-        self.compare_claims(claims);
-        Ok(())
+pub(super) fn compare_with_other_batches(
+    plan: &mut Plan<'_>,
+    operator: &Operator,
+) -> Result<(), ListError> {
+    let claims = load_claims(operator, &plan.composer.blank.dedup_key, plan.members)?;
+    let bookings = bookings(plan);
+    let dropped = dropped_appointments(plan, &claims, &bookings);
+    if dropped.is_empty() && plan.to_send().chain(plan.to_change()).next().is_none() {
+        return Ok(());
     }
 
-    /// Counts the file's claims that are not stored yet, and finds the stored ones that are gone.
-    fn compare_claims(&mut self, claims: BTreeMap<RowKey, Claim>) {
-        let unnoted = self
-            .claims
-            .in_file
-            .iter()
-            .filter(|row| !is_claimed(&claims, row) && self.calendar.batch.revision > 0);
-        let repeats = BTreeSet::from_iter(self.claims.repeats.new.iter().map(|(key, ..)| key));
-        self.report.new_duplicates = (unnoted.count() + repeats.len()) as u32;
+    let has_appointments = plan.composer.has_appointments();
+    let mut duplicates = BTreeMap::new();
+    let mut repeats = Repeats::read(operator, &plan.composer.blank.dedup_key)?;
+    let mut names = BTreeMap::new();
+    for batch in identity::latest_definitions(operator)? {
+        names.insert(plan.composer.digest(&batch.name), batch.name.clone());
+        if !is_recent(plan, operator, &batch) || batch.key() == plan.composer.blank.dedup_key {
+            continue;
+        }
 
-        self.claims.gone = claims
-            .into_keys()
-            .filter(|key| !self.in_file.contains_key(key))
-            .collect();
-    }
-
-    /// Whether a batch is recent enough to be compared. Release 0.3.0 did not record the last send
-    /// time, which can be far ahead in a batch with a time for each row. Such a batch is compared
-    /// for as long as its keys are kept.
-    fn is_recent(&self, operator: &Operator, batch: &Definition) -> bool {
-        let last_ms = match batch.last_time_ms {
-            Some(last_ms) => last_ms,
-            None if batch.written.at_columns.is_empty() => {
-                batch.not_before_ms.unwrap_or(batch.created_at_ms)
-            }
-            None => return !identity::is_too_old(operator, batch),
-        };
-        last_ms > self.now_ms - RECENT_MS
-    }
-
-    /// The appointments of this file.
-    fn bookings(&self) -> Bookings {
-        let booking = |row: &Checked| {
-            let at = row.appointment?.at;
-            let name = self.composer.person(&self.row(row.row)).name;
-            Some((row.key.number(), at, name, row.row))
+        let wording = &plan.composer.wording;
+        let (members, marks) =
+            members::load_to_compare(operator, &batch, wording, has_appointments)?;
+        let other = Other {
+            members,
+            marks,
+            secret: batch.digest_key(),
+            calendar: Calendar {
+                batch: &batch,
+                ..plan.calendar
+            },
         };
 
-        // A listed row has no message here, but its appointment stands.
-        let listed = self
-            .pairing
-            .places
-            .iter()
-            .filter(|(_, place)| matches!(place, Place::Listed(_)));
-        let listed = listed.filter_map(|(row, _)| booking(&self.check(&self.row(*row)).ok()?.0));
-
-        let with_messages = self.in_file.values().filter_map(booking);
-        Bookings(with_messages.chain(listed).collect())
+        let mut overlap = if has_appointments && batch.written.before.is_some() {
+            find_overlap(plan, &other, &bookings, &claims, &mut duplicates)
+        } else {
+            find_repeats(plan, &other, &mut repeats, &mut duplicates)
+                .map_err(ListError::Conflict)?
+        };
+        if !dropped.is_empty() && batch.source == OWN {
+            find_related(plan, operator, &other, &dropped, &bookings, &claims)?;
+            overlap.uncovered = count_uncovered(plan, operator, &other, &dropped)?;
+        }
+        if is_worth_a_warning(plan, &other, &overlap) {
+            plan.report.overlaps.push(overlap);
+        }
     }
+
+    for row in plan.to_send() {
+        if let Some(list) = repeats.list_of(row.key) {
+            let name = || names.get(&list).cloned().unwrap_or("(removed)".to_owned());
+            duplicates.entry(row.row).or_insert_with(name);
+        }
+    }
+
+    plan.claims.repeats = repeats;
+    leave_out_duplicates(plan, &duplicates);
+    compare_claims(plan, claims);
+    Ok(())
+}
+
+/// Counts the file's claims that are not stored yet, and finds the stored ones that are gone.
+fn compare_claims(plan: &mut Plan<'_>, claims: BTreeMap<RowKey, Claim>) {
+    let unnoted = plan
+        .claims
+        .in_file
+        .iter()
+        .filter(|row| !is_claimed(&claims, row) && plan.calendar.batch.revision > 0);
+    let repeats = BTreeSet::from_iter(plan.claims.repeats.new.iter().map(|(key, ..)| key));
+    plan.report.new_duplicates = (unnoted.count() + repeats.len()) as u32;
+
+    plan.claims.gone = claims
+        .into_keys()
+        .filter(|key| !plan.in_file.contains_key(key))
+        .collect();
+}
+
+/// Whether a batch is recent enough to be compared. Release 0.3.0 did not record the last send
+/// time, which can be far ahead in a batch with a time for each row. Such a batch is compared
+/// for as long as its keys are kept.
+fn is_recent(plan: &Plan<'_>, operator: &Operator, batch: &Definition) -> bool {
+    let last_ms = match batch.last_time_ms {
+        Some(last_ms) => last_ms,
+        None if batch.written.at_columns.is_empty() => {
+            batch.not_before_ms.unwrap_or(batch.created_at_ms)
+        }
+        None => return !identity::is_too_old(operator, batch),
+    };
+    last_ms > plan.now_ms - RECENT_MS
+}
+
+/// The appointments of this file.
+fn bookings(plan: &Plan<'_>) -> Bookings {
+    let booking = |row: &Checked| {
+        let at = row.appointment?.at;
+        let name = plan.composer.person(&plan.row(row.row)).name;
+        Some((row.key.number(), at, name, row.row))
+    };
+
+    // A listed row has no message here, but its appointment stands.
+    let listed = plan
+        .pairing
+        .places
+        .iter()
+        .filter(|(_, place)| matches!(place, Place::Listed(_)));
+    let listed = listed.filter_map(|(row, _)| booking(&plan.check(&plan.row(*row)).ok()?.0));
+
+    let with_messages = plan.in_file.values().filter_map(booking);
+    Bookings(with_messages.chain(listed).collect())
 }

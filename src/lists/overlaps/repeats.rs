@@ -20,140 +20,98 @@ use jiff::civil::Date;
 use super::Other;
 use super::duplicates::{is_live, makes_a_copy_needless};
 use crate::base::text::remark::{Remark, remark};
-use crate::lists::expiry::judge_when_due;
-use crate::lists::key::RowKey;
-use crate::lists::members::Known;
+use crate::lists::options::schedule::judge_when_due;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
-use crate::lists::sheet_rows::write_each;
-use crate::model::mark::Digest;
+use crate::lists::stored::members::Known;
+use crate::lists::stored::repeats::Repeats;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
-use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Verdict};
-use crate::store::inbox::lists::repeats;
 
-/// Rows that are left to another batch, each with the digest of that batch's name.
-#[derive(Default)]
-pub(in crate::lists) struct Repeats {
-    /// Those from earlier uploads that no batch has freed.
-    stored: BTreeSet<(RowKey, Digest)>,
-    /// Those that this upload adds, with their send times.
-    pub(super) new: Vec<(RowKey, Digest, i64)>,
-}
+/// Compares the rows to queue or change with another batch. Adds each repeat to `duplicates`,
+/// with that batch's name.
+pub(super) fn find_repeats(
+    plan: &Plan<'_>,
+    other: &Other<'_>,
+    repeats: &mut Repeats,
+    duplicates: &mut BTreeMap<u32, String>,
+) -> Result<Overlap, Remark> {
+    let batch = other.calendar.batch;
+    let list = plan.composer.digest(&batch.name);
+    let mut days = SendingDays::new(plan);
+    let mut overlap = Overlap {
+        batch: batch.name.clone(),
+        ..Overlap::default()
+    };
 
-impl Repeats {
-    pub(super) fn read(operator: &Operator, batch_key: &str) -> Result<Self, Refusal> {
-        let mut found = Self::default();
-        repeats::visit(&*operator.read()?, batch_key, |key, list| {
-            found.stored.extend(RowKey::parse(key).zip(Some(list)));
-        })?;
-        Ok(found)
-    }
+    // One row must not keep an update or a job from cancelling other messages.
+    let is_running = !plan.members.is_empty() && (plan.update.is_some() || plan.options.is_job);
 
-    /// The batch to which an earlier upload has left this row.
-    pub(super) fn list_of(&self, key: RowKey) -> Option<Digest> {
-        let mut lists = self.stored.range((key, Digest::MIN)..=(key, Digest::MAX));
-        lists.next().map(|(_, list)| *list)
-    }
-}
+    let texts = BTreeSet::from_iter(other.members.values().filter_map(Known::wording));
+    let mut rows = Vec::from_iter(plan.to_send().chain(plan.to_change()));
+    rows.retain(|row| texts.contains(&row.wording) || repeats.stored.contains(&(row.key, list)));
+    rows.sort_by_key(|row| row.key);
 
-impl Plan<'_> {
-    /// Compares the rows to queue or change with another batch. Adds each repeat to `duplicates`,
-    /// with that batch's name.
-    pub(super) fn find_repeats(
-        &self,
-        other: &Other<'_>,
-        repeats: &mut Repeats,
-        duplicates: &mut BTreeMap<u32, String>,
-    ) -> Result<Overlap, Remark> {
-        let batch = other.calendar.batch;
-        let list = self.composer.digest(&batch.name);
-        let mut days = SendingDays::new(self);
-        let mut overlap = Overlap {
-            batch: batch.name.clone(),
-            ..Overlap::default()
+    for rows in rows.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
+        let Ok(number) = plan.composer.number(&plan.row(rows[0].row)) else {
+            continue;
         };
+        let household = other.members.range(other.key_of(&number).siblings());
 
-        // One row must not keep an update or a job from cancelling other messages.
-        let is_running = !self.members.is_empty() && (self.update.is_some() || self.options.is_job);
+        // One number can have a whole list, so its messages are grouped once.
+        let mut by_wording = BTreeMap::<_, Vec<_>>::new();
+        for (_, known) in household {
+            by_wording.entry(known.wording()).or_default().push(known);
+        }
+        let mut messages = by_wording.values().flatten();
+        let frees_rows = !by_wording.is_empty() && !messages.any(|one| makes_a_copy_needless(one));
 
-        let texts = BTreeSet::from_iter(other.members.values().filter_map(Known::wording));
-        let mut rows = Vec::from_iter(self.to_send().chain(self.to_change()));
-        rows.retain(|row| {
-            texts.contains(&row.wording) || repeats.stored.contains(&(row.key, list))
-        });
-        rows.sort_by_key(|row| row.key);
-
-        for rows in rows.chunk_by(|one, other| one.key.recipient == other.key.recipient) {
-            let Ok(number) = self.composer.number(&self.row(rows[0].row)) else {
-                continue;
-            };
-            let household = other.members.range(other.key_of(&number).siblings());
-
-            // One number can have a whole list, so its messages are grouped once.
-            let mut by_wording = BTreeMap::<_, Vec<_>>::new();
-            for (_, known) in household {
-                by_wording.entry(known.wording()).or_default().push(known);
+        let mut verdicts = BTreeMap::new();
+        for row in rows {
+            if frees_rows {
+                repeats.stored.remove(&(row.key, list));
             }
-            let mut messages = by_wording.values().flatten();
-            let frees_rows =
-                !by_wording.is_empty() && !messages.any(|one| makes_a_copy_needless(one));
+            let is_queued = plan.members.get(&row.key).is_some_and(Known::may_still_go);
+            if !is_queued && repeats.stored.contains(&(row.key, list)) {
+                overlap.left_out += 1;
+                continue;
+            }
 
-            let mut verdicts = BTreeMap::new();
-            for row in rows {
-                if frees_rows {
-                    repeats.stored.remove(&(row.key, list));
+            // An erased message may have had this text.
+            let with = |wording| by_wording.get(&wording).into_iter().flatten().copied();
+            let own_days = days.of_row(row);
+            let subject = (row.wording, *own_days.start(), *own_days.end());
+            let verdict = *verdicts.entry(subject).or_insert_with(|| {
+                with(Some(row.wording))
+                    .chain(with(None))
+                    .filter_map(|known| days.compare(row, &own_days, other, known))
+                    .max()
+            });
+
+            match verdict {
+                Some(Match::Waits) if row.appointment.is_none() && !is_running => {
+                    return Err(still_waits(&batch.name, row.row));
                 }
-                let is_queued = self.members.get(&row.key).is_some_and(Known::may_still_go);
-                if !is_queued && repeats.stored.contains(&(row.key, list)) {
+                Some(Match::Waits | Match::Repeats) => {
                     overlap.left_out += 1;
-                    continue;
-                }
-
-                // An erased message may have had this text.
-                let with = |wording| by_wording.get(&wording).into_iter().flatten().copied();
-                let own_days = days.of_row(row);
-                let subject = (row.wording, *own_days.start(), *own_days.end());
-                let verdict = *verdicts.entry(subject).or_insert_with(|| {
-                    with(Some(row.wording))
-                        .chain(with(None))
-                        .filter_map(|known| days.compare(row, &own_days, other, known))
-                        .max()
-                });
-
-                match verdict {
-                    Some(Match::Waits) if row.appointment.is_none() && !is_running => {
-                        return Err(still_waits(&batch.name, row.row));
+                    duplicates
+                        .entry(row.row)
+                        .or_insert_with(|| batch.name.clone());
+                    if row.appointment.is_none() {
+                        repeats.new.push((row.key, list, plan.due_ms(row)));
                     }
-                    Some(Match::Waits | Match::Repeats) => {
-                        overlap.left_out += 1;
-                        duplicates
-                            .entry(row.row)
-                            .or_insert_with(|| batch.name.clone());
-                        if row.appointment.is_none() {
-                            repeats.new.push((row.key, list, self.due_ms(row)));
-                        }
-                    }
-                    Some(Match::OnAnotherDay) => overlap.rows.push(row.row),
-                    Some(Match::Unsent) => overlap.cancelled_rows.push(row.row),
-                    None => {}
                 }
+                Some(Match::OnAnotherDay) => overlap.rows.push(row.row),
+                Some(Match::Unsent) => overlap.cancelled_rows.push(row.row),
+                None => {}
             }
         }
-
-        overlap.rows.sort_unstable();
-        overlap.cancelled_rows.sort_unstable();
-        Ok(overlap)
     }
 
-    pub(in crate::lists) fn store_repeats(&self, operator: &Operator) -> Result<(), Refusal> {
-        let new = self.claims.repeats.new.iter();
-        let new = new.map(|(key, list, due_ms)| (self.composer.dedup_key(*key), *list, *due_ms));
-        write_each(operator, new, |turn, (key, list, due_ms)| {
-            turn.store_repeat(key, *list, *due_ms)
-        })
-    }
+    overlap.rows.sort_unstable();
+    overlap.cancelled_rows.sort_unstable();
+    Ok(overlap)
 }
 
 fn still_waits(batch: &str, row: u32) -> Remark {

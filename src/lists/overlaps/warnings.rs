@@ -7,7 +7,7 @@ use jiff::civil::DateTime;
 
 use super::{Bookings, Other, names_matching};
 use crate::base::text::remark::{Remark, remark};
-use crate::lists::key::RowKey;
+use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::report::Overlap;
 use crate::model::remark_code;
@@ -30,81 +30,79 @@ pub(super) fn has_visit_elsewhere(
         .any(|at| !bookings.have(key, *at, name))
 }
 
-impl Plan<'_> {
-    pub(super) fn is_worth_a_warning(&self, other: &Other<'_>, overlap: &Overlap) -> bool {
-        overlap.left_out + overlap.uncovered > 0
-            || !overlap.rows.is_empty()
-            || !overlap.cancelled_rows.is_empty()
-            || !overlap.moved_rows.is_empty() && self.may_be_a_copy(other, overlap)
-    }
+pub(super) fn is_worth_a_warning(plan: &Plan<'_>, other: &Other<'_>, overlap: &Overlap) -> bool {
+    overlap.left_out + overlap.uncovered > 0
+        || !overlap.rows.is_empty()
+        || !overlap.cancelled_rows.is_empty()
+        || !overlap.moved_rows.is_empty() && may_be_a_copy(plan, other, overlap)
+}
 
-    /// Whether the file may be another version of the other batch's sheet. A customer at another
-    /// time is usually a next visit, unless the lists have days in common or the file has nobody
-    /// else.
-    fn may_be_a_copy(&self, other: &Other<'_>, overlap: &Overlap) -> bool {
-        let first_and_last_day =
-            |times: Vec<DateTime>| Some((times.iter().min()?.date(), times.iter().max()?.date()));
-        let our_times = self
-            .in_file
-            .values()
-            .filter_map(|row| Some(row.appointment?.at));
-        let their_times = other.members.values().filter_map(|known| known.appointment);
-        let ours = first_and_last_day(our_times.collect());
-        let theirs = first_and_last_day(their_times.collect());
+/// Whether the file may be another version of the other batch's sheet. A customer at another
+/// time is usually a next visit, unless the lists have days in common or the file has nobody
+/// else.
+fn may_be_a_copy(plan: &Plan<'_>, other: &Other<'_>, overlap: &Overlap) -> bool {
+    let first_and_last_day =
+        |times: Vec<DateTime>| Some((times.iter().min()?.date(), times.iter().max()?.date()));
+    let our_times = plan
+        .in_file
+        .values()
+        .filter_map(|row| Some(row.appointment?.at));
+    let their_times = other.members.values().filter_map(|known| known.appointment);
+    let ours = first_and_last_day(our_times.collect());
+    let theirs = first_and_last_day(their_times.collect());
 
-        overlap.moved_rows.len() == self.in_file.len()
-            || ours
-                .zip(theirs)
-                .is_some_and(|(ours, theirs)| ours.0 <= theirs.1 && theirs.0 <= ours.1)
-    }
+    overlap.moved_rows.len() == plan.in_file.len()
+        || ours
+            .zip(theirs)
+            .is_some_and(|(ours, theirs)| ours.0 <= theirs.1 && theirs.0 <= ours.1)
+}
 
-    pub(in crate::lists) fn overlap_warnings(&self) -> Vec<Remark> {
-        let mut all = Vec::new();
-        for overlap in &self.report.overlaps {
-            let Overlap {
-                batch,
-                left_out,
-                uncovered,
-                ..
-            } = overlap;
+pub(crate) fn overlap_warnings(plan: &Plan<'_>) -> Vec<Remark> {
+    let mut all = Vec::new();
+    for overlap in &plan.report.overlaps {
+        let Overlap {
+            batch,
+            left_out,
+            uncovered,
+            ..
+        } = overlap;
 
-            if *left_out > 0 {
-                all.push(remark!(
-                    remark_code::IN_OTHER_BATCH,
-                    "rows are left out because the list {batch} has their messages: {left_out}. If this is the same sheet, update that list instead",
-                    "{left_out}개 행은 ‘{batch}’ 명단에 같은 메시지가 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
-                ));
-            }
-
-            let remark = remark!(
-                "OVERLAP",
-                "these rows will be sent, although the list {batch} has the same text or appointment for their numbers",
-                "‘{batch}’ 명단에도 있는 고객이지만 또 발송합니다"
-            );
-            all.extend(self.about_rows(&overlap.rows, &remark));
-
-            let remark = remark!(
-                "OVERLAP",
-                "these rows will be sent, although their messages in the list {batch} were not sent",
-                "‘{batch}’ 명단에서는 취소했거나 보내지 않은 행이지만 발송합니다"
-            );
-            all.extend(self.about_rows(&overlap.cancelled_rows, &remark));
-
-            let remark = remark!(
-                "OVERLAP",
-                "these rows will be sent, although the list {batch} reminds their customers of another time. One of the sheets may be out of date",
-                "‘{batch}’ 명단에는 다른 시각으로 예약된 고객입니다. 두 알림이 모두 발송되니 어느 쪽이 맞는지 확인해 주세요"
-            );
-            all.extend(self.about_rows(&overlap.moved_rows, &remark));
-
-            if *uncovered > 0 {
-                all.push(remark!(
-                    "LEFT_TO_THIS_BATCH",
-                    "this update removes appointments that the list {batch} also has, but without reminders: {uncovered}. If they still stand, upload {batch} again",
-                    "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
-                ));
-            }
+        if *left_out > 0 {
+            all.push(remark!(
+                remark_code::IN_OTHER_BATCH,
+                "rows are left out because the list {batch} has their messages: {left_out}. If this is the same sheet, update that list instead",
+                "{left_out}개 행은 ‘{batch}’ 명단에 같은 메시지가 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
+            ));
         }
-        all
+
+        let remark = remark!(
+            "OVERLAP",
+            "these rows will be sent, although the list {batch} has the same text or appointment for their numbers",
+            "‘{batch}’ 명단에도 있는 고객이지만 또 발송합니다"
+        );
+        all.extend(plan.about_rows(&overlap.rows, &remark));
+
+        let remark = remark!(
+            "OVERLAP",
+            "these rows will be sent, although their messages in the list {batch} were not sent",
+            "‘{batch}’ 명단에서는 취소했거나 보내지 않은 행이지만 발송합니다"
+        );
+        all.extend(plan.about_rows(&overlap.cancelled_rows, &remark));
+
+        let remark = remark!(
+            "OVERLAP",
+            "these rows will be sent, although the list {batch} reminds their customers of another time. One of the sheets may be out of date",
+            "‘{batch}’ 명단에는 다른 시각으로 예약된 고객입니다. 두 알림이 모두 발송되니 어느 쪽이 맞는지 확인해 주세요"
+        );
+        all.extend(plan.about_rows(&overlap.moved_rows, &remark));
+
+        if *uncovered > 0 {
+            all.push(remark!(
+                "LEFT_TO_THIS_BATCH",
+                "this update removes appointments that the list {batch} also has, but without reminders: {uncovered}. If they still stand, upload {batch} again",
+                "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
+            ));
+        }
     }
+    all
 }

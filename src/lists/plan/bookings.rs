@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use jiff::civil::DateTime;
 
-use crate::lists::compose::Composer;
-use crate::lists::key::RowKey;
-use crate::lists::members::{Known, Person};
+use crate::lists::options::key::RowKey;
+use crate::lists::row::compose::Composer;
+use crate::lists::row::person::Person;
+use crate::lists::stored::members::Known;
 use crate::model::lifecycle::Status;
 use crate::spreadsheet::table::Row;
 

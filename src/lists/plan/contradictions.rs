@@ -10,17 +10,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Plan;
 use super::bookings::{Booking, Bookings};
+use super::unreadable::Subject;
 use crate::base::text::remark::{Remark, remark};
-use crate::lists::RowRemark;
-use crate::lists::key::RowKey;
-use crate::lists::unreadable::Subject;
+use crate::lists::options::key::RowKey;
+use crate::lists::row::remark::RowRemark;
 use crate::model::lifecycle::Status;
 use crate::model::remark_code;
 use crate::spreadsheet::table::Row;
 use crate::store::outbox::OWN;
 
 #[derive(Default)]
-pub(in crate::lists) struct Contradictions {
+pub(crate) struct Contradictions {
     /// The rows whose cells speak against any message. They are read last, when it is known which
     /// messages belong to other rows.
     pub(super) rows: BTreeSet<u32>,
@@ -31,7 +31,7 @@ pub(in crate::lists) struct Contradictions {
     /// The invalid rows whose numbers cannot be read.
     without_number: Vec<u32>,
     /// The messages that this upload puts on hold.
-    pub(in crate::lists) to_hold: BTreeSet<RowKey>,
+    pub(crate) to_hold: BTreeSet<RowKey>,
 }
 
 impl Plan<'_> {

@@ -3,21 +3,18 @@
 //! Making a plan writes nothing, so a preview and its confirmation run the same code. Only a few
 //! bytes per row stay in memory (`Checked`), and a message is composed again when it is needed.
 //!
-//! `Plan::new` runs these steps, each of which reads the results of those before it:
+//! Each of these steps reads the results of those before it. `Plan::new` runs the first five, and
+//! `Plan::finish` the last.
 //!
-//! | Step | Code in `src/lists/` | Fills in |
+//! | Step | Code | Fills in |
 //! |---|---|---|
-//! | 1. Find objections, and pair appointments with reminders | `objections.rs`, `reading.rs`, `appointments/` | `objections`, `pairing` |
-//! | 2. Decide about each row | `plan/rows.rs`, `plan/contradictions.rs`, `update/` | `in_file`, `additions`, `contradictions`, `update` |
-//! | 3. Keep the messages of hidden rows | `plan/rows.rs` | `kept` |
-//! | 4. Decide about messages without a row | `update/` | `update` |
-//! | 5. Stop rows whose key cell or number was edited | `plan/mod.rs`, `plan/contradictions.rs` | `additions`, `contradictions` |
-//! | 6. Leave out duplicates of other batches | `overlaps/` | `additions`, `update`, `claims` |
+//! | 1. Find objections, and pair appointments with reminders | `../row/objections.rs`, `reading.rs`, `appointments/` | `objections`, `pairing` |
+//! | 2. Decide about each row | `rows.rs`, `contradictions.rs`, `update.rs` | `in_file`, `additions`, `contradictions`, `update` |
+//! | 3. Keep the messages of hidden rows | `rows.rs` | `kept` |
+//! | 4. Decide about messages without a row | `update.rs` | `update` |
+//! | 5. Stop rows whose key cell or number was edited | `mod.rs`, `contradictions.rs` | `additions`, `contradictions` |
+//! | 6. Leave out duplicates of other batches | `../overlaps/` | `additions`, `update`, `claims` |
 //! | 7. Count, and note what needs a warning | `summary.rs`, `doubts.rs` | `report`, `doubts` |
-//!
-//! `send.rs` then adds the warnings (`forecast.rs`, `statuses.rs`, `expiry.rs`, `warnings.rs`), and
-//! applies a confirmed plan (`update/apply.rs`, `sheet_rows.rs`, `left_out.rs`). Each of these files
-//! has its own `impl Plan`.
 //!
 //! # Invariants
 //!
@@ -28,36 +25,48 @@
 //! - **An invalid, hidden or kept row is not a deleted row.** `missing` excludes the messages in
 //!   `kept`, and `may_be_invalid` finds those that may belong to an invalid row.
 
+pub(super) mod appointments;
 mod bookings;
+mod claims;
 mod contradictions;
+mod corrections;
+mod doubts;
+pub(super) mod left_out;
+mod night;
+pub(super) mod reading;
 mod rows;
+mod summary;
+mod unreadable;
+pub(super) mod update;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ring::digest::{Context, SHA256};
 
+use self::appointments::Pairing;
+use self::claims::Claims;
 use self::contradictions::Contradictions;
-use super::appointments::Pairing;
-use super::compose::Composer;
-use super::doubts::Doubts;
-use super::identity::Batch;
-use super::key::RowKey;
-use super::left_out::{self, LeftOut};
-use super::members::{Known, Marks, Members};
-use super::objections::Objections;
-use super::overlaps::Claims;
-use super::schedule::{self, Appointment, Calendar, Timing};
-use super::unreadable::Unreadable;
-use super::update::Update;
-use super::{ListError, ListOptions, ListReport};
+use self::doubts::Doubts;
+use self::left_out::LeftOut;
+use self::unreadable::Unreadable;
+use self::update::Update;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::ingest::render;
+use crate::lists::options::ListOptions;
+use crate::lists::options::error::ListError;
+use crate::lists::options::key::RowKey;
+use crate::lists::options::schedule::{self, Appointment, Timing};
+use crate::lists::report::ListReport;
+use crate::lists::row::compose::Composer;
+use crate::lists::row::objections::Objections;
+use crate::lists::stored::calendar::Calendar;
+use crate::lists::stored::identity::Batch;
+use crate::lists::stored::members::{Known, Marks, Members};
 use crate::model::content::MessageType;
-use crate::model::mark;
 use crate::model::message::{Class, Message};
-use crate::model::remark_code;
+use crate::model::{mark, remark_code};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
 use crate::policy::Policy;
@@ -239,14 +248,14 @@ impl<'a> Plan<'a> {
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
         plan.reject_changed_numbers();
-        if !options.is_trial {
-            plan.compare_with_other_batches(operator)?;
-        }
-
-        plan.doubt_last_rows();
-        plan.summarize();
-        plan.count_notes();
         Ok(plan)
+    }
+
+    /// Step 7, after which no decision changes.
+    pub(super) fn finish(&mut self) {
+        self.doubt_last_rows();
+        self.summarize();
+        self.count_notes();
     }
 
     /// Whether the earlier message has another text, or is about another appointment.
@@ -403,6 +412,14 @@ impl<'a> Plan<'a> {
     pub(super) fn stopped(&self) -> impl Iterator<Item = &RowKey> {
         let by_update = self.update.iter().flat_map(Update::stopped);
         by_update.chain(self.held_keys())
+    }
+
+    /// Whether a row's message keeps or gets a hold, apart from those of the limits.
+    pub(super) fn is_held_afterwards(&self, row: &Checked) -> bool {
+        let known = self.members.get(&row.key);
+        self.pairing.to_hold.contains(&row.row)
+            || self.may_lack_rows && known.is_none_or(|known| known.may_return || row.has_moved)
+            || known.is_some_and(|known| known.is_held_by_hand() || known.waits_in_doubt())
     }
 
     /// The additions that are not opted out.

@@ -1,16 +1,15 @@
 //! Decides about one row of the file: it is skipped, invalid, known or new.
 
+use super::appointments::Place;
+use super::doubts::Doubt;
+use super::reading::{Skip, not_a_customer};
 use super::{Checked, Plan};
 use crate::base::text::remark::{Remark, remark};
-use crate::lists::RowRemark;
-use crate::lists::appointments::Place;
-use crate::lists::doubts::Doubt;
-use crate::lists::members::Known;
-use crate::lists::reading::{Skip, not_a_customer};
-use crate::lists::schedule::Timing;
-use crate::model::mark;
+use crate::lists::options::schedule::Timing;
+use crate::lists::row::remark::RowRemark;
+use crate::lists::stored::members::Known;
 use crate::model::message::Message;
-use crate::model::remark_code;
+use crate::model::{mark, remark_code};
 use crate::spreadsheet::table::Row;
 use crate::store::outbox::OWN;
 

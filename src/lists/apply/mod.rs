@@ -1,0 +1,138 @@
+//! Applies a confirmed plan: changes the earlier messages, stores what later uploads need, and
+//! inserts the new messages into the outbox.
+//!
+//! That takes many transactions, and can be interrupted. Uploading the file again adds the rest,
+//! because the rows that were queued are known by their keys.
+
+mod causes;
+mod sheet_rows;
+mod update;
+
+use std::time::{Duration, Instant};
+
+use self::sheet_rows::{
+    store_dropped_appointments, store_left_out, store_marks, store_repeats, store_sheet_rows,
+    store_statuses,
+};
+use self::update::{apply_update, hold_contradicted, stop_corrected_numbers};
+use crate::base::text::remark::{Remark, remark};
+use crate::base::{disk, kill};
+use crate::lists::options::error::ListError;
+use crate::lists::plan::Plan;
+use crate::lists::preview::definition::redefine;
+use crate::lists::stored::identity::{self, Batch};
+use crate::lists::stored::witness::Stage;
+use crate::model::message::Message;
+use crate::operations::{Operator, Refusal};
+use crate::store::inbox::{By, Did};
+
+/// Rows per transaction. Applications wait for its lock.
+const CHUNK: usize = 200;
+
+/// Maximum pause between two transactions.
+const PAUSE_MAX: Duration = Duration::from_millis(100);
+
+/// Maximum number of rows that are inserted in the order of the file. A longer list is inserted in
+/// the order of its keys, because random keys would each dirty another index page.
+const FILE_ORDER_MAX: usize = 2_000;
+
+const PARTLY_QUEUED: &str =
+    "Some rows may be queued. Upload the file again under the same name to add the rest";
+
+/// Applies a confirmed plan. Returns the number of inserted rows.
+pub(super) fn queue(
+    operator: &Operator,
+    plan: &mut Plan<'_>,
+    batch: &Batch,
+    who: &str,
+) -> Result<u32, ListError> {
+    if !plan.report.has_work() {
+        return Ok(0);
+    }
+
+    let count = plan.additions.len();
+    if count > FILE_ORDER_MAX {
+        plan.additions.sort_unstable_by_key(|row| row.key);
+    }
+
+    if batch.may_lack_rows {
+        // This must precede `save`, which overwrites the witness that shows the gap.
+        operator.write(|turn| turn.note_missing_history())?;
+    }
+
+    let mut definition = redefine(plan, batch);
+    let started = Stage::Started(batch.members.len());
+    identity::save(operator, &mut definition, started)?;
+
+    let by = By::new(who, Did::SendList, Some(format!("{count} rows")));
+    let target = definition.key();
+    operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+
+    let mut write = || -> Result<u32, ListError> {
+        hold_contradicted(plan, operator, who)?;
+        store_dropped_appointments(plan, operator)?;
+        store_repeats(plan, operator)?;
+        store_marks(plan, operator)?;
+        apply_update(plan, operator, who)?;
+        store_sheet_rows(plan, operator)?;
+        store_statuses(plan, operator)?;
+        store_left_out(plan, operator)?;
+        stop_corrected_numbers(plan, operator, who)?;
+        let inserted = insert(operator, plan, &definition.source)?;
+
+        // A second revision, because a backup that was made meanwhile has only some of the keys.
+        let finished = Stage::Finished(batch.members.len() + plan.additions.len());
+        identity::save(operator, &mut definition, finished)?;
+        Ok(inserted)
+    };
+    write().map_err(|error| match error {
+        ListError::TryAgain(remark) => ListError::TryAgain(Remark {
+            text: format!("{}. {PARTLY_QUEUED}", remark.text),
+            ..remark
+        }),
+        ListError::Other(refusal) => Refusal {
+            text: format!("{}. {PARTLY_QUEUED}", refusal.text),
+            ..refusal
+        }
+        .into(),
+        other => other,
+    })
+}
+
+fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, ListError> {
+    let mut store = operator.batch_source(source);
+    let mut inserted = 0;
+    for chunk in plan.additions.chunks(CHUNK) {
+        if operator.is_shutting_down() {
+            return Err(ListError::TryAgain(remark!(
+                "STOPPING",
+                "the agent is stopping",
+                "프로그램이 종료되는 중이어서 끝까지 등록하지 못했습니다"
+            )));
+        }
+        if disk::is_low(&operator.settings.agent.state_dir) {
+            return Err(ListError::TryAgain(remark!(
+                "DISK_FULL",
+                "the disk is nearly full",
+                "서버의 저장 공간이 부족해 끝까지 등록하지 못했습니다. 서버 담당자에게 알려 주세요"
+            )));
+        }
+
+        let messages = Vec::from_iter(chunk.iter().map(|row| {
+            let message = plan.message(row.row);
+            Message {
+                class: row.class,
+                not_before_ms: plan.postponed_ms(row).unwrap_or(message.not_before_ms),
+                ..message
+            }
+        }));
+
+        let started = Instant::now();
+        inserted += store.insert_into_batch(&messages)?;
+        let _ = kill::point("list-after-chunk");
+
+        // SQLite has no queue of writers, so the lock must be free for most of their retries.
+        std::thread::sleep(PAUSE_MAX.min(2 * started.elapsed()));
+    }
+    Ok(inserted)
+}

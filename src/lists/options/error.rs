@@ -1,0 +1,64 @@
+//! Why an upload is refused, and the options of the command that get past it.
+
+use crate::base::text::remark::Remark;
+use crate::model::remark_code;
+use crate::operations::{Kind, Refusal};
+
+/// Why a whole list was refused.
+pub(crate) enum ListError {
+    /// The file or an option has to be corrected.
+    Input(Remark),
+    /// The batch's history does not allow this upload.
+    Conflict(Remark),
+    /// A temporary failure. The same upload can be retried.
+    TryAgain(Remark),
+    Other(Refusal),
+}
+
+impl From<Remark> for ListError {
+    fn from(remark: Remark) -> Self {
+        Self::Input(remark)
+    }
+}
+
+impl From<Refusal> for ListError {
+    fn from(refusal: Refusal) -> Self {
+        Self::Other(refusal)
+    }
+}
+
+impl From<ListError> for Refusal {
+    fn from(error: ListError) -> Self {
+        match error {
+            ListError::Input(remark) => Self::new(Kind::BadData, explain(&remark)),
+            ListError::Conflict(remark) => Self::new(Kind::Conflict, explain(&remark)),
+            ListError::TryAgain(remark) => Self::try_again(remark.text),
+            ListError::Other(refusal) => refusal,
+        }
+    }
+}
+
+/// A remark's text, followed by the command-line options that resolve it.
+pub(crate) fn explain(remark: &Remark) -> String {
+    let options = match remark.code.as_str() {
+        "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
+        "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
+        "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
+        remark_code::REFUSES => " (--where 'COLUMN!=VALUE' or --ignore-column COLUMN)",
+        remark_code::MARKED_VOID => {
+            " (--where 'COLUMN!=VALUE', --where 'COLUMN=VALUE' or --ignore-column COLUMN)"
+        }
+        remark_code::OTHER_ZONE => " (--ignore-column COLUMN)",
+        remark_code::NEEDS_TIME => " (--at 10:00)",
+        remark_code::NOT_ADVERTISING => " with --advertising",
+        remark_code::CONTRADICTED => " with --update",
+        remark_code::CONTRADICTED_SHARED => " with `onceward cancel --batch NAME --to NUMBER`",
+        remark_code::WRONG_DAY => " (--expires none)",
+        remark_code::EXPIRES_UNSENT => ". To send without a deadline, add --expires none",
+        "STATUS_CHANGED" => ". To cancel one, delete its row and update",
+        "CANCELS_MOST" => " with --cancel-most",
+        _ => "",
+    };
+
+    format!("{}{options}", remark.text)
+}

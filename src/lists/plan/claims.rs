@@ -1,0 +1,20 @@
+//! What an upload leaves to other batches. `overlaps/` fills it in.
+
+use super::Checked;
+use crate::lists::options::key::RowKey;
+use crate::lists::stored::repeats::Repeats;
+use crate::store::inbox::lists::sheet_rows::SheetRow;
+
+/// The changes that an upload makes to its batch's claims.
+#[derive(Default)]
+pub(crate) struct Claims {
+    /// The appointments of this file that are left to another batch.
+    pub(crate) in_file: Vec<Checked>,
+    /// The stored claims whose rows the file no longer has.
+    pub(crate) gone: Vec<RowKey>,
+    /// Dropped appointments of which another batch still reminds, with that reminder's send time.
+    /// They are stored so that a later update can still cancel it, and does not hold it again.
+    pub(crate) dropped: Vec<(RowKey, SheetRow, i64)>,
+    /// The rows without appointments that are left to another batch.
+    pub(crate) repeats: Repeats,
+}

@@ -1,0 +1,277 @@
+//! What the page's preview says beyond the report: the class, the true send time, the left-out rows
+//! that keep a message, and another list that has gone to the same customers today. Nothing here
+//! changes what is sent.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::base::clock::DAY_MS;
+use crate::config::Settings;
+use crate::ingest::render;
+use crate::lists::options::key::RowKey;
+use crate::lists::options::schedule::{self, judge_when_due};
+use crate::lists::plan::{Checked, Plan, left_out};
+use crate::lists::report::outlook::{EarlierList, Outlook, Waiting};
+use crate::lists::row::remark::RowRemark;
+use crate::lists::stored::identity;
+use crate::lists::stored::members::{self, Known};
+use crate::model::lifecycle::Status;
+use crate::model::message::{Class, Message};
+use crate::operations::opt_outs::verdict;
+use crate::operations::{Operator, Refusal};
+use crate::policy::{Policy, Verdict};
+use crate::spreadsheet::list::mailing::Objection;
+use crate::spreadsheet::table::Row;
+use crate::store::inbox::lists::batches::MemberQuery;
+use crate::store::outbox::batches::Definition;
+
+/// Rows per lookup in the opt-outs.
+const OPT_OUT_CHUNK: usize = 1_000;
+const NAMED_MAX: usize = 200;
+/// A list may have gone today if it was due this recently. A hold or an outage can delay it.
+const DELAY_MAX_MS: i64 = 7 * DAY_MS;
+
+/// When the advertising hours let a rendered message go, if it is due outside them.
+pub(crate) fn waits_until_ms(settings: &Settings, message: &Message, due_ms: i64) -> Option<i64> {
+    let message = Message {
+        not_before_ms: due_ms,
+        ..message.clone()
+    };
+    match judge_when_due(&Policy::new(settings), &message) {
+        Verdict::Wait { until_ms, .. } => Some(until_ms),
+        Verdict::Go(_) | Verdict::Skip(_) | Verdict::Expire(_) => None,
+    }
+}
+
+pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, Refusal> {
+    let first = plan.to_send().chain(plan.to_change()).next();
+
+    Ok(Outlook {
+        is_advertising: plan.composer.is_advertising,
+        refused_advertising: count_refusals(plan, operator),
+        waits_until_ms: first.and_then(|row| common_wait_ms(plan, row)),
+        ends_with_day: first.is_some_and(|row| ends_with_day(plan, row)),
+        earlier: earlier_list(plan, operator)?,
+        corrected: plan.corrected_numbers(operator)?.len(),
+        opted_out: opted_out_rows(plan),
+        waiting: waiting_rows(plan),
+    })
+}
+
+fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> usize {
+    if plan.composer.reminds() && !plan.composer.is_advertising {
+        return 0;
+    }
+
+    let mailing = &plan.composer.mailing;
+    let overruled = mailing.ignored_columns().chain(mailing.filter.columns());
+    let overruled = Vec::from_iter(overruled.map(|one| (one, mailing.meaning(one, false))));
+    let says_so = |row: u32| {
+        overruled.iter().any(|(column, meaning)| {
+            let text = plan.row(row).text_in(*column);
+            let objection = text.and_then(|text| meaning.objection(text));
+            objection.is_some_and(|one| one != Objection::Void)
+        })
+    };
+    let rows = plan.to_send().map(|row| row.row);
+    let (refusing, others): (Vec<_>, Vec<_>) = rows.partition(|row| says_so(*row));
+    if plan.composer.is_advertising {
+        return refusing.len();
+    }
+
+    let as_advertising = |row: &u32| Message {
+        class: Class::Advertising,
+        ..plan.message(*row)
+    };
+    let mut count = refusing.len();
+    for rows in others.chunks(OPT_OUT_CHUNK) {
+        let messages = Vec::from_iter(rows.iter().map(as_advertising));
+        let verdicts = verdict::opted_out(operator, &Vec::from_iter(&messages));
+        count += verdicts.into_iter().filter(|refuses| *refuses).count();
+    }
+    count
+}
+
+fn common_wait_ms(plan: &Plan<'_>, row: &Checked) -> Option<i64> {
+    if plan.composer.row_times.is_some() {
+        return None;
+    }
+
+    let mut input = plan.message(row.row);
+    let outgoing = render::predict(plan.settings, &mut input).apply(input);
+    waits_until_ms(plan.settings, &outgoing, plan.due_ms(row))
+}
+
+fn ends_with_day(plan: &Plan<'_>, row: &Checked) -> bool {
+    let zone = &plan.settings.agent.timezone;
+    row.timing.expires_at_ms == Some(schedule::end_of_day(plan.due_ms(row), zone))
+}
+
+fn opted_out_rows(plan: &Plan<'_>) -> Vec<RowRemark> {
+    let is_unnamed = |row: &&Checked| row.is_opted_out && row.appointment.is_none();
+    let name = |row: &Checked| RowRemark {
+        name: plan.composer.sheet_row(&plan.row(row.row)).name,
+        ..RowRemark::new(row.row, left_out::blocked())
+    };
+
+    let rows = plan.additions.iter().filter(is_unnamed);
+    rows.take(NAMED_MAX).map(name).collect()
+}
+
+fn waiting_rows(plan: &Plan<'_>) -> BTreeMap<u32, Waiting> {
+    let report = &plan.report;
+    let remarks = report.problems.iter().chain(&report.left_out);
+    let listed = BTreeSet::from_iter(remarks.map(|remark| remark.row));
+    let in_file = plan.in_file.iter().map(|(key, row)| (row.row, *key));
+    let kept = plan.kept.iter().map(|(key, row)| (*row, *key));
+    let own_keys = in_file.chain(kept).filter(|(row, _)| listed.contains(row));
+    let own_keys = BTreeMap::from_iter(own_keys);
+
+    let held = BTreeSet::from_iter(plan.held_keys());
+    let stopped = BTreeSet::from_iter(plan.stopped());
+    let state = |key: &RowKey| {
+        let known = plan.members.get(key).filter(|known| known.may_still_go())?;
+        if held.contains(key) {
+            Some(Waiting::Held)
+        } else if stopped.contains(key) {
+            None
+        } else if known.status == Some(Status::Pending) {
+            Some(Waiting::Queued)
+        } else {
+            Some(Waiting::Held)
+        }
+    };
+
+    let going = plan.going_rows();
+    let mailing = &plan.composer.mailing;
+    let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+    let mut waiting = BTreeMap::new();
+    for row in rows.filter(|row| listed.contains(&row.number)) {
+        let found = match own_keys.get(&row.number) {
+            Some(key) => state(key),
+            None => rowless_messages(plan, &row).iter().find_map(state),
+        };
+        let in_other_row =
+            || is_served_by_other_row(plan, &row, &going).then_some(Waiting::InOtherRow);
+        waiting.extend(found.or_else(in_other_row).map(|state| (row.number, state)));
+    }
+    waiting
+}
+
+/// The earlier messages that no valid row has, and that may be this row's.
+fn rowless_messages(plan: &Plan<'_>, row: &Row<'_>) -> Vec<RowKey> {
+    let Some(key) = plan.composer.key_of(row) else {
+        return Vec::new();
+    };
+
+    let at = plan.composer.appointment(row).map(|(_, own)| own.at);
+    let person = plan.composer.person(row);
+    let may_be_its = |key: RowKey, known: &Known| {
+        !plan.composer.has_appointments()
+            || !known.person.is_other_than(person)
+                && (known.appointment == at || plan.may_be_invalid(key, known))
+    };
+
+    let siblings = plan.members.range(key.siblings());
+    siblings
+        .filter(|(key, known)| !plan.in_file.contains_key(key) && may_be_its(**key, known))
+        .map(|(key, _)| *key)
+        .collect()
+}
+
+/// Whether one of the `going` rows has this row's number, and its name and appointment if there
+/// are appointments.
+fn is_served_by_other_row(plan: &Plan<'_>, row: &Row<'_>, going: &BTreeSet<u32>) -> bool {
+    let Some(key) = plan.composer.key_of(row) else {
+        return false;
+    };
+
+    let at = plan.composer.appointment(row).map(|(_, own)| own.at);
+    let person = plan.composer.person(row);
+    let is_same_customer = |other: &Checked| {
+        other.appointment.is_none_or(|theirs| {
+            Some(theirs.at) == at
+                && !person.is_other_than(plan.composer.person(&plan.row(other.row)))
+        })
+    };
+
+    let mut siblings = plan.in_file.range(key.siblings());
+    siblings.any(|(_, other)| going.contains(&other.row) && is_same_customer(other))
+}
+
+/// The latest list of today that has over half of the file's numbers, or whose own numbers are
+/// mostly in the file.
+fn earlier_list(plan: &Plan<'_>, operator: &Operator) -> Result<Option<EarlierList>, Refusal> {
+    let mut batches = identity::latest_definitions(operator)?;
+    batches.retain(|batch| {
+        let due_ms = batch.last_time_ms.unwrap_or(batch.created_at_ms);
+        batch.name != plan.calendar.batch.name && due_ms > plan.now_ms - DELAY_MAX_MS
+    });
+    if batches.is_empty() {
+        return Ok(None);
+    }
+
+    let rows = plan.in_file.values().map(|row| plan.row(row.row));
+    let numbers = rows.filter_map(|row| plan.composer.number(&row).ok());
+    let numbers = BTreeSet::from_iter(numbers.map(|number| number.e164().to_owned()));
+
+    let mut found = Vec::new();
+    for batch in &batches {
+        found.extend(compare_numbers(plan, operator, batch, &numbers)?);
+    }
+    Ok(found.into_iter().max_by_key(|list| list.time_ms))
+}
+
+fn compare_numbers(
+    plan: &Plan<'_>,
+    operator: &Operator,
+    batch: &Definition,
+    numbers: &BTreeSet<String>,
+) -> Result<Option<EarlierList>, Refusal> {
+    let query = MemberQuery {
+        batch_key: &batch.key(),
+        with_payloads: false,
+    };
+    let members = members::load(operator, &batch.source, query)?;
+
+    let today = plan.calendar.day(plan.now_ms);
+    let went_today_ms = |known: &Known| {
+        let due_ms = known.timing.not_before_ms.max(batch.created_at_ms);
+        let time_ms = known.changed_at_ms.unwrap_or(due_ms);
+        let may_have_arrived = known.has_gone() && known.status != Some(Status::Failed);
+        (may_have_arrived && plan.calendar.day(time_ms) == today).then_some(time_ms)
+    };
+    let is_due = |known: &Known| {
+        known.status == Some(Status::Pending)
+            && plan.calendar.day(known.timing.not_before_ms) <= today
+    };
+    if !members
+        .values()
+        .any(|known| is_due(known) || went_today_ms(known).is_some())
+    {
+        return Ok(None);
+    }
+
+    let secret = batch.digest_key();
+    let mut times_ms = Vec::new();
+    let mut shared = 0;
+    for number in numbers {
+        let keys = RowKey::new(&secret, number, &[]).siblings();
+        let theirs = || members.range(keys.clone()).map(|(_, known)| known);
+        let time_ms = theirs().find_map(went_today_ms);
+        times_ms.extend(time_ms);
+        shared += usize::from(time_ms.is_some() || theirs().any(is_due));
+    }
+    if 2 * shared <= numbers.len().min(members.len()) {
+        return Ok(None);
+    }
+
+    Ok(Some(EarlierList {
+        batch: batch.name.clone(),
+        customers: if times_ms.is_empty() {
+            shared
+        } else {
+            times_ms.len()
+        },
+        time_ms: times_ms.into_iter().min(),
+    }))
+}

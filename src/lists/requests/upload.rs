@@ -1,0 +1,234 @@
+//! Previews a list, and queues it.
+//!
+//! Nothing is stored between the two. A preview returns a confirmation code, which has a digest of
+//! the previewed messages. The confirming request brings the file again, makes the same plan, and
+//! is refused unless it arrives at the same code.
+
+use std::io;
+use std::sync::PoisonError;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::text::remark::{Remark, remark};
+use crate::base::{clock, kill};
+use crate::lists::apply::queue;
+use crate::lists::options::ListOptions;
+use crate::lists::options::error::ListError;
+use crate::lists::options::schedule::Common;
+use crate::lists::overlaps::compare_with_other_batches;
+use crate::lists::plan::update::Update;
+use crate::lists::plan::{Checked, Plan};
+use crate::lists::preview::changes::report_update;
+use crate::lists::preview::definition::{has_new_options, review_new_times};
+use crate::lists::preview::expiry::check_expiry;
+use crate::lists::preview::forecast::forecast;
+use crate::lists::preview::outlook::outlook;
+use crate::lists::preview::statuses::status_warnings;
+use crate::lists::preview::warnings::{self, dropped_condition, warnings};
+use crate::lists::preview::{confirmation, describe};
+use crate::lists::report::ListReport;
+use crate::lists::row::compose::Composer;
+use crate::lists::stored::identity::{Batch, is_too_old, too_old};
+use crate::lists::stored::{erased_conditions, memory};
+use crate::model::message::Class;
+use crate::model::recipient::Region;
+use crate::operations::text::file::FileBytes;
+use crate::operations::upload_lock::{UPLOAD, Writing};
+use crate::operations::{Operator, Refusal, Request};
+use crate::spreadsheet::list::mailing::Mailing;
+use crate::spreadsheet::table::{Sheet, exact, shown};
+use crate::store::inbox::destinations::names::Names;
+
+/// Checks a list without queueing anything.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PreviewList {
+    pub(crate) file: FileBytes,
+    pub(crate) options: ListOptions,
+}
+
+/// Queues the new rows of a previewed list. Repeating it is safe.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SendList {
+    pub(crate) list: PreviewList,
+    pub(crate) confirmation: String,
+}
+
+impl Request for PreviewList {
+    const NAME: &'static str = "preview_list";
+    type Answer = ListReport;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<ListReport, Refusal> {
+        Ok(self.options.upload(operator, &self.file.0, None, who)?)
+    }
+}
+
+impl Request for SendList {
+    const NAME: &'static str = "send_list";
+    const ACTS: bool = true;
+    type Answer = ListReport;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<ListReport, Refusal> {
+        let PreviewList { file, options } = &self.list;
+        Ok(options.upload(operator, &file.0, Some(&self.confirmation), who)?)
+    }
+}
+
+impl ListOptions {
+    /// Checks a file. With the confirmation from its preview, also queues the new rows and applies
+    /// an update.
+    pub(crate) fn upload(
+        &self,
+        operator: &Operator,
+        file: &[u8],
+        confirmation: Option<&str>,
+        who: &str,
+    ) -> Result<ListReport, ListError> {
+        let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writing = confirmation.map(|_| Writing::begin(self.key()));
+
+        // Read the file, and complete the options from the batch.
+        let agent = &operator.settings.agent;
+        let sheets = self.sheets(file, agent.region)?;
+        let mut mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
+        let batch = Batch::open(operator, self)?;
+        let options = &self.continuing(&batch.definition, &mailing);
+        if options.conditions != self.conditions {
+            erased_conditions::require_intact(&options.conditions)?;
+            mailing = Mailing::new(&sheets, &options.choices(), agent.region)?;
+        }
+
+        let times = match confirmation {
+            Some(code) => confirmation::times(code),
+            None => Common::resolve(options, &batch, &agent.timezone)?,
+        };
+        let names = Names::under(&*operator.read()?, &operator.settings).map_err(Refusal::from)?;
+        let composer = Composer::new(
+            mailing,
+            options,
+            &batch.definition,
+            times,
+            &names,
+            &operator.settings,
+        )?;
+
+        // Make the plan.
+        memory::check(&composer, &batch, &sheets, file, self.update)?;
+        let update = if self.update {
+            let becomes_advertising =
+                composer.blank.class == Class::Advertising && !batch.definition.is_advertising;
+            let removes_excluded_rows = options.has_conditions_of(&batch.definition);
+            Some(Update::new(becomes_advertising, removes_excluded_rows))
+        } else {
+            None
+        };
+        let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
+        if !options.is_trial {
+            compare_with_other_batches(&mut plan, operator)?;
+        }
+        plan.finish();
+        check_age(operator, &plan)?;
+        let _ = kill::point(if confirmation.is_some() {
+            "list-planned"
+        } else {
+            "list-previewed"
+        });
+
+        report_update(&mut plan, operator)?;
+        plan.report.has_new_options = has_new_options(&plan, &batch);
+        describe(&mut plan, &batch.definition, times, confirmation);
+
+        // Refuse a plan that must not be applied.
+        if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
+            return Err(ListError::Conflict(remark!(
+                "PREVIEW_OUTDATED",
+                "the file, the options, the list or the settings have changed since the preview. Nothing was queued; check the file again",
+                "미리 보기 이후 파일이나 설정이 바뀌어 등록하지 않았습니다. 파일을 다시 확인해 주세요"
+            )));
+        }
+
+        let update = plan.report.update.as_ref();
+        let sets_times = update.is_some_and(|update| {
+            update.returned > 0
+                || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
+        });
+        if !plan.additions.is_empty() || sets_times {
+            times.require_upcoming(&agent.timezone)?;
+        }
+
+        if let Some(update) = update
+            && update.cancels_most
+            && confirmation.is_some()
+            && !self.cancel_most
+        {
+            let count = update.removed;
+            return Err(ListError::Conflict(remark!(
+                "CANCELS_MOST",
+                "this file would cancel most of the waiting messages: {count}. Nothing was changed. If it is the right file, confirm that",
+                "이 파일은 대기 중인 메시지 대부분({count}건)을 취소합니다. 아무것도 바꾸지 않았습니다. 맞는 파일이면 확인란을 선택해 주세요"
+            )));
+        }
+
+        // Add the forecast and the warnings.
+        let excess = forecast(&mut plan, &*operator.read()?).map_err(Refusal::from)?;
+        let expiring = check_expiry(&plan)?;
+        let others = warnings(&plan, &*operator.read()?, &excess).map_err(Refusal::from)?;
+        plan.report.warnings = [status_warnings(&plan, operator)?, others].concat();
+        let dropped = dropped_condition(&plan, &batch.definition.written);
+        plan.report
+            .warnings
+            .extend(dropped.into_iter().chain(expiring));
+        review_new_times(&mut plan, &batch.definition, times);
+        if self.update && batch.is_new && !self.is_job {
+            let warning = warnings::nothing_to_update(&batch.definition.name);
+            plan.report.warnings.push(warning);
+        }
+
+        if self.wants_outlook {
+            plan.report.outlook = outlook(&plan, operator)?;
+        }
+        if confirmation.is_some() {
+            plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
+            // The list is queued, whether or not an earlier refusal can be ended.
+            let _ = operator
+                .collect_unused()
+                .and_then(|()| operator.accept_unused(self.key()));
+        }
+        Ok(plan.report)
+    }
+
+    pub(crate) fn sheets(&self, file: &[u8], region: Region) -> Result<Vec<Sheet>, ListError> {
+        let Some(format) = self.format else {
+            return Ok(read_sheets(file, region)?);
+        };
+        Ok(vec![exact::read(file, format).map_err(unreadable)?])
+    }
+}
+
+pub(crate) fn read_sheets(file: &[u8], region: Region) -> Result<Vec<Sheet>, Remark> {
+    shown::read(file, region).map_err(unreadable)
+}
+
+fn unreadable(error: io::Error) -> Remark {
+    remark!(
+        "UNREADABLE_FILE",
+        "{error}",
+        "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
+    )
+}
+
+/// Refuses new rows whose earlier keys retention may have deleted. A list of appointments can go on
+/// for years, because a reminder that was due within the retention of keys is still known.
+pub(crate) fn check_age(operator: &Operator, plan: &Plan<'_>) -> Result<(), ListError> {
+    let oldest_ms = plan.now_ms - clock::ms(operator.settings.retention.keys);
+    let may_be_forgotten = |row: &Checked| {
+        row.appointment
+            .is_none_or(|own| plan.calendar.first_due_ms(own, row.timing) < oldest_ms)
+    };
+
+    if is_too_old(operator, plan.calendar.batch) && plan.to_send().any(may_be_forgotten) {
+        return Err(ListError::Conflict(too_old()));
+    }
+    Ok(())
+}

@@ -1,0 +1,161 @@
+//! Finds the rows whose own cells speak against their message: they refuse it, or say that they are
+//! cancelled. Such a row is invalid. If it is hidden or excluded, it does not keep its earlier
+//! message.
+//!
+//! A cell does not count if its column is ignored, or if a condition asks for its value.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use super::compose::Composer;
+use super::remark::RowRemark;
+use crate::base::text::remark::{Remark, remark};
+use crate::lists::options::key::RowKey;
+use crate::model::remark_code;
+use crate::spreadsheet::list::mailing::{Meaning, Objection};
+use crate::spreadsheet::table::Row;
+
+/// Maximum number of different values of a column whose meaning is cached.
+const CACHED_MAX: usize = 1_000;
+
+/// Each `u32` key is a row number.
+#[derive(Default)]
+pub(crate) struct Objections {
+    /// A row's weightiest objection, with its column.
+    rows: BTreeMap<u32, (Objection, u32)>,
+    /// Further rows that fail a condition on consent, as with an empty cell.
+    without_consent: BTreeSet<u32>,
+    /// The numbers that refuse in some row, with that row. Empty among appointments, where
+    /// relatives may share a number.
+    refusing: BTreeMap<RowKey, u32>,
+}
+
+struct Column<'a> {
+    meaning: Meaning<'a>,
+    cache: HashMap<&'a str, Option<Objection>>,
+}
+
+impl Objections {
+    pub(crate) fn find(composer: &Composer<'_>) -> Self {
+        let mailing = &composer.mailing;
+        let advertising_counts = composer.is_advertising || !composer.has_appointments();
+        let ignored = Vec::from_iter(mailing.ignored_columns());
+
+        let mut columns = BTreeMap::new();
+        for index in mailing.columns() {
+            if index != mailing.phone_column && !ignored.contains(&index) {
+                let meaning = mailing.meaning(index, composer.quotes(index));
+                let cache = HashMap::new();
+                columns.insert(index, Column { meaning, cache });
+            }
+        }
+
+        let mut found = Self::default();
+        for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
+            let mut objections = Vec::new();
+            for cell in &row.cells {
+                let Some(Column { meaning, cache }) = columns.get_mut(&cell.column) else {
+                    continue;
+                };
+                let objection = cache.get(cell.text).copied().unwrap_or_else(|| {
+                    meaning
+                        .objection(cell.text)
+                        .filter(|one| advertising_counts || *one != Objection::NoAdvertising)
+                        .filter(|_| !mailing.filter.asks_for(cell.column, cell.text))
+                });
+                if cache.len() < CACHED_MAX {
+                    cache.insert(cell.text, objection);
+                }
+                objections.extend(objection.map(|one| (one, cell.column)));
+            }
+
+            let withholds = |index: u32| {
+                columns.get(&index).is_some_and(|Column { meaning, .. }| {
+                    (advertising_counts || !meaning.is_about_advertising)
+                        && meaning.withholds(row.text_in(index).unwrap_or_default())
+                })
+            };
+            if let Some((objection, column)) = objections.into_iter().min() {
+                found.rows.insert(row.number, (objection, column));
+                if objection != Objection::Void
+                    && !composer.has_appointments()
+                    && let Some(key) = composer.key_of(&row)
+                {
+                    found.refusing.entry(key.number()).or_insert(row.number);
+                }
+            } else if mailing.filter.failing(&row).any(withholds) {
+                found.without_consent.insert(row.number);
+            }
+        }
+        found
+    }
+
+    pub(crate) fn of(&self, row: u32) -> Option<Objection> {
+        self.rows.get(&row).map(|(objection, _)| *objection)
+    }
+
+    /// Whether the row has an objection, or lacks the consent that a condition asks for.
+    pub(crate) fn concern(&self, row: u32) -> bool {
+        self.rows.contains_key(&row) || self.without_consent.contains(&row)
+    }
+
+    /// The problem that makes the row invalid.
+    pub(crate) fn problem(&self, composer: &Composer<'_>, row: &Row<'_>) -> Option<RowRemark> {
+        let (objection, column) = self.rows.get(&row.number)?;
+        let remark = match objection {
+            Objection::Refusal => remark!(
+                remark_code::REFUSES,
+                "the cell says that the customer wants no messages. Leave such rows out with a condition, or ignore the column if it means something else",
+                "수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
+            ),
+            Objection::NoAdvertising => remark!(
+                remark_code::REFUSES,
+                "the cell says that the customer wants no advertising. Leave such rows out with a condition, or ignore the column if this text is no advertising",
+                "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 광고가 아닌 안내라면 이 열과 상관없이 보내기를 선택해 주세요"
+            ),
+            Objection::Void => remark!(
+                remark_code::MARKED_VOID,
+                "the cell says that the row is cancelled. Leave such rows out with a condition, or select this value if the message is meant for them. If the column means something else, ignore it",
+                "취소나 삭제라고 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 이런 행에 보내는 안내라면 이 값을 골라 주세요. 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
+            ),
+        };
+
+        Some(RowRemark {
+            column: Some(composer.mailing.describe(*column)),
+            ..RowRemark::new(row.number, remark)
+        })
+    }
+
+    /// Why a number gets no message, if one of its rows refuses.
+    pub(crate) fn of_number(&self, key: RowKey) -> Option<Remark> {
+        let row = self.refusing.get(&key.number())?;
+        Some(remark!(
+            remark_code::CONSENT_DIFFERS,
+            "row {row} has the same number, and refuses messages. If this row is right, correct or delete that one",
+            "같은 번호가 {row}행에는 수신 거부로 적혀 있습니다. 이 행이 맞다면 그 행을 고치거나 지워 주세요"
+        ))
+    }
+}
+
+/// Refuses a list that selects its customers by their consent to advertising, and would reach them
+/// without the marks, hours and opt-outs of advertising.
+pub(crate) fn require_advertising(composer: &Composer<'_>) -> Result<(), Remark> {
+    if composer.is_advertising || composer.has_appointments() {
+        return Ok(());
+    }
+
+    let mailing = &composer.mailing;
+    let selects_consent = |column: &u32| {
+        let meaning = mailing.meaning(*column, false);
+        meaning.is_about_advertising && mailing.filter.selects_consent(*column, &meaning)
+    };
+    let Some(column) = mailing.filter.columns().find(selects_consent) else {
+        return Ok(());
+    };
+
+    let name = mailing.describe(column);
+    Err(remark!(
+        remark_code::NOT_ADVERTISING,
+        "the condition on column {name} selects the customers who accept advertising, but the list is not advertising. For a notice to only these customers, remove the other rows and that column from the file. Otherwise send it as advertising",
+        "{name} 열에서 광고 수신에 동의한 고객만 골랐지만 광고로 표시하지 않았습니다. 이 고객들에게만 보내는 안내라면 파일에서 나머지 행과 그 열을 지워 주세요. 광고라면 광고로 보내 주세요"
+    ))
+}
