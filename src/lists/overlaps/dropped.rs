@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
-use super::{ANY_NAME, Bookings, Claim, Other, load_claims};
+use super::{ANY_NAME, Claim, Other, Slots, load_claims};
 use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::report::RelatedReminder;
@@ -44,7 +44,7 @@ pub(super) struct Booking {
 pub(super) fn dropped_appointments(
     plan: &Plan<'_>,
     claims: &BTreeMap<RowKey, Claim>,
-    bookings: &Bookings,
+    slots: &Slots,
 ) -> Dropped {
     let mut dropped = Dropped::new();
     if plan.update.is_none()
@@ -86,7 +86,7 @@ pub(super) fn dropped_appointments(
     // A row that cannot be read may be that of a claim.
     if plan.unreadable.has_only_objections() {
         for (key, claim) in claims {
-            if !bookings.have(*key, claim.at, claim.person.name) {
+            if !slots.have(*key, claim.at, claim.person.name) {
                 add(*key, claim.at, claim.person, claim.is_current, false);
             }
         }
@@ -100,14 +100,14 @@ pub(super) fn find_related(
     operator: &Operator,
     other: &Other<'_>,
     dropped: &Dropped,
-    bookings: &Bookings,
+    slots: &Slots,
     claims: &BTreeMap<RowKey, Claim>,
 ) -> Result<(), Refusal> {
     let batch = other.calendar.batch;
     let mut outbox = OwnOutbox::open(operator)?;
 
-    let mut gone = Bookings::default();
-    let mut fresh = Bookings::default();
+    let mut gone = Slots::default();
+    let mut fresh = Slots::default();
     for (at, all) in dropped {
         for one in all.iter().filter(|one| !one.is_before_file) {
             let booking = (one.key.number(), *at, one.person.name, 0);
@@ -137,9 +137,8 @@ pub(super) fn find_related(
         let own = plan.composer.key_of_number(&number);
         let name = known.person.name;
         let is_anothers =
-            || name.is_none() && quotes_none(plan, &text, bookings.rows(own, at, ANY_NAME));
-        let is_related =
-            gone.have(own, at, name) && (!bookings.have(own, at, name) || is_anothers());
+            || name.is_none() && quotes_none(plan, &text, slots.rows(own, at, ANY_NAME));
+        let is_related = gone.have(own, at, name) && (!slots.have(own, at, name) || is_anothers());
         if !is_related {
             continue;
         }
@@ -191,7 +190,7 @@ pub(super) fn count_uncovered(
         .iter()
         .filter(|(_, claim)| claim.is_current)
         .map(|(key, claim)| (key.number(), claim.at, claim.person.name, 0));
-    let current = Bookings(current.collect());
+    let current = Slots(current.collect());
 
     let mut outbox = OwnOutbox::open(operator)?;
     let mut count = 0;

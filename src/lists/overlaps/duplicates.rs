@@ -15,7 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::warnings::{Visits, has_visit_elsewhere};
-use super::{Bookings, Claim, Other, is_claimed};
+use super::{Claim, Other, Slots, is_claimed};
 use crate::base::text::remark::remark;
 use crate::lists::options::key::RowKey;
 use crate::lists::options::schedule::{Appointment, Timing};
@@ -116,7 +116,7 @@ pub(super) fn makes_a_copy_needless(known: &Known) -> bool {
 pub(super) fn find_overlap(
     plan: &Plan<'_>,
     other: &Other<'_>,
-    bookings: &Bookings,
+    slots: &Slots,
     claims: &BTreeMap<RowKey, Claim>,
     duplicates: &mut BTreeMap<u32, String>,
 ) -> Overlap {
@@ -166,7 +166,7 @@ pub(super) fn find_overlap(
             } else {
                 let name = plan.composer.person(&plan.row(row.row)).name;
                 let is_elsewhere = *by_name.entry(name).or_insert_with(|| {
-                    has_visit_elsewhere(&household.visits, bookings, row.key, name)
+                    has_visit_elsewhere(&household.visits, slots, row.key, name)
                 });
                 if is_elsewhere {
                     overlap.moved_rows.push(row.row);

@@ -97,9 +97,9 @@ impl Other<'_> {
 
 /// Rows by phone number, appointment and name. The last element is the row number.
 #[derive(Default)]
-struct Bookings(BTreeSet<(RowKey, DateTime, Option<u64>, u32)>);
+struct Slots(BTreeSet<(RowKey, DateTime, Option<u64>, u32)>);
 
-impl Bookings {
+impl Slots {
     fn rows(
         &self,
         key: RowKey,
@@ -135,8 +135,8 @@ pub(super) fn compare_with_other_batches(
     operator: &Operator,
 ) -> Result<(), ListError> {
     let claims = load_claims(operator, &plan.composer.blank.dedup_key, plan.members)?;
-    let bookings = bookings(plan);
-    let dropped = dropped_appointments(plan, &claims, &bookings);
+    let slots = slots(plan);
+    let dropped = dropped_appointments(plan, &claims, &slots);
     if dropped.is_empty() && plan.to_send().chain(plan.to_change()).next().is_none() {
         return Ok(());
     }
@@ -165,13 +165,13 @@ pub(super) fn compare_with_other_batches(
         };
 
         let mut overlap = if has_appointments && batch.written.before.is_some() {
-            find_overlap(plan, &other, &bookings, &claims, &mut duplicates)
+            find_overlap(plan, &other, &slots, &claims, &mut duplicates)
         } else {
             find_repeats(plan, &other, &mut repeats, &mut duplicates)
                 .map_err(ListError::Conflict)?
         };
         if !dropped.is_empty() && batch.source == OWN {
-            find_related(plan, operator, &other, &dropped, &bookings, &claims)?;
+            find_related(plan, operator, &other, &dropped, &slots, &claims)?;
             overlap.uncovered = count_uncovered(plan, operator, &other, &dropped)?;
         }
         if is_worth_a_warning(plan, &other, &overlap) {
@@ -223,7 +223,7 @@ fn is_recent(plan: &Plan<'_>, operator: &Operator, batch: &Definition) -> bool {
 }
 
 /// The appointments of this file.
-fn bookings(plan: &Plan<'_>) -> Bookings {
+fn slots(plan: &Plan<'_>) -> Slots {
     let booking = |row: &Checked| {
         let at = row.appointment?.at;
         let name = plan.composer.person(&plan.row(row.row)).name;
@@ -239,5 +239,5 @@ fn bookings(plan: &Plan<'_>) -> Bookings {
     let listed = listed.filter_map(|(row, _)| booking(&plan.check(&plan.row(*row)).ok()?.0));
 
     let with_messages = plan.in_file.values().filter_map(booking);
-    Bookings(with_messages.chain(listed).collect())
+    Slots(with_messages.chain(listed).collect())
 }

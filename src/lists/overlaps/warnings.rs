@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
-use super::{Bookings, Other, names_matching};
+use super::{Other, Slots, names_matching};
 use crate::base::text::remark::{Remark, remark};
 use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
@@ -19,7 +19,7 @@ pub(super) type Visits = BTreeMap<Option<u64>, BTreeSet<DateTime>>;
 /// equal to any.
 pub(super) fn has_visit_elsewhere(
     visits: &Visits,
-    bookings: &Bookings,
+    slots: &Slots,
     key: RowKey,
     name: Option<u64>,
 ) -> bool {
@@ -27,7 +27,7 @@ pub(super) fn has_visit_elsewhere(
         .range(names_matching(name))
         .chain(visits.get_key_value(&None))
         .flat_map(|(_, times)| times)
-        .any(|at| !bookings.have(key, *at, name))
+        .any(|at| !slots.have(key, *at, name))
 }
 
 pub(super) fn is_worth_a_warning(plan: &Plan<'_>, other: &Other<'_>, overlap: &Overlap) -> bool {
