@@ -11,7 +11,7 @@ use crate::lists::plan::Plan;
 use crate::lists::plan::reading::Skip;
 use crate::lists::plan::update::Update;
 use crate::operations::{Operator, Refusal};
-use crate::spreadsheet::list::mailing::{Objection, Topic};
+use crate::spreadsheet::meaning::{Objection, Topic};
 use crate::store::inbox::Fact;
 use crate::store::inbox::lists::removal::Removal;
 

@@ -19,7 +19,7 @@ use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Verdict};
-use crate::spreadsheet::list::mailing::Objection;
+use crate::spreadsheet::meaning::Objection;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::outbox::batches::Definition;

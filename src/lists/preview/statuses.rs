@@ -7,8 +7,8 @@ use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::stored::statuses::{SeenValues, digest, parse};
 use crate::operations::{Operator, Refusal};
-use crate::spreadsheet::list::mailing::Topic;
 use crate::spreadsheet::list::statuses;
+use crate::spreadsheet::meaning::Topic;
 use crate::store::inbox::lists::sheet_rows;
 
 const COLUMNS_MAX: usize = 12;

@@ -9,7 +9,6 @@ use serde::Serialize;
 
 use super::upload::read_sheets;
 use crate::base::clock;
-use crate::base::text::pattern::is_match;
 use crate::base::text::remark::Remark;
 use crate::lists::options::ListOptions;
 use crate::lists::options::error::ListError;
@@ -19,9 +18,11 @@ use crate::lists::row::row_times::{COLUMNS_MAX, RowTimes};
 use crate::lists::stored::identity;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{Operator, Refusal};
-use crate::spreadsheet::list::filter::fold;
-use crate::spreadsheet::list::mailing::{Mailing, Objection, Topic, is_booked, is_refusal};
+use crate::spreadsheet::list::mailing::Mailing;
 use crate::spreadsheet::list::statuses;
+use crate::spreadsheet::meaning::cell::{is_booked, is_refusal};
+use crate::spreadsheet::meaning::heading::is_no_appointment;
+use crate::spreadsheet::meaning::{Meaning, Objection, Topic, fold};
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::sheet_rows;
 use crate::store::outbox::OWN;
@@ -163,7 +164,7 @@ impl ListOptions {
                 filled,
                 empty,
                 topic: mailing.topic(*index),
-                usual_value: usual_value(&mailing, &upcoming, *index),
+                usual_value: usual_value(&meaning, &upcoming, *index),
             }
         };
 
@@ -180,15 +181,7 @@ impl ListOptions {
     }
 }
 
-/// Whether the dates under this heading end or recur, so that nobody is expected on them.
-fn is_no_appointment(heading: &str) -> bool {
-    is_match!(
-        "(?i)expir|valid|until|renew|birth|anniversar|만료|유효|소멸|종료일|사용 ?기[한간]|생일|생년|기념일",
-        heading
-    )
-}
-
-fn usual_value(mailing: &Mailing<'_>, rows: &[Row<'_>], column: u32) -> Option<String> {
+fn usual_value(meaning: &Meaning<'_>, rows: &[Row<'_>], column: u32) -> Option<String> {
     let mut counts = BTreeMap::new();
     for row in rows {
         let value = row.text_in(column).unwrap_or_default();
@@ -198,7 +191,7 @@ fn usual_value(mailing: &Mailing<'_>, rows: &[Row<'_>], column: u32) -> Option<S
 
     counts
         .into_iter()
-        .filter(|(value, _)| !mailing.is_void_in(column, value) && !is_refusal(value))
+        .filter(|(value, _)| !meaning.is_void(value) && !is_refusal(value))
         .max_by_key(|(value, rank)| (is_booked(value), *rank))
         .map(|(value, _)| value.to_owned())
 }

@@ -11,7 +11,7 @@ use super::remark::RowRemark;
 use crate::base::text::remark::{Remark, remark};
 use crate::lists::options::key::RowKey;
 use crate::model::remark_code;
-use crate::spreadsheet::list::mailing::{Meaning, Objection};
+use crate::spreadsheet::meaning::{Basis, Meaning, Objection};
 use crate::spreadsheet::table::Row;
 
 /// Maximum number of different values of a column whose meaning is cached.
@@ -22,6 +22,8 @@ const CACHED_MAX: usize = 1_000;
 pub(crate) struct Objections {
     /// A row's weightiest objection, with its column.
     rows: BTreeMap<u32, (Objection, u32)>,
+    /// The objections that are facts, each with its row.
+    facts: BTreeSet<(u32, Objection)>,
     /// Further rows that fail a condition on consent, as with an empty cell.
     without_consent: BTreeSet<u32>,
     /// The numbers that refuse in some row, with that row. Empty among appointments, where
@@ -65,7 +67,13 @@ impl Objections {
                 if cache.len() < CACHED_MAX {
                     cache.insert(cell.text, objection);
                 }
-                objections.extend(objection.map(|one| (one, cell.column)));
+                let Some(objection) = objection else {
+                    continue;
+                };
+                objections.push((objection, cell.column));
+                if meaning.basis(cell.text) == Basis::Fact {
+                    found.facts.insert((row.number, objection));
+                }
             }
 
             let withholds = |index: u32| {
@@ -91,6 +99,18 @@ impl Objections {
 
     pub(crate) fn of(&self, row: u32) -> Option<Objection> {
         self.rows.get(&row).map(|(objection, _)| *objection)
+    }
+
+    /// Whether the row's status plainly says that it is cancelled. A word in a note does not.
+    pub(crate) fn plainly_says_cancelled(&self, row: u32) -> bool {
+        self.facts.contains(&(row, Objection::Void))
+    }
+
+    /// Whether the row plainly refuses all texts, or advertising.
+    pub(crate) fn plainly_refuses(&self, row: u32) -> bool {
+        [Objection::Refusal, Objection::NoAdvertising]
+            .iter()
+            .any(|objection| self.facts.contains(&(row, *objection)))
     }
 
     /// Whether the row has an objection, or lacks the consent that a condition asks for.

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::heading::{Heading, is_about_contact, is_consent};
 use super::layout::Layout;
-use super::objection::{Meaning, Objection};
-use crate::base::text::normalize;
-use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
+use crate::spreadsheet::meaning::cell::is_flag;
+use crate::spreadsheet::meaning::heading::{Heading, is_about_contact, is_consent};
+use crate::spreadsheet::meaning::{Meaning, Objection, fold};
 use crate::spreadsheet::table::Row;
 
 const VALUES_SHOWN: usize = 8;
@@ -227,23 +226,4 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
         .collect();
 
     !values.is_empty() && values.iter().all(|value| is_flag(value))
-}
-
-/// Whether a folded value is a word or a sign for yes or no.
-fn is_flag(value: &str) -> bool {
-    is_match!(
-        "^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$",
-        value
-    )
-}
-
-/// Normalizes a value for comparison with a condition.
-pub(crate) fn fold(text: &str) -> String {
-    on_one_line(&normalize::for_parsing(text)).to_lowercase()
-}
-
-/// Replaces each run of white space with one space. A cell can have line breaks, but a form keeps
-/// one condition in each line.
-pub(crate) fn on_one_line(text: &str) -> String {
-    Vec::from_iter(text.split_whitespace()).join(" ")
 }

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cell::{Content, has_words, is_date};
-use super::heading::{Heading, comparable};
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::{Confidence, Region};
+use crate::spreadsheet::meaning::heading::Heading;
+use crate::spreadsheet::meaning::{Meaning, comparable};
 use crate::spreadsheet::table::{Row, Sheet, column_name};
 
 /// The heading row is among this many non-empty rows.
@@ -162,6 +163,17 @@ impl<'a> Layout<'a> {
         let is_candidate =
             |index: &u32| evidence(index) == Some(best) || (*index == 0 && starts_with_ids);
         self.columns.keys().copied().filter(is_candidate).collect()
+    }
+
+    /// How the cells of a column are read, depending on whether the text quotes it.
+    pub(super) fn meaning(&self, column: u32, is_quoted: bool) -> Meaning<'a> {
+        let title = self.columns.get(&column).and_then(|column| column.title);
+        let values = || {
+            let rows = self.sheet.rows_from(self.heading_row + 1);
+            rows.chain(self.sheet.hidden_rows())
+                .filter_map(move |row| row.text_in(column))
+        };
+        Meaning::of(title.unwrap_or_default(), values, is_quoted)
     }
 
     /// The columns that a heading, a letter, a position from 1 or `all` refers to.

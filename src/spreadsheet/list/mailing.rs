@@ -11,16 +11,16 @@ use std::collections::BTreeSet;
 
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
-use super::heading::{self, Heading, comparable, is_annotation};
-pub(crate) use super::heading::{Topic, is_booked, is_refusal, is_void, is_void_under};
 use super::layout::Layout;
-pub(crate) use super::objection::{Meaning, Objection};
 use super::phone_column;
 pub(crate) use super::value::{check_quotable, check_readable, value, without_text_mark};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::content::Number;
 use crate::model::recipient::{Recipient, RecipientError, Region};
 use crate::model::remark_code;
+use crate::spreadsheet::meaning::cell::{is_annotation, is_footer};
+use crate::spreadsheet::meaning::heading::{self, Heading};
+use crate::spreadsheet::meaning::{Meaning, Topic, comparable};
 use crate::spreadsheet::table::{Row, Sheet, column_name};
 
 /// What the user says about the file.
@@ -162,7 +162,7 @@ impl<'a> Mailing<'a> {
 
     /// How the cells of a column are read, depending on whether the text quotes it.
     pub(crate) fn meaning(&self, column: u32, is_quoted: bool) -> Meaning<'a> {
-        Meaning::of(&self.layout, column, is_quoted)
+        self.layout.meaning(column, is_quoted)
     }
 
     pub(crate) fn ignored_columns(&self) -> impl Iterator<Item = u32> {
@@ -226,11 +226,6 @@ impl<'a> Mailing<'a> {
             .collect()
     }
 
-    /// Whether this text in this column says that its row no longer applies.
-    pub(crate) fn is_void_in(&self, column: u32, text: &str) -> bool {
-        is_void_under(self.title(column).unwrap_or_default(), text)
-    }
-
     /// Whether a row's first cell is like a footer's. Only a guess, because `Contact` can also be a
     /// type of customer.
     pub(crate) fn begins_like_footer(&self, row: &Row<'_>) -> bool {
@@ -238,7 +233,7 @@ impl<'a> Mailing<'a> {
             .iter()
             .find(|cell| cell.column != self.phone_column)
             .is_some_and(|first| {
-                heading::is_footer(first.text)
+                is_footer(first.text)
                     && (first.column == row.cells[0].column
                         || self.phone_column == 0 && first.text.starts_with('※'))
             })

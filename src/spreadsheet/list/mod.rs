@@ -8,10 +8,8 @@
 
 mod cell;
 pub(crate) mod filter;
-mod heading;
 mod layout;
 pub(crate) mod mailing;
-mod objection;
 mod phone_column;
 mod select;
 pub(crate) mod statuses;
@@ -21,11 +19,12 @@ use std::collections::BTreeMap;
 
 use self::cell::{Content, has_words};
 use self::filter::RowFilter;
-use self::heading::{Heading, comparable, is_annotation};
 use self::layout::Layout;
-use self::objection::Meaning;
 use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
+use super::meaning::cell::is_annotation;
+use super::meaning::heading::Heading;
+use super::meaning::{Meaning, comparable};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
 use crate::base::text::remark::{Remark, remark};
@@ -92,7 +91,7 @@ impl<'a> List<'a> {
             .map(|((layout, selection), filter)| SelectedSheet {
                 meanings: filter
                     .columns()
-                    .map(|column| (column, Meaning::of(&layout, column, false)))
+                    .map(|column| (column, layout.meaning(column, false)))
                     .collect(),
                 layout,
                 selection,
@@ -186,7 +185,7 @@ impl SelectedSheet<'_> {
                 .columns
                 .keys()
                 .filter(is_open)
-                .map(|column| (*column, Meaning::of(layout, *column, false), [false; 2])),
+                .map(|column| (*column, layout.meaning(*column, false), [false; 2])),
         );
 
         for row in layout.sheet.rows_from(layout.heading_row + 1) {

@@ -5,13 +5,14 @@
 //! file without headings, the numbers need a leading 0, a `+` or hyphens, so that they cannot be
 //! ids.
 
-use super::heading::{Heading, comparable};
 use super::layout::{Column, Layout};
 use super::mailing::Choices;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::Region;
 use crate::model::remark_code;
+use crate::spreadsheet::meaning::comparable;
+use crate::spreadsheet::meaning::heading::Heading;
 use crate::spreadsheet::table::Sheet;
 
 /// The phone column is detected from this many rows.

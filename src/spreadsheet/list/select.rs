@@ -2,9 +2,9 @@
 
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
-use super::heading::Heading;
 use super::layout::Layout;
 use crate::model::recipient::{Confidence, Region};
+use crate::spreadsheet::meaning::heading::Heading;
 
 #[derive(Default)]
 pub(crate) struct Options<'a> {

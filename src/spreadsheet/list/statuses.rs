@@ -8,7 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::mailing::{Mailing, Topic};
+use super::mailing::Mailing;
+use crate::spreadsheet::meaning::Topic;
 use crate::spreadsheet::table::Row;
 
 /// Maximum number of different values in such a column.

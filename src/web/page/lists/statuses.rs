@@ -13,8 +13,9 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::lists::{Column, ListOptions, SeenValues, Survey};
-use crate::spreadsheet::list::filter::{Condition, fold, on_one_line};
-use crate::spreadsheet::list::mailing::{Topic, is_booked};
+use crate::spreadsheet::list::filter::Condition;
+use crate::spreadsheet::meaning::cell::is_booked;
+use crate::spreadsheet::meaning::{Topic, fold, on_one_line};
 use crate::web::page::Visit;
 use crate::web::page::words::{Words, say};
 

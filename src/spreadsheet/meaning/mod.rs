@@ -1,10 +1,26 @@
-//! Reads what a cell says against a message to its row: a refusal, a no under a heading about texts
-//! or advertising, or a word for "cancelled".
+//! What a heading or a cell means. Lists, the page, `suppress import` and jobs all ask here.
+//!
+//! `heading.rs` and `cell.rs` know the words. [`Meaning`] reads a cell under its heading, and says
+//! whether it speaks against a message, and whether that is a fact or a guess. `tests.rs` has the
+//! examples.
 
-use super::filter::fold;
-use super::heading::{self, Heading, Topic, is_refusal, is_void_under, says_no, says_yes};
-use super::layout::Layout;
+pub(crate) mod cell;
+pub(crate) mod heading;
+
+use self::cell::{is_bit, is_date, is_plain_yes, is_refusal, is_void, says_no, says_yes};
+use self::heading::Heading;
+pub(crate) use self::heading::Topic;
+use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
+
+/// How certain an objection is.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Basis {
+    /// A status or a consent plainly says so.
+    Fact,
+    /// The words may mean something else, as in a note.
+    Guess,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Objection {
@@ -34,11 +50,13 @@ pub(crate) struct Meaning<'a> {
 }
 
 impl<'a> Meaning<'a> {
-    pub(super) fn of(layout: &Layout<'a>, column: u32, is_quoted: bool) -> Self {
-        let found = layout.columns.get(&column);
-        let title = found.and_then(|column| column.title).unwrap_or_default();
-        let has_phones = found.is_some_and(|column| column.heading == Some(Heading::Phone));
-
+    /// `values` returns all filled cells of the column. Only some headings need them.
+    pub(crate) fn of<'v, Values: Iterator<Item = &'v str>>(
+        title: &'a str,
+        values: impl Fn() -> Values,
+        is_quoted: bool,
+    ) -> Self {
+        let has_phones = Heading::of(title) == Some(Heading::Phone);
         let is_opposite = heading::is_opposite(title);
         let is_consent = !has_phones && heading::is_consent(title);
         let is_unreadable = title.contains("\u{fffd}\u{fffd}");
@@ -47,11 +65,6 @@ impl<'a> Meaning<'a> {
             || is_opposite && (heading::mentions_texts(title) || heading::is_about_contact(title));
         let asks = is_consent || is_vague && !has_phones && !is_quoted;
 
-        let values = || {
-            let rows = layout.sheet.rows_from(layout.heading_row + 1);
-            rows.chain(layout.sheet.hidden_rows())
-                .filter_map(|row| row.text_in(column))
-        };
         let is_other_number =
             |text: &str| text.contains(char::is_numeric) && text != title && !is_bit(text);
         Self {
@@ -71,7 +84,7 @@ impl<'a> Meaning<'a> {
 
     pub(crate) fn objection(&self, text: &str) -> Option<Objection> {
         let refuses = self.refuses(text);
-        if !refuses && (self.is_quoted || !is_void_under(self.title, text)) {
+        if !refuses && (self.is_quoted || !self.is_void(text)) {
             return None;
         }
 
@@ -84,13 +97,28 @@ impl<'a> Meaning<'a> {
         }
     }
 
+    /// How certain this cell's objection is.
+    pub(crate) fn basis(&self, text: &str) -> Basis {
+        let is_plain = if self.refuses(text) {
+            self.is_consent || is_refusal(text)
+        } else {
+            heading::topic(self.title) == Topic::Status
+        };
+        if is_plain { Basis::Fact } else { Basis::Guess }
+    }
+
+    /// Whether the cell says that its row no longer applies, even if the text quotes it.
+    pub(crate) fn is_void(&self, text: &str) -> bool {
+        is_void(text) || is_plain_yes(text) && heading::asks_whether_void(self.title)
+    }
+
     fn refuses(&self, text: &str) -> bool {
         if is_refusal(text) {
             true
         } else if !self.asks {
             false
         } else if self.is_opposite {
-            heading::is_plain_yes(text)
+            is_plain_yes(text)
                 || is_match!(
                     "^((거부|차단|철회)(함|됨|완료)?|blocked|stop|v)$",
                     &fold(text)
@@ -115,7 +143,7 @@ impl<'a> Meaning<'a> {
 
     /// Whether the cell accepts or refuses messages. `None` if it is no answer, as a reason or an
     /// empty note is not.
-    pub(super) fn answer(&self, text: &str) -> Option<bool> {
+    pub(crate) fn answer(&self, text: &str) -> Option<bool> {
         if self.refuses(text) || text.is_empty() && self.withholds(text) {
             return Some(false);
         }
@@ -136,14 +164,25 @@ impl<'a> Meaning<'a> {
     }
 }
 
-fn is_bit(text: &str) -> bool {
-    is_match!(r"^[01](\.0+)?$", text)
+/// A heading without case, spaces and punctuation.
+pub(crate) fn comparable(text: &str) -> String {
+    normalize::for_parsing(text)
+        .to_lowercase()
+        .chars()
+        .filter(|c| c.is_alphanumeric())
+        .collect()
 }
 
-/// Whether a cell begins with a real date, and not with an export's dummy.
-fn is_date(text: &str) -> bool {
-    is_match!(
-        r"^(20\d\d[-./ 년]|20\d{6}|\d\d?[-./]\d\d?([-./](20)?\d\d)?($| ))",
-        text
-    )
+/// Normalizes a value for comparison with a condition.
+pub(crate) fn fold(text: &str) -> String {
+    on_one_line(&normalize::for_parsing(text)).to_lowercase()
 }
+
+/// Replaces each run of white space with one space. A cell can have line breaks, but a form keeps
+/// one condition in each line.
+pub(crate) fn on_one_line(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,132 @@
+//! Recognises Korean and English words in a cell, whatever its heading.
+
+use super::comparable;
+use crate::base::text::pattern::is_match;
+
+/// A cell's answer to a question such as "May we text you?".
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Answer {
+    Yes,
+    No,
+}
+
+/// `None` for an empty cell, and for a word that is not known.
+pub(crate) fn answer(text: &str) -> Option<Answer> {
+    if is_refusal(text) || says_no(text) {
+        Some(Answer::No)
+    } else if says_yes(text) {
+        Some(Answer::Yes)
+    } else {
+        None
+    }
+}
+
+/// Whether a cell is a word or a sign that answers any question with yes.
+pub(super) fn is_plain_yes(text: &str) -> bool {
+    is_match!(r"(?i)^([yto1○✓✔☑예네유]|yes|true|1\.0+)$", text)
+}
+
+/// Like [`is_plain_yes`], and also for a word that gives consent.
+pub(super) fn says_yes(text: &str) -> bool {
+    is_plain_yes(text)
+        || is_match!(
+            "^(ok|on|agreed?|accepted|allowed|granted|consented|subscribed|opt(ed)?in|(수신)?(동의|허용)(함|완료)?|수신함?|가능|받음)$",
+            &comparable(text)
+        )
+}
+
+/// Whether a cell is a word or a sign for no.
+pub(super) fn says_no(text: &str) -> bool {
+    text.chars().count() < 60
+        && (is_match!(
+            r"(?i)^[×✕✗✘❌☐]|^no\s*[-,(]|^no (text|sms)|^replied stop|^0\.0+$|수신 ?x",
+            text
+        ) || is_match!(
+            concat!(
+                "^([nxf0무부]|no(thanks?|thankyou|sms|texts?|consent)?|false|off|never|stop(ped)?|dnc|blocked|denied|declined?|refused?|revoked|withdrawn)$",
+                "|^(opt(ed)?out|unsub|donot|dont|not(ok|allowed|consent|subscribed)|disabled)",
+                "|^아니[오요]|거부|거절|차단|철회|해지|금지|불가|[미비부]동의|[미비]수신|[미비]허용|안함$|안받|(받지|원치|원하지|동의하지)않"
+            ),
+            &comparable(text)
+        ))
+}
+
+/// Whether a folded value is a word or a sign for yes or no.
+pub(crate) fn is_flag(value: &str) -> bool {
+    is_match!(
+        "^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$",
+        value
+    )
+}
+
+/// Whether a whole cell refuses messages, under whatever heading. A date may follow. Most words of
+/// [`says_no`] can answer other questions too.
+pub(crate) fn is_refusal(text: &str) -> bool {
+    if text.len() >= 50 || !text.contains(char::is_alphabetic) {
+        return false;
+    }
+
+    text == "STOP"
+        || is_match!(
+            concat!(
+                "^((sms|text)?(unsubscribed?|opt(ed)?out)|(donot|dont)(text|sms|contact)",
+                r"|(080|문자|sms|광고|마케팅)*(수신|문자|광고)거부(요청|함|됨|완료)?)([1-9]\d{0,7}|0[1-9]\d\d)?$"
+            ),
+            &comparable(text)
+        )
+}
+
+/// Whether a cell says that its row no longer applies.
+pub(crate) fn is_void(text: &str) -> bool {
+    let is_negated = || is_match!(r"(?i)\b(not|non|un|never)[ _-]*cancel|미취소", text);
+    let has_reason = || is_match!(r"(?i)^취소 ?[-(:/]|^late cancel", text);
+    if text.len() >= 40 {
+        return false;
+    }
+
+    let says_so = is_match!(
+        "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
+        &comparable(text)
+    );
+    if says_so { !is_negated() } else { has_reason() }
+}
+
+/// Whether a cell is a word for "booked". It only decides what the page proposes.
+pub(crate) fn is_booked(text: &str) -> bool {
+    is_match!(
+        "^(booked|confirmed|scheduled|예약(완료|확정)?|확정)$",
+        &comparable(text)
+    )
+}
+
+pub(super) fn is_bit(text: &str) -> bool {
+    is_match!(r"^[01](\.0+)?$", text)
+}
+
+/// Whether a cell begins with a real date, and not with an export's dummy.
+pub(super) fn is_date(text: &str) -> bool {
+    is_match!(
+        r"^(20\d\d[-./ 년]|20\d{6}|\d\d?[-./]\d\d?([-./](20)?\d\d)?($| ))",
+        text
+    )
+}
+
+/// Whether a row that starts with this cell is a comment, a rule or a total.
+pub(crate) fn is_annotation(text: &str) -> bool {
+    is_match!(
+        r"(?i)^(#( |$)|//|※|[-=]{3}|(grand |sub)?total\b|합 ?계|총 ?계|소 ?계|총 ?\d|\(\d+ ?(rows?|개? ?행)|page \d+( of \d+)?$)",
+        text
+    )
+}
+
+/// Whether a row that starts with this cell may be about the sender.
+pub(crate) fn is_footer(text: &str) -> bool {
+    is_match!(
+        concat!(
+            r"(?i)^(※|[*＊#] |//|[-=]{3}|(grand |sub)?total( ?[:\d]|$)|합 ?계|총 ?계|소 ?계|총 ?\d",
+            r"|[\[(<*▶■●☎ ]*((예약 ?)?문의( ?(처|전화|사항))?|대표 ?(번호|전화)|고객 ?센터|담당자?|담당자 [가-힣]{2,4}|예시?|example|작성(자|일시?)|출력(자|일시?)|비고|참고",
+            r"|contact( us)?|questions|[ei]nquiries|notes?|(printed|generated|exported|prepared) (on|by|at))\s*([:：?\])>]|$))"
+        ),
+        text
+    )
+}
