@@ -165,7 +165,6 @@ impl<'a> Run<'a> {
             });
         }
 
-        let was_awaited = !job.is_current_at(operator.running()?.started);
         let gap_ms = end_gap(&mut job);
         job.failure = None;
         job.agent = Some(inbox::agent_id(&*operator.read()?)?);
@@ -184,9 +183,7 @@ impl<'a> Run<'a> {
         operator.write(move |turn| {
             turn.store_job(&job)?;
             turn.store_setup(&job.name, &setup)?;
-            if was_awaited {
-                turn.end_wait_for_job(&job.name)?;
-            }
+            turn.end_wait_for_job(&job.name)?;
             turn.store_reported(&job.name, &digests)?;
             turn.note_unused(OWN, &unreported)?;
             turn.keep_only_unused(&origin, &invalid)

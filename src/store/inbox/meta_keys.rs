@@ -87,6 +87,8 @@ keys! {
     Batch = "batch:" => Merged,
     /// What a job's last success has worked with: see `jobs::Setup`.
     JobSetup = "setup of job " => Union,
+    /// Some message may be waiting for this job's next run.
+    JobAwaited = "awaited job " => Union,
 
     // Destinations.
     DestinationNames = "destination names" => Merged,

@@ -81,7 +81,7 @@ fn after_a_move_the_wait_begins_at_adopt() {
 }
 
 #[test]
-fn a_run_before_a_suspension_does_not_count_after_adopt() {
+fn after_adopt_only_a_run_since_the_suspension_ends_the_wait() {
     let world = World::new();
     world.set_time_of_day(10);
     let agent = established(&world);
@@ -96,6 +96,9 @@ fn a_run_before_a_suspension_does_not_count_after_adopt() {
     world.exits(0, &["adopt"]);
     world.exits(0, &["release", "b", "--yes"]);
     wait_until_waiting(&world, "b");
+
+    run(&world, 0, &[]);
+    has(&world, "a=SENT b=SENT");
 }
 
 #[test]

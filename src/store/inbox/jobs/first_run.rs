@@ -1,5 +1,8 @@
 //! Which messages wait for a job's first successful run after the agent's start. While the agent
 //! was stopped, a booking may have been cancelled, or a customer may have withdrawn her consent.
+//!
+//! Only [`awaited`] decides whether a job is awaited. It notes each job that it names, so a run
+//! needs no rule of its own to end the wait.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +12,7 @@ use super::{ENQUEUE, Job, SEND, SUPPRESS, lines};
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::lists::batches;
-use crate::store::inbox::{Fact, Turn};
+use crate::store::inbox::{Fact, Meta, Turn, remove_meta, set_meta};
 
 /// The longest wait. After it, a failing job would cost every other customer her message.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(15 * 60);
@@ -29,7 +32,7 @@ pub(crate) fn awaited_in(reason: &str) -> Option<&str> {
 /// A job for which a due message must wait, and the end of that wait. The wait has run from `since`,
 /// which is later than `started` after `adopt`. Only a job of opt-outs can succeed between the two.
 pub(crate) fn awaited(
-    inbox: &Connection,
+    inbox: &Turn<'_>,
     message: &Message,
     started: Instant,
     since: Instant,
@@ -65,6 +68,7 @@ pub(crate) fn awaited(
             _ => false,
         };
         if is_awaited {
+            set_meta(inbox, Meta::JobAwaited.of(&job.name), "")?;
             return Ok(Some((job.name, end)));
         }
     }
@@ -85,8 +89,13 @@ fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
 }
 
 impl Turn<'_> {
-    /// Makes the messages that wait for this job due again. It reads all queued messages.
+    /// Makes the messages that wait for this job due again. If any may wait, it reads all queued
+    /// messages.
     pub(crate) fn end_wait_for_job(&self, name: &str) -> Result<()> {
+        if !remove_meta(self, Meta::JobAwaited.of(name))? {
+            return Ok(());
+        }
+
         self.execute(
             "UPDATE inbox INDEXED BY inbox_due SET due_ms = not_before_ms, reason = NULL
               WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND reason = ?1",

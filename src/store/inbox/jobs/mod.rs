@@ -136,7 +136,7 @@ impl Job {
     }
 
     /// Whether the job has succeeded, or has first run, since this moment of this boot.
-    pub(crate) fn is_current_at(&self, moment: Instant) -> bool {
+    fn is_current_at(&self, moment: Instant) -> bool {
         self.is_from_this_boot() && self.uptime_ms >= clock::uptime_ms(moment)
     }
 
