@@ -28,6 +28,7 @@ use crate::config::{Settings, SettingsError};
 use crate::jobs::OptOutJob;
 use crate::operations::access::who;
 use crate::operations::sources::status;
+use crate::operations::upload_lock::BUSY;
 use crate::operations::{
     AddOptOuts, ImportOptOuts, Kind, Operator, Pause, Refusal, Request, SwitchAllServers,
 };
@@ -229,6 +230,10 @@ pub(super) fn post_to_agent<T: DeserializeOwned, B: AsRef<[u8]>>(
             }
             refusal
         });
+    }
+
+    if answer.starts_with(BUSY.as_bytes()) {
+        return Err(Refusal::try_again(BUSY));
     }
 
     let mut refusal: Refusal = serde_json::from_slice(&answer)

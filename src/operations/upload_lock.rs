@@ -6,6 +6,9 @@ use std::sync::{Condvar, Mutex, PoisonError};
 /// a double click see the result of the first.
 pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
 
+/// The agent's answer to a large request that it has not read, because of other uploads.
+pub(crate) const BUSY: &str = "Other uploads are in progress, so nothing was done. Try again.";
+
 /// The key of the batch whose confirmed upload is in progress.
 static WRITING: Mutex<Option<String>> = Mutex::new(None);
 /// Notified when that upload ends.

@@ -13,6 +13,7 @@ use super::page;
 use crate::base::text::limits;
 use crate::jobs::LargeRun;
 use crate::operations::Operator;
+use crate::operations::upload_lock::BUSY;
 
 /// Maximum size of an upload's body. It holds the largest file in base64.
 const BYTES_MAX: usize = 16 << 20;
@@ -100,7 +101,7 @@ impl Slots {
 
         let slot = self.clone();
         if Arc::strong_count(&slot.0) > 1 + CONCURRENT_MAX {
-            let answer = Answer::text(503, "Other uploads are in progress. Try again.\n");
+            let answer = Answer::text(503, format!("{BUSY}\n"));
             return Err(answer.header("Retry-After", "10"));
         }
         Ok(Some(slot))

@@ -21,15 +21,22 @@ pub fn post(
     );
 
     // An ordinary request is one write. A large body is not copied for that.
+    let mut answer = Vec::new();
     if json.len() <= BODY_BYTES_MAX {
         socket.write_all(&[request.as_bytes(), json].concat())?;
+        socket.read_to_end(&mut answer)?;
     } else {
         socket.write_all(request.as_bytes())?;
-        socket.write_all(json)?;
+        match socket.write_all(json) {
+            // The server may have refused the request, and closed without reading its body.
+            Err(error) if !is_closed(&error) => return Err(error),
+            _ => {}
+        }
+        match socket.read_to_end(&mut answer) {
+            Err(error) if !is_closed(&error) || answer.is_empty() => return Err(error),
+            _ => {}
+        }
     }
-
-    let mut answer = Vec::new();
-    socket.read_to_end(&mut answer)?;
 
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut head = httparse::Response::new(&mut headers);
@@ -42,4 +49,11 @@ pub fn post(
             "the response is incomplete",
         )),
     }
+}
+
+fn is_closed(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset
+    )
 }

@@ -43,11 +43,15 @@ use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
-use crate::operations::{Kind, Refusal};
+use crate::operations::upload_lock::BUSY;
+use crate::operations::{Kind, Refusal, Request};
 use crate::spreadsheet::table::exact::Format;
 
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 const OVERDUE_MAX: Duration = Duration::from_secs(400 * 86_400);
+/// How often, and at which interval, a run is submitted again while other uploads are in progress.
+const BUSY_RETRIES: u32 = 120;
+const BUSY_RETRY_EVERY: Duration = Duration::from_secs(2);
 
 #[derive(clap::Args)]
 pub(super) struct JobArgs {
@@ -170,12 +174,15 @@ impl Job<'_> {
         let socket = &context.settings.listen.socket;
         let succeeded = match large::ask(socket, &run, self.dry_run)? {
             Some(succeeded) => succeeded,
-            None if self.dry_run => context.ask(&PreviewJob {
-                name: name.clone(),
-                session: run.session.clone(),
-                output: output_of(run)?,
-            })?,
-            None => context.ask(&EnqueueJob(run))?,
+            None if self.dry_run => submit(
+                &context,
+                &PreviewJob {
+                    name: name.clone(),
+                    session: run.session.clone(),
+                    output: output_of(run)?,
+                },
+            )?,
+            None => submit(&context, &EnqueueJob(run))?,
         };
         if !self.dry_run {
             remark_on_run(&context, &succeeded);
@@ -210,16 +217,19 @@ impl Job<'_> {
         } = if self.dry_run {
             let name = run.name.clone();
             let session = run.session.clone();
-            context.ask(&PreviewListJob {
-                name,
-                session,
-                list: PreviewList {
-                    file: output_of(run)?,
-                    options,
+            submit(
+                &context,
+                &PreviewListJob {
+                    name,
+                    session,
+                    list: PreviewList {
+                        file: output_of(run)?,
+                        options,
+                    },
                 },
-            })?
+            )?
         } else {
-            let succeeded = context.ask(&SendJob { run, options })?;
+            let succeeded = submit(&context, &SendJob { run, options })?;
             remark_on_run(&context, &succeeded);
             succeeded
         };
@@ -243,13 +253,16 @@ impl Job<'_> {
 
     fn add_opt_outs(&self, run: JobRun, options: &OptOuts, format: Format) -> Result<(), Refusal> {
         let context = Context::load(self.settings)?;
-        let succeeded = context.ask(&OptOutJob {
-            run,
-            format,
-            covers: options.covers(),
-            note: options.note.clone(),
-            dry_run: self.dry_run,
-        })?;
+        let succeeded = submit(
+            &context,
+            &OptOutJob {
+                run,
+                format,
+                covers: options.covers(),
+                note: options.note.clone(),
+                dry_run: self.dry_run,
+            },
+        )?;
 
         if self.json {
             print::json(&succeeded.report)?;
@@ -300,6 +313,22 @@ impl Job<'_> {
             ));
         }
     }
+}
+
+/// Asks the agent, and waits while it is busy with other uploads.
+fn submit<R: Request>(context: &Context, request: &R) -> Result<R::Answer, Refusal> {
+    for retry in 0..BUSY_RETRIES {
+        match context.ask(request) {
+            Err(refusal) if refusal.text == BUSY => {}
+            answer => return answer,
+        }
+
+        if retry == 0 {
+            errln!("Waiting for other uploads to end.");
+        }
+        std::thread::sleep(BUSY_RETRY_EVERY);
+    }
+    context.ask(request)
 }
 
 fn output_of(run: JobRun) -> Result<FileBytes, Refusal> {

@@ -1,8 +1,8 @@
 //! Runs above 10 MiB. `bench/run jobs` measures their memory at both limits.
 
-use std::io::{Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::os::unix::net::UnixListener;
+use std::os::unix::net::{UnixListener, UnixStream};
 
 use serde_json::{Value, json};
 
@@ -249,4 +249,36 @@ fn an_invalid_line_after_ten_thousand_others_is_reported() {
         world.rows("inbox", "SELECT dedup_key FROM unused_input"),
         "order"
     );
+}
+
+#[test]
+fn a_third_large_upload_does_nothing_and_a_job_tries_again() {
+    let world = World::new();
+    let _agent = established(&world);
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let settings: onceward::internal::config::Settings = settings.parse().unwrap();
+
+    // The agent asks for a body once its upload has a place.
+    let slow_uploads = [(); 2].map(|()| {
+        let mut upload = UnixStream::connect(world.path("").join(&settings.listen.socket)).unwrap();
+        let head = "POST /v1/batches HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 5000000\r\n\r\n";
+        upload.write_all(head.as_bytes()).unwrap();
+        upload.read_exact(&mut [0; 12]).unwrap();
+        upload
+    });
+
+    let blank = " ".repeat(20_000) + "\n";
+    world.write("rows", &format!("{}\n{}", line("b"), blank.repeat(150)));
+    let file = world.path("rows").display().to_string();
+    let said = world.exits(75, &["send", &file, "--batch=x", "--text=Hello", "--yes"]);
+    assert!(said.contains("nothing was done. Try again"), "{said}");
+
+    let mut job = world.program(&[&JOB[..], &["cat", &file]].concat());
+    let mut job = job.stderr(std::process::Stdio::piped()).spawn().unwrap();
+    let mut errors = BufReader::new(job.stderr.take().unwrap()).lines();
+    assert!(errors.next().unwrap().unwrap().contains("other uploads"));
+
+    drop(slow_uploads);
+    assert!(job.wait().unwrap().success());
+    wait("its line is sent", || status_of(&world, "b") == "SENT");
 }
