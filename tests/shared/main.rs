@@ -15,6 +15,7 @@ mod failover;
 mod failures;
 mod false_success;
 mod hand_back;
+mod jobs;
 mod opt_outs;
 mod ownership;
 mod pause;

@@ -84,6 +84,7 @@ keys! {
     NamedDestinationsRead = "named destinations read " => Backup,
     SharedReports = "reports of " => Backup,
     SharedPauses = "pauses of " => Newer,
+    SharedJobs = "jobs of " => Union,
     Batch = "batch:" => Merged,
     /// What a job's last success has worked with: see `jobs::Setup`.
     JobSetup = "setup of job " => Union,

@@ -14,6 +14,7 @@
 //! PUBLISHED.** Until that confirmation, the message is blocked in the inbox.
 
 mod hand_back;
+mod jobs;
 mod lease;
 mod opt_outs;
 mod pause;
@@ -51,6 +52,7 @@ pub(super) struct Membership {
     /// `None` if this agent was unreconciled then, or has begun to reconcile again.
     agents: Option<u32>,
     next_follow: Option<Instant>,
+    published_jobs: jobs::Published,
     /// Messages that the outbox has confirmed as this agent's, but that stay blocked until the
     /// inbox records the confirmation.
     confirmed: Vec<MessageId>,
@@ -121,7 +123,7 @@ impl Membership {
         look
     }
 
-    /// Shares pauses, reports and opt-outs with the other agents: in every round without a lease,
+    /// Shares pauses, reports, opt-outs and their jobs with the other agents: in every round without a lease,
     /// and at intervals once one is granted.
     fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), RelayError> {
         let now = clock::mono();
@@ -130,7 +132,11 @@ impl Membership {
             return Ok(());
         }
 
+        // The read of the pauses lets sending begin, so the jobs must be known by then. Their failure
+        // must not keep a pause from being read.
+        let followed = jobs::follow(link);
         pause::follow(link)?;
+        followed?;
 
         let is_registered = look
             .permission
@@ -138,7 +144,7 @@ impl Membership {
             .is_some_and(|permission| permission.until.is_some());
         let mut has_more = is_registered && reports::follow(link)? == Progress::More;
 
-        if opt_outs::publish_page(link)? == Progress::More {
+        if jobs::publish_with_opt_outs(link, &mut self.published_jobs)? == Progress::More {
             link.waker.interrupt();
             has_more = true;
         }

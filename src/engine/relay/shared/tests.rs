@@ -11,6 +11,8 @@ use crate::model::recipient::{RecipientSearch, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::actions::requests::{AnsweredCancel, Decision};
+use crate::store::inbox::jobs::Job;
+use crate::store::inbox::jobs::shared::SharedJobs;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
@@ -176,6 +178,14 @@ impl SharedStore for Store {
 
         database.opt_outs += rows.len();
         Ok(true)
+    }
+
+    fn publish_jobs(&mut self, _: &str, _: &[Job]) -> Result<bool, DbError> {
+        Ok(true)
+    }
+
+    fn jobs_of_others(&mut self, _: &str) -> Result<(SharedJobs, i64), DbError> {
+        Ok(Default::default())
     }
 
     /// The removal of an opt-out, long ago.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, Result};
 
-use super::{ENQUEUE, Job, SEND, SUPPRESS, lines};
+use super::{ENQUEUE, Job, SEND, SUPPRESS, lines, shared};
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::lists::batches;
@@ -49,7 +49,12 @@ pub(crate) fn awaited(
         return Ok(None);
     }
 
-    for job in super::all(inbox)? {
+    let mut jobs = super::all(inbox)?;
+    if is_advertising {
+        jobs.extend(shared::all(inbox)?);
+    }
+
+    for job in jobs {
         let overdue = Duration::from_millis(job.overdue_ms.unsigned_abs());
         let end = since + overdue.min(WAIT_MAX);
         let counts_from = if job.command == SUPPRESS {

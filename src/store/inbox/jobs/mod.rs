@@ -4,6 +4,7 @@
 
 pub(crate) mod first_run;
 pub(crate) mod lines;
+pub(crate) mod shared;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -30,7 +31,7 @@ const WARNINGS_KEPT_MS: i64 = 86_400_000;
 pub(crate) type Digest = [u8; 6];
 
 /// A row of the table `job`, whose columns `schema.sql` describes.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq)]
 pub(crate) struct Job {
     pub(crate) name: String,
     pub(crate) command: String,

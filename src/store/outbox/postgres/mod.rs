@@ -32,6 +32,7 @@ mod erase;
 mod exchange;
 mod hand_back;
 mod insert;
+mod jobs;
 mod keys;
 mod look;
 mod migrate;

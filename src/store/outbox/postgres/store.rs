@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{PostgresOutbox, Server, name_there};
-use super::{agents, migrate, opt_outs, pause, reports, setup, test_system};
+use super::{agents, jobs, migrate, opt_outs, pause, reports, setup, test_system};
 use crate::config::{Route, Settings};
 use crate::model::message::Message;
 use crate::model::recipient::{RecipientSearch, Region};
@@ -11,6 +11,8 @@ use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
 use crate::store::db::migrate::{Migrations, POSTGRES};
 use crate::store::inbox::actions::requests::{AnsweredCancel, Decision};
+use crate::store::inbox::jobs::Job;
+use crate::store::inbox::jobs::shared::SharedJobs;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
@@ -122,6 +124,8 @@ impl SharedStore for Server {
         Server => import_keys(records: &[Record], counts: &mut ImportCounts) -> ();
         Server => tell_opt_outs(recipients: &[&str], covers: &OptOut, note: Option<&str>, opt_in: bool) -> i64;
         opt_outs => count_unpublishable(recipients: &[&str]) -> usize;
+        jobs => publish_jobs(this: &str, jobs: &[Job]) -> bool;
+        jobs => jobs_of_others(this: &str) -> (SharedJobs, i64);
         opt_outs => publish_opt_outs(rows: &[OptOutRow]) -> bool;
         opt_outs => opt_outs_after(position: i64) -> Vec<OptOutChange>;
         agents => last_applied_change(this: &str) -> Option<i64>;

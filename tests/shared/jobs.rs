@@ -1,0 +1,88 @@
+//! One agent has a job of opt-outs, and every agent waits for it.
+
+use std::time::Duration;
+
+use crate::agents;
+use crate::postgres::Server;
+use crate::support::{Agent, World, wait};
+
+const WAITING: &str =
+    "SELECT count(*) FROM inbox WHERE status = 'PENDING' AND reason GLOB '*first run*'";
+
+/// Runs the job, after the members with these numbers have withdrawn.
+fn run_job(world: &World, refusers: &str) {
+    let shop = rusqlite::Connection::open(world.path("shop.db")).unwrap();
+    shop.execute_batch(&format!(
+        "DROP TABLE IF EXISTS members;
+         CREATE TABLE members AS SELECT '0102000000' || column1 AS phone, iif(column1 IN ({refusers}), 'N', 'Y') AS flag FROM (VALUES (1), (2))"
+    ))
+    .unwrap();
+
+    let file = format!(
+        "/*\ntype = 'sqlite'\ndatabase = '{}'\noverdue = '4m'\n[opt_outs]\nclass = 'ADVERTISING'\n*/\nSELECT phone FROM members WHERE flag = 'N';",
+        world.path("shop.db").display()
+    );
+    std::fs::create_dir_all(world.path("jobs")).unwrap();
+    world.write("jobs/withdrawals.sql", &file);
+    world.exits(0, &["job", "withdrawals"]);
+}
+
+/// The first agent has the job, and is stopped. The second has started, and has two coupons.
+fn with_two_coupons(server: &Server) -> (Vec<World>, Agent) {
+    let worlds = agents(2, server.port, "");
+    for world in &worlds {
+        world.move_to_zone_at_noon();
+    }
+
+    let first = worlds[0].start();
+    run_job(&worlds[0], "0");
+    wait("the job is published", || {
+        server.sql("SELECT count(*) FROM onceward.pause_confirmation WHERE revision > 0") == "1"
+    });
+    first.stop();
+
+    let second = worlds[1].start();
+    server.sql(
+        "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class)
+         SELECT 'coupon:' || n, 'K', '0102000000' || n, '{}', 'ADVERTISING' FROM generate_series(1, 2) AS n",
+    );
+    server.insert("order", 1);
+    wait("only the order has gone", || {
+        worlds[1].ask("inbox", WAITING) == Some(2) && server.count("SENT") == 1
+    });
+    (worlds, second)
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and sqlite3"]
+fn an_agent_without_the_job_waits_for_its_run() {
+    let server = Server::start();
+    let (worlds, _second) = with_two_coupons(&server);
+
+    let _first = worlds[0].start();
+    run_job(&worlds[0], "1");
+    wait("both coupons have ended", || {
+        (server.count("SENT"), server.count("SKIPPED")) == (2, 1)
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and sqlite3"]
+fn that_wait_has_the_usual_limit() {
+    let server = Server::start();
+    let (worlds, _second) = with_two_coupons(&server);
+
+    worlds[1].skip(Duration::from_secs(245));
+    wait("both go", || worlds[1].count("SENT") == 3);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and sqlite3"]
+fn nobody_waits_for_a_job_that_is_removed() {
+    let server = Server::start();
+    let (worlds, _second) = with_two_coupons(&server);
+
+    let _first = worlds[0].start();
+    worlds[0].exits(0, &["source", "remove", "--job", "withdrawals"]);
+    wait("both go", || server.count("SENT") == 3);
+}
