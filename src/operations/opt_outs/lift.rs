@@ -16,8 +16,8 @@ pub(crate) struct Lifting {
     /// The recipient's opt-outs with other scopes, which stay.
     pub(crate) remaining: Vec<Listed>,
     pub(crate) ways_back: Vec<Remark>,
-    /// Grows whenever somebody asks for an opt-out of this recipient.
-    pub(crate) requests: usize,
+    /// Changes whenever somebody may have asked for an opt-out of this recipient.
+    pub(crate) requests: u64,
 }
 
 impl Lifting {
@@ -37,7 +37,7 @@ impl Lifting {
         let notes = BTreeSet::from_iter(notes.filter_map(|one| one.note.clone()));
         Ok(Some(Self {
             ways_back: origin::ways_back(operator, &notes)?,
-            requests: repeats::count(&opt_out.recipient, operator.settings.agent.region),
+            requests: repeats::stamp(&opt_out.recipient, operator.settings.agent.region),
             opt_out,
             remaining,
         }))

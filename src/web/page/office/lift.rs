@@ -24,12 +24,13 @@ impl Visit<'_> {
     /// Lifts the opt-out, or repeats the question with the full number.
     pub(in crate::web::page) fn lift(&self) -> Result<Answer, Refusal> {
         let who = &self.login.who;
-        let seen = self.field("requests").and_then(|count| count.parse().ok());
-        let is_as_seen = |lifting: &Lifting| seen.is_none_or(|seen| lifting.requests <= seen);
+        let seen = self.field("requests");
+        let is_as_seen =
+            |lifting: &Lifting| seen.is_none_or(|seen| lifting.requests.to_string() == seen);
         let Some(lifting) = self.lifting()?.filter(is_as_seen) else {
             let text = self.words.say(
-                "This opt-out has been lifted, changed or repeated meanwhile, so your click did nothing.",
-                "그사이 해제되었거나 바뀌었거나 다시 접수된 수신 거부여서 처리하지 않았습니다.",
+                "This opt-out may have been lifted, changed or repeated meanwhile, so your click did nothing. Look at it again.",
+                "그사이 해제되었거나 바뀌었거나 다시 접수되었을 수 있어 처리하지 않았습니다. 다시 확인해 주세요.",
             );
             return Ok(self.refused(Kind::Conflict, text));
         };

@@ -1,6 +1,6 @@
 //! Adding and lifting opt-outs.
 
-use super::{Staff, report, run_job, send, shop};
+use super::{Page, Staff, report, run_job, send, shop};
 use crate::support::wait;
 
 const COUNT: &str = "SELECT count(*) FROM suppress";
@@ -94,4 +94,28 @@ fn an_open_question_does_not_lift_a_refusal_that_was_repeated() {
     world.exits(0, &add);
     staff.press("Lift the opt-out").sees("did nothing");
     assert_eq!(world.rows("outbox", COUNT), "1");
+}
+
+#[test]
+fn a_restart_outdates_an_open_question() {
+    let mut page = shop();
+    page.world.exits(0, &["suppress", "add", "010-2000-0001"]);
+    let row = "SELECT 'opt_out=' || id || '&since=' || at_ms FROM suppress";
+    let question = format!("/opt-outs/lift?{}", page.world.rows("outbox", row));
+    let answer = |page: &Page| {
+        let html = page.log_in(&[]).get(&question);
+        let (_, rest) = html.split_once(r#"name="requests" value=""#).unwrap();
+        format!("confirm=yes&requests={}", rest.split('"').next().unwrap())
+    };
+
+    let before = answer(&page);
+    page.world.exits(0, &["suppress", "add", "010-2000-0001"]);
+    page.agent.stop();
+    page.agent = page.world.start();
+    assert_eq!(page.log_in(&[]).post(&question, &before).status, 409);
+    assert_eq!(page.world.rows("outbox", COUNT), "1");
+
+    let after = answer(&page);
+    assert_eq!(page.log_in(&[]).post(&question, &after).status, 200);
+    assert_eq!(page.world.rows("outbox", COUNT), "0");
 }
