@@ -48,6 +48,7 @@ pub(super) fn judge(configured: &Window, due_ms: i64, stage: Stage, now_ms: i64)
             opens: time(8, 0, 0, 0),
             closes: time(20, 50, 0, 0),
             relay_until: time(20, 40, 0, 0),
+            is_written: false,
         },
     );
 
@@ -88,6 +89,7 @@ mod tests {
                 opens: time(opens, 0, 0, 0),
                 closes: time(closes, 0, 0, 0),
                 relay_until: time(closes - 1, 50, 0, 0),
+                is_written: true,
             };
             Window::new(TimeZone::fixed(offset(9)), settings)
         };

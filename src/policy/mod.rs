@@ -31,7 +31,7 @@ pub(crate) mod window;
 use jiff::tz::TimeZone;
 
 use self::environment::Environment;
-use self::window::{Hours, Window};
+use self::window::{Hours, Windows};
 use crate::base::clock::{self, Now};
 use crate::config::Settings;
 use crate::model::message::{Class, Message};
@@ -42,7 +42,7 @@ pub(crate) use crate::model::recipient::frozen as number;
 #[derive(Debug)]
 pub struct Policy {
     timezone: TimeZone,
-    advertising: Window,
+    advertising: Windows,
     environment: Environment,
     settings: Settings,
 }
@@ -89,7 +89,7 @@ impl Policy {
         Self {
             settings: settings.clone(),
             timezone: agent.timezone.clone(),
-            advertising: Window::new(agent.timezone.clone(), settings.advertising.clone()),
+            advertising: Windows::new(settings),
             environment: Environment::in_region(
                 &agent.environment,
                 &agent.allowed_recipients,
@@ -111,7 +111,7 @@ impl Policy {
     pub fn advertises(&self, now: Now) -> bool {
         now.trusted
             && matches!(
-                self.advertising.judge(now.ms, Stage::Claim, now.ms),
+                self.advertising.usual().judge(now.ms, Stage::Claim, now.ms),
                 Hours::Open(_)
             )
     }
@@ -177,29 +177,24 @@ impl Policy {
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         let due_ms = wanted_ms(message, now_ms);
         let is_brand = kakao_hours::apply_to(&self.settings, message);
+        let window = self.advertising.of(message);
         let hours = if is_brand {
-            kakao_hours::judge(&self.advertising, due_ms, stage, now_ms)
+            kakao_hours::judge(window, due_ms, stage, now_ms)
         } else {
-            self.advertising.judge(due_ms, stage, now_ms)
+            window.judge(due_ms, stage, now_ms)
         };
 
         match hours {
             Hours::Open(until_ms) => Verdict::Go(Some(until_ms.min(deadline_ms))),
             Hours::Opens(at_ms) if at_ms < deadline_ms => {
-                let is_window_open = matches!(
-                    self.advertising.judge(due_ms, stage, now_ms),
-                    Hours::Open(_)
-                );
+                let is_window_open = matches!(window.judge(due_ms, stage, now_ms), Hours::Open(_));
                 let detail = if is_brand && is_window_open {
                     format!(
                         "a Kakao brand message is sent only from {}",
                         kakao_hours::DESCRIPTION
                     )
                 } else {
-                    format!(
-                        "advertising is sent only from {}",
-                        self.advertising.describe_starts()
-                    )
+                    format!("advertising is sent only from {}", window.describe_starts())
                 };
                 Verdict::Wait {
                     until_ms: at_ms,

@@ -5,12 +5,14 @@
 //! hour.
 
 use jiff::civil::{Date, Time};
-use jiff::tz::TimeZone;
+use jiff::tz::{TimeZone, offset};
 use jiff::{Timestamp, ToSpan};
 
-use super::Stage;
+use super::{Stage, consent};
 use crate::base::clock;
-use crate::config::WindowSettings;
+use crate::config::{Settings, WindowSettings};
+use crate::model::message::Message;
+use crate::model::recipient::Region;
 
 /// The result of [`Window::judge`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,6 +23,51 @@ pub(crate) enum Hours {
     Opens(i64),
     /// The message's last window has passed.
     Over,
+}
+
+const KOREAN_TIME: TimeZone = TimeZone::fixed(offset(9));
+
+/// The advertising hours for each recipient. The default hours are those of Korean law, so on a
+/// server abroad, a Korean number gets them in Korean time.
+#[derive(Debug)]
+pub(super) struct Windows {
+    local: Window,
+    /// `None` if Korean numbers get the local window too.
+    korean: Option<Window>,
+    region: Region,
+}
+
+impl Windows {
+    pub(super) fn new(settings: &Settings) -> Self {
+        let in_zone = |zone| Window::new(zone, settings.advertising.clone());
+        let is_local =
+            settings.advertising.is_written || settings.agent.zone_name() == "Asia/Seoul";
+        Self {
+            local: in_zone(settings.agent.timezone.clone()),
+            korean: (!is_local).then(|| in_zone(KOREAN_TIME)),
+            region: settings.agent.region,
+        }
+    }
+
+    /// The window of the customers in the agent's own region.
+    pub(super) fn usual(&self) -> &Window {
+        match &self.korean {
+            Some(korean) if self.region == Region::KOREA => korean,
+            _ => &self.local,
+        }
+    }
+
+    pub(super) fn of(&self, message: &Message) -> &Window {
+        let Some(korean) = &self.korean else {
+            return &self.local;
+        };
+
+        match consent::keys(message, self.region).first() {
+            Some(number) if number.starts_with("+82") => korean,
+            Some(number) if number.starts_with('+') => &self.local,
+            _ => self.usual(),
+        }
+    }
 }
 
 /// The advertising hours in a time zone.
@@ -42,6 +89,7 @@ impl Window {
             opens,
             closes,
             relay_until,
+            ..
         } = self.settings;
         let due = clock::local(due_ms, &self.zone).date();
 
@@ -83,7 +131,12 @@ impl Window {
     pub(super) fn describe_starts(&self) -> String {
         let first = self.settings.opens.strftime("%H:%M");
         let last = self.settings.relay_until.strftime("%H:%M");
-        format!("{first} to {last}")
+        let zone = if self.zone == KOREAN_TIME {
+            ", Korean time"
+        } else {
+            ""
+        };
+        format!("{first} to {last}{zone}")
     }
 
     /// Resolves an ambiguous or skipped local time to the later instant.
@@ -115,6 +168,7 @@ mod tests {
             opens: time(opens),
             closes: time(closes),
             relay_until: time(relay_until),
+            is_written: true,
         };
         Window::new(TimeZone::get(zone).expect("a zone"), settings)
     }

@@ -272,6 +272,8 @@ pub struct WindowSettings {
     /// No advertising is claimed after this time, so that requests in flight finish before
     /// `closes`.
     pub relay_until: Time,
+    /// Whether `window` is in the file. If not, a Korean number gets these hours in Korean time.
+    pub(crate) is_written: bool,
 }
 
 impl WindowSettings {
@@ -303,6 +305,7 @@ impl WindowSettings {
             opens,
             closes,
             relay_until,
+            is_written: section.has("window"),
         }
     }
 }

@@ -384,3 +384,41 @@ fn nothing_promises_to_send_an_advertisement_outside_its_hours() {
         );
     }
 }
+
+#[test]
+fn without_a_written_window_korean_numbers_get_the_hours_of_korea() {
+    let written = "[class.ADVERTISING]\nwindow = ['08:00', '20:50']";
+    // The hour in Korea. Three there is about noon in Chicago, and sixteen about one at night.
+    let cases = [
+        (3, "", "PENDING", "SENT"),
+        (16, "", "SENT", "PENDING"),
+        (3, written, "SENT", "SENT"),
+    ];
+    side_by_side(cases, |(hour, window, korean, american)| {
+        let world = World::new();
+        world.set_time_of_day(hour);
+        set_place(&world, &format!("{CHICAGO}\nregion = 'KR'"), window);
+        let _agent = world.start();
+
+        for (number, status) in [("'01020000001'", korean), ("'+13125550101'", american)] {
+            let columns = [
+                ("class", "'ADVERTISING'"),
+                ("recipient", number),
+                (
+                    "payload",
+                    r#"'{"text": "(광고)Shop Sale 무료수신거부 080-000-0000"}'"#,
+                ),
+                ("created_at_ms", &world.now_ms().to_string()),
+            ];
+            let id = world.insert_with(&number[2..8], &columns);
+            if status == "SENT" {
+                world.ends(&id, status, 1);
+            } else {
+                wait("it waits", || {
+                    world.status(&id) == status && reason(&world, &id).starts_with("WINDOW")
+                });
+                assert_eq!(reason(&world, &id).contains("Korean time"), hour == 3);
+            }
+        }
+    });
+}

@@ -430,11 +430,20 @@ impl World {
     /// For a test of "today" in SQL, which reads the real clock.
     pub fn move_to_zone_at_noon(&self) {
         let settings = read(&self.path("onceward.toml"));
+        // Without a window, Korean numbers would keep Korea's hours.
+        let window = if settings.contains("[class.ADVERTISING]") {
+            ""
+        } else {
+            "[class.ADVERTISING]\nwindow = ['08:00', '20:50']\n"
+        };
         self.write(
             "onceward.toml",
             &settings.replace(
                 "[agent]\n",
-                &format!("[agent]\nregion = 'KR'\ntimezone = '{}'\n", zone_at_noon()),
+                &format!(
+                    "{window}[agent]\nregion = 'KR'\ntimezone = '{}'\n",
+                    zone_at_noon()
+                ),
             ),
         );
     }

@@ -15,7 +15,7 @@ const NIGHT: Time = time(21, 0, 0, 0);
 pub(super) fn advertising_at_night(settings: &Settings) -> Option<String> {
     let is_in_korea = settings.agent.region == Region::KOREA
         && settings.destinations.iter().any(is_korean_vendor);
-    if !is_in_korea {
+    if !is_in_korea || !settings.advertising.is_written {
         return None;
     }
 
