@@ -65,8 +65,8 @@ pub(super) struct ReleaseArgs {
     #[arg(long)]
     now: bool,
     /// Confirm a risky release: --restored, --all without a filter or with --replace, holds of
-    /// several causes, or messages that may already have been sent. Also skips the other questions
-    /// on a terminal
+    /// several causes, messages that may already have been sent, or a notice that replaces an
+    /// advertisement. Also skips the other questions on a terminal
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -207,7 +207,15 @@ fn replace(
     }
 
     let question = Question::begin(context)?;
-    let ask = |change| question.run(Replace::new(change));
+    // A terminal is asked below, and so is every bulk replacement.
+    let is_confirmed =
+        confirm == Confirm::Never || std::io::stdin().is_terminal() || request.all.is_some();
+    let ask = |change| {
+        question.run(Replace {
+            change,
+            is_confirmed,
+        })
+    };
 
     ids::apply(names, |messages| {
         let request = Change {

@@ -23,6 +23,9 @@ pub(super) struct Fields {
     now: bool,
     /// Only for `release`: cancel the other versions of the key, and send this one instead.
     replace: bool,
+    /// Only for a replacement: confirms that a notice may replace an advertisement. It then passes
+    /// the opt-outs from advertising.
+    yes: bool,
     /// Only for `release`: lift only the hold that `hold` placed.
     operator_hold: Option<OperatorHold>,
     /// Only for `settle`, which requires it.
@@ -76,6 +79,13 @@ pub(super) fn route(endpoint: &'static str, operation_id: &'static str, handler:
 }
 
 impl Fields {
+    fn into_replacement(self, message: String) -> Replace {
+        Replace {
+            is_confirmed: self.yes,
+            change: self.into_change(Action::Release, message),
+        }
+    }
+
     fn into_change(self, action: Action, message: String) -> Change {
         let action = if action == Action::Release && self.now {
             Action::ReleaseNow
@@ -94,31 +104,27 @@ impl Fields {
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
     let mut fields: Fields = call.fields()?;
-    let replaces = fields.replace && action == Action::Release;
-    let operator_hold = fields
-        .operator_hold
-        .take()
-        .filter(|_| action == Action::Release);
+    if action != Action::Release {
+        return changed(call.ask(&fields.into_change(action, call.subject()))?);
+    }
 
-    let change = fields.into_change(action, call.subject());
+    let operator_hold = fields.operator_hold.take();
     changed(match operator_hold {
-        Some(_) if replaces => {
+        Some(_) if fields.replace => {
             let problem = "cannot be combined with replace, which lifts every hold";
             return Err(Refusal::in_field(Kind::Conflict, "operator_hold", problem));
         }
-        Some(hold) => call.ask(&Change {
-            operator_hold: Some(hold),
-            ..change
+        None if fields.replace => call.ask(&fields.into_replacement(call.subject()))?,
+        _ => call.ask(&Change {
+            operator_hold,
+            ..fields.into_change(action, call.subject())
         })?,
-        None if replaces => call.ask(&Replace::new(change))?,
-        None => call.ask(&change)?,
     })
 }
 
 fn replace(call: &Call<'_>) -> Result<Answer, Refusal> {
     let fields: Fields = call.fields()?;
-    let change = fields.into_change(Action::Release, call.subject());
-    changed(call.ask(&Replace::new(change))?)
+    changed(call.ask(&fields.into_replacement(call.subject()))?)
 }
 
 fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {

@@ -316,7 +316,7 @@ impl Visit<'_> {
 
     pub(super) fn replace(&self) -> Result<Answer, Refusal> {
         let id = self.field("id").unwrap_or_default();
-        let replace = Replace::new(self.replacement(id)?);
+        let replace = Replace::confirmed(self.replacement(id)?);
         let outcome = replace.apply_to_one(self.operator, &self.login.who);
         self.go_to(outcome, &self.message_url(id))
     }

@@ -179,7 +179,7 @@ fn careless_correction(branch: &Branch) -> String {
 }
 
 #[test]
-fn a_careless_correction_gets_warnings_and_a_script_goes_on() {
+fn a_careless_correction_gets_warnings_and_a_script_must_confirm_it() {
     let branch = Branch::quiet("K");
     let correction = careless_correction(&branch);
     let warnings = ["no longer advertising", "scheduled for later"];
@@ -193,7 +193,36 @@ fn a_careless_correction_gets_warnings_and_a_script_goes_on() {
         &browser.get(&format!("/replace?id={correction}&lang=ko")),
         &["광고가 아닙니다", "먼저 발송"],
     );
-    assert_has(&branch.run("onceward release --replace sale"), &warnings);
+
+    let refused = super::run(&branch.world, 1, "onceward release --replace sale");
+    assert_has(&refused, &["no longer advertising", "--yes"]);
+    assert_eq!(branch.world.status(&correction), "HELD");
+    let confirmed = branch.run("onceward release --replace sale --yes");
+    assert_has(&confirmed, &warnings);
+}
+
+#[test]
+fn only_a_notice_that_replaces_an_advertisement_needs_a_confirmation() {
+    let branch = Branch::quiet("K");
+    let correction = careless_correction(&branch);
+    let post = |route: &str, body: &str| {
+        branch.post_to_api(&format!("/v1/messages/{correction}/{route}"), body)
+    };
+    assert_has(&post("replace", "{}"), &["409", "no longer advertising"]);
+    assert_has(&post("release", r#"{"replace": true}"#), &["409"]);
+    assert_has(&post("replace", r#"{"yes": true}"#), &["200 OK"]);
+
+    let customer = branch.customer("");
+    branch.advertise("spring", &customer, "Sale");
+    branch.advertise("spring", &customer, "Big sale");
+    branch.run("onceward release --replace spring");
+
+    let customer = branch.customer("");
+    branch.advertise("notice", &customer, "Closed");
+    let notice = branch.order("notice", &customer, "Closed today");
+    let page = format!("/message?id={notice}");
+    branch.log_in().press(&page, "Send this one instead");
+    branch.reaches(&notice, "DELIVERED");
 }
 
 #[test]

@@ -133,8 +133,7 @@ impl Caution {
     ) -> Result<Vec<Self>> {
         let mut found = Vec::new();
 
-        let is_advertising = |version: &Record| version.outgoing().class == Class::Advertising;
-        if !is_advertising(record) && others.all.iter().any(|(other, _)| is_advertising(other)) {
+        if Self::ends_advertising(record, others) {
             found.push(Self::NoLongerAdvertising);
         }
 
@@ -159,6 +158,12 @@ impl Caution {
             found.push(Self::OriginalOnHold);
         }
         Ok(found)
+    }
+
+    /// See [`Self::NoLongerAdvertising`].
+    pub(super) fn ends_advertising(record: &Record, others: &OtherVersions) -> bool {
+        let is_advertising = |version: &Record| version.outgoing().class == Class::Advertising;
+        !is_advertising(record) && others.all.iter().any(|(other, _)| is_advertising(other))
     }
 
     pub(crate) fn remark(self) -> Remark {

@@ -28,7 +28,7 @@ use super::earlier_holds::EarlierHolds;
 use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
 use super::lift::Lift;
-use super::replace;
+use super::replace::{self, Replace};
 use super::sendable::hours_begin_ms;
 use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
@@ -58,6 +58,8 @@ pub(super) struct Run<'a> {
     operator: &'a Operator,
     by: By,
     lift: Lift,
+    /// See [`Replace::is_confirmed`].
+    is_confirmed: bool,
     vendors: VendorCheck<'a>,
     edits: EditCheck,
     reasons: Reasons,
@@ -95,6 +97,7 @@ impl<'a> Run<'a> {
             operator,
             by,
             lift,
+            is_confirmed: false,
             vendors,
             edits,
             reasons: Reasons::default(),
@@ -112,8 +115,11 @@ impl<'a> Run<'a> {
     }
 
     /// A release that cancels the other versions of each key.
-    pub(super) fn replacing(change: &'a Change, operator: &'a Operator, who: &str) -> Self {
+    pub(super) fn replacing(request: &'a Replace, operator: &'a Operator, who: &str) -> Self {
+        let change = &request.change;
         Self {
+            // A dry run is the plan for the question.
+            is_confirmed: request.is_confirmed || change.dry_run,
             versions: Versions::new(VersionRule::Replace),
             ..Self::new(change, operator, who, Lift::All)
         }
@@ -454,6 +460,7 @@ impl<'a> Run<'a> {
             operator,
             by,
             lift,
+            is_confirmed,
             vendors,
             edits,
             reasons,
@@ -476,7 +483,7 @@ impl<'a> Run<'a> {
                 _ => change.plan_release(record, lift, operator, &policy, vendors, edits)?,
             };
             if is_replacement {
-                replace::check(record, operator, vendors)?;
+                replace::check(record, *is_confirmed, operator, vendors)?;
             }
             if record.has_incomplete_history() && vendors.is_inconclusive(record) {
                 versions.unverified.borrow_mut().insert(record.id);
