@@ -17,7 +17,8 @@ A message is resent only if the vendor has rejected it, or has reported a final 
 The resent copy has the original's key followed by #resend, so repeating the command adds nothing.
 A bulk command skips invalid numbers, messages with a newer waiting version, those whose original was cancelled with a job's first run, \
 and those of a destination with bulk_resend = false.
-It also skips messages that would have expired by now, or that a bulk cancellation has matched.
+It also skips messages that would have expired by now, or that a bulk cancellation has matched,
+and those whose number has had the same text since, or will within a day.
 Resent copies of a bulk command keep the age of their originals, for quiet_hours and max_age.
 If the account had no credit, and a fallback text has no report, a terminal asks whether to resend that message too. \
 --yes never answers that prompt.
@@ -103,7 +104,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
 /// Asks in these cases, and narrows a filter to what had failed by then:
 ///
 /// - A filter matches at several destinations.
-/// - A named message has a correction.
+/// - A named message has a correction, or another message has its number and text.
 /// - A copy would follow a later message with its ordering key.
 /// - A fallback has no report.
 fn confirm(question: &Question<'_>, request: &mut Resend) -> Result<(), Refusal> {
@@ -113,6 +114,8 @@ fn confirm(question: &Question<'_>, request: &mut Resend) -> Result<(), Refusal>
     if let Some(filter) = &mut request.all {
         filter.as_of = plan.result.as_of;
         needs_answer |= plan.destinations.len() > 1;
+    } else {
+        needs_answer |= !plan.repeated.is_empty();
     }
     if needs_answer {
         question.confirm(&plan.result.text, false)?;

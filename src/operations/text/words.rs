@@ -59,6 +59,18 @@ pub(crate) fn masked(recipient: &str) -> String {
     }
 }
 
+/// Lists the names, or the first of them if there are many.
+pub(crate) fn first_few(mut names: Vec<String>) -> String {
+    const NAMED_MAX: usize = 20;
+
+    if names.len() > NAMED_MAX {
+        let more = format!("and {} more", names.len() - NAMED_MAX);
+        names.truncate(NAMED_MAX);
+        names.push(more);
+    }
+    names.join(", ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -106,14 +106,14 @@ impl Visit<'_> {
         let has_lost_fallback = path == "/resend"
             && lost_fallback::applies_to(&*self.operator.read()?, &one.message_id)?;
 
-        let overtaken = if path == "/resend" {
-            self.warn_if_overtaken(&one.message_id)?
-        } else {
-            None
-        };
+        let (mut overtaken, mut same_text) = (None, None);
+        if path == "/resend" {
+            overtaken = self.warn_if_overtaken(&one.message_id)?;
+            same_text = self.with_same_text(&one.message_id)?;
+        }
 
         let values = context! {
-            still_waiting, overtaken,
+            still_waiting, overtaken, same_text,
             missed_time => has_missed_its_time.then(|| words.day_at(planned_ms)),
             lost_fallbacks => u32::from(has_lost_fallback),
             may_repeat => one.in_doubt && sends,

@@ -14,6 +14,7 @@ use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::show::Story;
 use crate::operations::{Filter, Refusal, Resend, Show};
 use crate::store::inbox::actions::overtaken;
+use crate::store::inbox::actions::skips::SameTexts;
 use crate::store::inbox::{self, AuditEntry, Did};
 
 const SKIPPED_SHOWN: usize = 10;
@@ -78,6 +79,17 @@ impl Visit<'_> {
         }
     }
 
+    /// Another message from which the customer has this one's text, or soon will.
+    pub(super) fn with_same_text(&self, id: &str) -> Result<Option<String>, Refusal> {
+        let reader = self.operator.read()?;
+        let Found::Taken(record) = self.operator.find(&reader, id, None)? else {
+            return Ok(None);
+        };
+
+        let other = SameTexts::default().find(&reader, &record, &self.operator.settings)?;
+        Ok(other.map(|id| id.to_string()))
+    }
+
     /// The warning against sending a message again after a later one with its ordering key.
     pub(super) fn warn_if_overtaken(&self, id: &str) -> Result<Option<&str>, Refusal> {
         let reader = self.operator.read()?;
@@ -97,8 +109,8 @@ impl Visit<'_> {
         let kinds = resent.kinds.iter();
         let kinds = kinds.map(|(kind, count)| (self.words.kind_name(kind).to_owned(), *count));
         let skips = changed.skipped_messages.iter().map(|one| &one.message);
-        let other_skips =
-            skips.filter(|id| !resent.out_of_date.contains(id) && !resent.unwanted.contains(id));
+        let explained = [&resent.out_of_date, &resent.unwanted, &resent.repeated];
+        let other_skips = skips.filter(|id| !explained.iter().any(|ids| ids.contains(id)));
         let is_for_account = self.field("account").is_some();
         let back = match self.field("batch") {
             Some(batch) => format!("/batches?batch={}", url_encode(batch)),
@@ -136,6 +148,8 @@ impl Visit<'_> {
             out_of_date_ids => Vec::from_iter(resent.out_of_date.iter().take(SKIPPED_SHOWN).cloned()),
             unwanted => resent.unwanted.len(),
             unwanted_ids => Vec::from_iter(resent.unwanted.iter().take(SKIPPED_SHOWN).cloned()),
+            repeated => resent.repeated.len(),
+            repeated_ids => Vec::from_iter(resent.repeated.iter().take(SKIPPED_SHOWN).cloned()),
             oldest => self.words.long_span(resent.oldest_ms),
             cancelled_originals => changed.cancelled_originals,
             batch => self.field("batch"),

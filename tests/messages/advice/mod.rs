@@ -4,6 +4,7 @@
 //! page's bulk buttons, and `holds.rs` and `versions.rs` test the rules behind them.
 //! `notified.rs` asks whether a customer was notified, and `payments.rs` resends beside charges.
 
+mod again;
 mod branch;
 mod holds;
 mod manual;

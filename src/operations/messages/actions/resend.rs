@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use self::offers::{copy_can_go, has_correction, has_opted_out, opted_out};
+use self::offers::{copy_can_go, has_correction, has_opted_out, opted_out, unsent_copy};
 use super::apply::{BATCH, Changed};
 use super::denial::{Denial, Reasons, objected, unverified};
 use super::edit_check::EditCheck;
@@ -29,14 +29,12 @@ use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{
     CopyTerms, Eligibility, Proof, eligibility, is_advisable,
 };
-use crate::store::inbox::actions::skips::has_matched_cancellation;
+use crate::store::inbox::actions::skips::{SameTexts, has_matched_cancellation};
 use crate::store::inbox::actions::{age, overtaken};
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Did, Record};
 
-/// How many kinds, destinations or messages a summary names.
-const NAMED_MAX: usize = 20;
 /// A summary gives the age of the oldest message from this age on.
 const NOTABLE_AGE_MS: i64 = 60_000;
 
@@ -79,6 +77,8 @@ pub(crate) struct Resent {
     /// For the page: the ids of the skipped messages that a bulk cancellation has matched.
     #[serde(skip)]
     pub(crate) unwanted: Vec<String>,
+    /// The ids of the messages whose number and text another message has. A filter skips them.
+    pub(crate) repeated: Vec<String>,
     /// For the page.
     #[serde(skip)]
     pub(crate) overnight: Overnight,
@@ -139,6 +139,8 @@ impl Resend {
             oldest_ms: 0,
             out_of_date: Vec::new(),
             unwanted: Vec::new(),
+            texts: SameTexts::default(),
+            repeated: Vec::new(),
             overnight: Overnight::default(),
             unasked: 0,
             lost_fallbacks: 0,
@@ -146,6 +148,7 @@ impl Resend {
             copied: Vec::new(),
             corrected: Vec::new(),
             already_copied: 0,
+            unsent_copies: 0,
             failed_copies: 0,
             cancelled: 0,
             superseded: 0,
@@ -219,6 +222,8 @@ struct Run<'a> {
     oldest_ms: i64,
     out_of_date: Vec<String>,
     unwanted: Vec<String>,
+    texts: SameTexts,
+    repeated: Vec<String>,
     overnight: Overnight,
     unasked: u32,
     lost_fallbacks: u32,
@@ -228,6 +233,8 @@ struct Run<'a> {
     /// Named messages that are copied although they have a correction.
     corrected: Vec<String>,
     already_copied: u32,
+    /// Matches of a filter whose only copy has ended unsent.
+    unsent_copies: u32,
     /// Copies that have failed too, and that a filter passes over.
     failed_copies: u32,
     /// Matches of a filter that were cancelled.
@@ -401,6 +408,16 @@ impl Run<'_> {
             return Ok(None);
         }
 
+        if !self.is_bulk
+            && self
+                .texts
+                .find(&reader, record, &operator.settings)?
+                .is_some()
+        {
+            self.repeated.push(id.to_owned());
+        }
+        self.texts.note_copy(record, &operator.settings);
+
         let mut proof = Proof::Complete;
         if may_waive && lost_fallback::applies_to(&reader, id)? {
             proof = Proof::WithoutFallback;
@@ -419,15 +436,19 @@ impl Run<'_> {
             return Ok(false);
         }
 
-        let skip = self
-            .changed
-            .skips(self.rule, reader, record, &self.operator.settings)?;
+        let settings = &self.operator.settings;
         let id = &record.message.message_id;
-        match skip {
-            None => return Ok(false),
+        match self.changed.skips(self.rule, reader, record, settings)? {
             Some(Skip::OutOfDate(_)) => self.out_of_date.push(id.to_string()),
             Some(Skip::MatchedCancellation) => self.unwanted.push(id.to_string()),
             Some(_) => {}
+            None => {
+                let Some(other) = self.texts.find(reader, record, settings)? else {
+                    return Ok(false);
+                };
+                self.changed.count_skip(record, &Skip::SameText(other));
+                self.repeated.push(id.to_string());
+            }
         }
 
         self.inferred.skipped += u32::from(is_inferred(reader, record)?);
@@ -476,8 +497,19 @@ impl Run<'_> {
                 self.count_copy(record, rerouted_to)?;
                 self.changed.may_repeat += 1;
             }
-            Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
+            Eligibility::Refused(Objection::Copied) => self.count_earlier_copy(record)?,
             Eligibility::Refused(objection) => self.refuse(record, objected(*objection)),
+        }
+        Ok(())
+    }
+
+    /// Repeating a resend is harmless, but must not pass for a success if its copy never went. A filter
+    /// matches such a message for as long as it is kept, so that does not fail.
+    fn count_earlier_copy(&mut self, record: &Record) -> Result<(), Refusal> {
+        match unsent_copy(&*self.operator.read()?, record)? {
+            None => self.already_copied += 1,
+            Some(_) if self.is_bulk => self.unsent_copies += 1,
+            Some(why) => self.refuse(record, why),
         }
         Ok(())
     }
@@ -520,12 +552,14 @@ impl Run<'_> {
             oldest_ms,
             out_of_date,
             unwanted,
+            repeated,
             overnight,
             unasked,
             lost_fallbacks,
             corrected,
             is_bulk,
             already_copied,
+            unsent_copies,
             failed_copies,
             cancelled,
             superseded,
@@ -558,7 +592,13 @@ impl Run<'_> {
             changed.has_other_versions = true;
             changed.text += &format!(
                 " Warning for {}: a correction was released or is waiting, and the resent copy has the old number and text. See `onceward show`.",
-                first_few(corrected)
+                words::first_few(corrected)
+            );
+        }
+        if !is_bulk && !repeated.is_empty() {
+            changed.text += &format!(
+                " Warning for {}: another message with the same number and text has gone, may have, or will go soon. The customer may get it twice.",
+                words::first_few(repeated.clone())
             );
         }
         changed.warn_of_overtaken(overtaken);
@@ -571,6 +611,12 @@ impl Run<'_> {
             let skipped = words::count(cancelled, "message was", "messages were");
             changed.text += &format!(" {skipped} skipped, because of a cancellation.");
         }
+        if unsent_copies > 0 {
+            let skipped = words::count(unsent_copies, "message was", "messages were");
+            changed.text += &format!(
+                " {skipped} skipped, because the only resent copy was cancelled, was skipped or has expired."
+            );
+        }
         if opted_out > 0 {
             let skipped = words::count(opted_out, "message was", "messages were");
             changed.text += &format!(" {skipped} skipped, because of an opt-out.");
@@ -582,7 +628,8 @@ impl Run<'_> {
         let advice = advise_naming(changed.skipped, inferred.skipped, Changed::NAME_ITS_ID);
         changed.summarize_skips_with(dry_run, advice);
 
-        let skipped = changed.skipped + cancelled + superseded + handled + opted_out;
+        let skipped =
+            changed.skipped + cancelled + superseded + handled + opted_out + unsent_copies;
         if already_copied > 0 {
             changed.text += &format!(
                 " {} already resent.",
@@ -625,6 +672,7 @@ impl Run<'_> {
             oldest_ms,
             out_of_date,
             unwanted,
+            repeated,
             overnight,
             unasked,
             lost_fallbacks,
@@ -639,16 +687,7 @@ fn with_counts(counts: &BTreeMap<String, u32>) -> String {
     let all = counts
         .iter()
         .map(|(name, count)| format!("{name} ({count})"));
-    first_few(all.collect())
-}
-
-fn first_few(mut names: Vec<String>) -> String {
-    if names.len() > NAMED_MAX {
-        let more = format!("and {} more", names.len() - NAMED_MAX);
-        names.truncate(NAMED_MAX);
-        names.push(more);
-    }
-    names.join(", ")
+    words::first_few(all.collect())
 }
 
 #[cfg(test)]

@@ -10,14 +10,18 @@
 //! | Its destination has `bulk_resend = false` | yes | | |
 //! | It would have expired by now, had it waited | yes | | |
 //! | It is a copy | yes, but the page resends one that the account has lost | | |
+//! | Another message has its number and text (`same_text.rs`) | yes | | |
 //!
 //! A skipped message is unchanged, so it still needs attention, and its id still sends it. The rule
 //! is asked only about messages that the action could change, so a skip never hides an error.
+
+mod same_text;
 
 use std::fmt;
 
 use rusqlite::{Connection, Result};
 
+pub(crate) use self::same_text::SameTexts;
 use super::handled::is_result_handled;
 use super::resend::{Proof, forbidding_bulk_resend, has_invalid_number, is_advisable};
 use super::{age, event_group, printed, versions};
@@ -55,6 +59,8 @@ pub(crate) enum Skip {
     Copy,
     /// It would have expired for this reason.
     OutOfDate(String),
+    /// See [`SameTexts::find`]. A resend asks that last, because it depends on the resend's other copies.
+    SameText(MessageId),
 }
 
 impl Bulk {
@@ -149,7 +155,10 @@ pub(crate) fn is_offered_in_bulk(
 
     Ok(Bulk::ResendOnPage.skip(inbox, record, settings)?.is_none()
         && !is_result_handled(inbox, id, record.status, record.delivery())?
-        && is_advisable(inbox, record, Proof::WithoutFallback)?)
+        && is_advisable(inbox, record, Proof::WithoutFallback)?
+        && SameTexts::default()
+            .find(inbox, record, settings)?
+            .is_none())
 }
 
 /// See [`Fact::MatchedCancellation`].
@@ -213,6 +222,13 @@ impl fmt::Display for Skip {
             Self::NewerVersion(id) => {
                 let id = shell::quoted(id.as_str());
                 return write!(f, "a newer version is waiting. See `onceward show {id}`");
+            }
+            Self::SameText(id) => {
+                let id = shell::quoted(id.as_str());
+                return write!(
+                    f,
+                    "another message with the same number and text has gone, may have, or will go soon. See `onceward show {id}`"
+                );
             }
             Self::NoBulkResend(name) => {
                 return write!(f, "the destination {name} has `bulk_resend = false`");

@@ -78,8 +78,20 @@ pub(crate) fn why_impossible(
         return Ok(None);
     }
 
+    if let Some(why) = unsent_copy(inbox, record)? {
+        return Ok(Some(why));
+    }
+
+    let is_blocked = eligibility(inbox, record, Proof::WithoutFallback)?.allows_copy()
+        && !opted_out(std::slice::from_ref(record), operator).is_empty();
+    Ok(is_blocked.then(has_opted_out))
+}
+
+/// Says so if the message's last copy has ended without a request.
+pub(super) fn unsent_copy(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<Remark>> {
     let copies = named_by(inbox, record, false)?;
     let copy = copies.iter().rfind(|one| one.id != record.id);
+
     Ok(match copy.map(|copy| (copy.status, copy.doubt)) {
         Some((Status::Cancelled, None)) => Some(remark!(
             "COPY_CANCELLED",
@@ -91,12 +103,12 @@ pub(crate) fn why_impossible(
             "its resent copy was skipped, and a message can be resent only once",
             "재발송한 메시지는 발송에서 제외되었고, 재발송은 한 번만 할 수 있습니다"
         )),
-        Some(_) => None,
-        None => {
-            let is_blocked = eligibility(inbox, record, Proof::WithoutFallback)?.allows_copy()
-                && !opted_out(std::slice::from_ref(record), operator).is_empty();
-            is_blocked.then(has_opted_out)
-        }
+        Some((Status::Expired, None)) => Some(remark!(
+            "COPY_EXPIRED",
+            "its resent copy expired before it went, and a message can be resent only once",
+            "재발송한 메시지는 발송 전에 기한이 지났고, 재발송은 한 번만 할 수 있습니다"
+        )),
+        _ => None,
     })
 }
 
