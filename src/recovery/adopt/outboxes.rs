@@ -166,6 +166,10 @@ fn take(
     replay_cancels(operator, source)?;
     if is_mirror {
         mirrors::replay_requests(operator, source, Position::AfterItsMessage)?;
+
+        let name = source.name.clone();
+        operator
+            .write(move |turn| inbox::recovery::forgotten::narrow_doubt_of_newcomer(turn, &name))?;
     }
 
     await_requests(operator, source)?;

@@ -67,6 +67,7 @@ keys! {
     AdoptedUpTo = "adopted up to" => Merged,
     Unadopted = "unadopted " => Union,
     ForgottenSource = "surviving mirror " => Union,
+    NeverServed = "never served " => Dropped,
     SettingsChanged = "settings changed" => Backup,
     Routes = "routes" => Backup,
     CurrentId = "id " => Union,

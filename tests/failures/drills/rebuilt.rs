@@ -141,6 +141,42 @@ fn a_wrong_name_is_questioned_and_can_be_corrected_without_a_duplicate() {
 }
 
 #[test]
+fn a_wrong_name_from_before_adopt_leaves_no_hold() {
+    let correction = format!("onceward source remove shop\n{ADD}");
+    let orders = [
+        format!("onceward adopt\n{correction}"),
+        format!("{correction}\nonceward adopt"),
+    ];
+    side_by_side(orders, |steps| {
+        let mut shop = rebuilt();
+        shop.start_agent();
+        shop.run(&format!("{WRONG}\n{steps}\nonceward release --restored"));
+        shop.ends_with(&WANTED);
+    });
+}
+
+#[test]
+fn a_wrong_name_that_a_later_restore_brings_back_keeps_its_doubt() {
+    let mut shop = rebuilt();
+    shop.start_agent();
+    shop.run(&format!("{WRONG}\nonceward adopt"));
+    shop.remind("later", CUSTOMER);
+    shop.run("onceward backup /var/backups/tuesday\nsystemctl stop onceward");
+    shop.lose_disk();
+    shop.run("onceward restore /var/backups/tuesday\nonceward adopt");
+    shop.start_agent();
+
+    shop.run(&format!(
+        "onceward source remove shop\n{ADD}\nonceward release --restored"
+    ));
+    let reason = "SELECT reason FROM inbox WHERE source = 'orders' AND dedup_key = 'later'";
+    has(
+        &shop.rows("inbox", reason),
+        &["may have been sent in the source shop"],
+    );
+}
+
+#[test]
 fn what_staff_stopped_under_a_wrong_name_stays_stopped() {
     let mut shop = rebuilt();
     shop.start_agent();

@@ -10,7 +10,7 @@ use rusqlite::{Connection, Result};
 
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::sources::former_names;
-use crate::store::inbox::{Fact, Meta, meta, remove_meta, set_meta, sources};
+use crate::store::inbox::{Fact, Meta, meta, needs_adopt, remove_meta, set_meta, sources};
 
 /// A forgotten source that nobody has added again.
 pub(crate) struct Forgotten {
@@ -96,6 +96,24 @@ pub(crate) fn note_newcomer(inbox: &Connection, newcomer: &str) -> Result<()> {
     for (name, earlier) in Meta::ForgottenSource.all(inbox)? {
         let list = format!("{earlier} {newcomer}");
         set_meta(inbox, Meta::ForgottenSource.of(name), &list)?;
+
+        if needs_adopt(inbox)?.is_some() {
+            set_meta(inbox, Meta::NeverServed.of(newcomer), "")?;
+        }
+    }
+    Ok(())
+}
+
+/// Call this once `adopt` has read a source. If it is a newcomer that was added during the suspension,
+/// the lost inbox has sent nothing under its name. Its messages keep only the doubt that
+/// `--existing hold` gives after `adopt`, which does not hold their twins.
+pub(crate) fn narrow_doubt_of_newcomer(inbox: &Connection, source: &str) -> Result<()> {
+    if remove_meta(inbox, Meta::NeverServed.of(source))? {
+        inbox.execute(
+            "UPDATE doubt SET cause = 'UNRECORDED'
+              WHERE cause = 'RESTORE' AND (SELECT source FROM inbox WHERE id = message) = ?1",
+            [source],
+        )?;
     }
     Ok(())
 }
