@@ -39,6 +39,31 @@ fn row(server: &Server, key: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
+fn a_resume_on_all_servers_does_not_overtake_a_backlog_of_cancellations() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    let (world, desk) = (&worlds[0], &worlds[1]);
+    let _agent = world.start();
+    succeeds(world, &["pause", "--all-servers"]);
+    commit(&server, &[book("cancelled", 0), book("wanted", 0)]);
+    wait("both are claimed", || {
+        world.command(&["hold", "cancelled", "wanted"]).code == 0
+    });
+    succeeds(world, &["release", "cancelled", "wanted"]);
+
+    let backlog = "INSERT INTO onceward.outbox_request (dedup_key, action)
+                   SELECT n::text, 'cancel' FROM generate_series(1, 3000) AS n;";
+    commit(&server, &[backlog.to_owned(), cancel("cancelled")]);
+    desk.command(&["resume", "--all-servers"])
+        .exited_with_one_of(&[0, 75]);
+    wait("both have ended", || {
+        server.count("SENT") + server.count("CANCELLED") == 2
+    });
+    assert_eq!(server.count("CANCELLED"), 1);
+}
+
+#[test]
 #[ignore = "needs PostgreSQL and PgBouncer"]
 fn two_agents_answer_requests_for_free_and_finished_rows() {
     let server = Server::start();

@@ -5,12 +5,16 @@
 //! reads here, and the dispatcher checks them before each claim. A message that has to wait is
 //! blocked in the inbox, and its relay unblocks it after the next read.
 //!
-//! # Invariant
+//! # Invariants
 //!
 //! **A request that precedes the due time wins.** A scheduled message is admitted only after a
 //! complete read that began once the message was due. In a followed source, the relay must also
 //! have read the message's own row again.
+//!
+//! **After a start or a pause, no earlier message overtakes a request or a correction that its source
+//! had at that moment,** unless the source cannot be read.
 
+mod corrections;
 mod stops;
 
 use std::collections::HashMap;
@@ -21,6 +25,7 @@ use self::stops::Stop;
 use crate::base::clock;
 use crate::store::inbox::actions::requests::BlockedMessage;
 use crate::store::inbox::{Turn, Waiting};
+use crate::store::outbox::sqlite::waiting::Corrections;
 use crate::store::outbox::waker::Waker;
 
 /// If the last read of the requests is older than this, no scheduled message may be claimed,
@@ -28,7 +33,7 @@ use crate::store::outbox::waker::Waker;
 const READ_VALID_FOR: Duration = Duration::from_secs(5);
 /// A message that still waits for a worker after this time has its row read once more.
 const ROW_CHECK_VALID_FOR: Duration = Duration::from_secs(600);
-/// How long the agent waits at startup for each relay's first read. A locked outbox delays
+/// How long a start, or the end of a pause, waits for each relay's first read. A locked outbox delays
 /// unscheduled messages by about this long.
 const START_TIMEOUT_MS: u32 = 1_000;
 
@@ -39,8 +44,12 @@ pub(crate) struct RequestGate(Arc<Mutex<HashMap<String, SourceGate>>>);
 #[derive(Default)]
 struct SourceGate {
     relay: Option<Waker>,
-    /// `None` until the relay first reports.
+    /// `None` until the relay first reports after a start or a pause.
     progress: Option<RequestProgress>,
+    /// When a pause last ended. A read that began earlier does not count.
+    resumed: Option<Instant>,
+    /// `None` until the relay has read them.
+    corrections: Option<Corrections>,
     has_blocked_messages: bool,
     /// `None` unless the source is followed.
     checked_rows: Option<CheckedRows>,
@@ -56,8 +65,8 @@ struct CheckedRows {
 /// What a relay knows about the requests in its outbox.
 #[derive(Clone, Copy)]
 pub(crate) enum RequestProgress {
-    /// The relay is applying requests made before the agent started. Even unscheduled messages
-    /// wait, if their row id is at most `last_row`.
+    /// The relay is applying requests made before the agent started, or a pause ended. Even
+    /// unscheduled messages wait, if their row id is at most `last_row`.
     CatchingUp {
         last_row: i64,
     },
@@ -103,17 +112,35 @@ impl RequestGate {
 
     /// Makes the source's relay begin a round now.
     pub(crate) fn wake(&self, source: &str) {
-        if let Some(relay) = self.with(source, |gate| gate.relay.clone()) {
-            relay.interrupt();
-        }
+        self.with(source, |gate| gate.wake());
     }
 
     pub(crate) fn progress(&self, source: &str) -> Option<RequestProgress> {
         self.with(source, |gate| gate.progress)
     }
 
-    pub(crate) fn report(&self, source: &str, progress: RequestProgress) {
-        self.with(source, |gate| gate.progress = Some(progress));
+    /// Returns whether blocked messages may be free now.
+    pub(crate) fn report(&self, source: &str, progress: RequestProgress) -> bool {
+        self.with(source, |gate| gate.report(progress))
+    }
+
+    /// Whether the round that `began` has seen all that the source had when a pause last ended.
+    pub(crate) fn is_current(&self, source: &str, began: RequestProgress) -> bool {
+        self.with(source, |gate| gate.is_current(began))
+    }
+
+    /// Makes every relay catch up as at the agent's start, and returns their sources. Call this and
+    /// [`Self::wait_for_first_reports`] before a pause ends.
+    pub(crate) fn start_over(&self) -> Vec<String> {
+        let mut gates = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sources = Vec::new();
+        for (source, gate) in gates.iter_mut() {
+            if gate.relay.as_ref().is_some_and(|relay| !relay.is_stopped()) {
+                gate.start_over();
+                sources.push(source.clone());
+            }
+        }
+        sources
     }
 
     /// Runs `unblock` if any message of `source` has been blocked since the last successful run of
@@ -137,12 +164,17 @@ impl RequestGate {
         unblocked
     }
 
-    /// Waits briefly, before the first turn, until each source's relay has reported whether
-    /// requests were made while the agent was down.
+    /// Waits briefly until each source's relay has reported whether it has unread requests.
     pub(crate) fn wait_for_first_reports(&self, sources: &[String]) {
         for _ in 0..START_TIMEOUT_MS {
             if sources.iter().all(|source| self.progress(source).is_some()) {
                 return;
+            }
+
+            // A simulation runs everything on one thread, which must not block.
+            #[cfg(debug_assertions)]
+            if clock::simulated::wait() {
+                continue;
             }
             std::thread::sleep(Duration::from_millis(1));
         }
@@ -158,7 +190,9 @@ impl RequestGate {
         };
 
         let (is_open, stops) = self.with(&waiting.source, |gate| {
-            (gate.admit(waiting.id, due_ms), gate.stops.clone())
+            let is_open = !gate.awaits_correction(&waiting.message.dedup_key)
+                && gate.admit(waiting.id, due_ms);
+            (is_open, gate.stops.clone())
         });
         if is_open && !stops.iter().any(|stop| stop.covers(turn, waiting.id)) {
             return Ok(true);
@@ -209,6 +243,55 @@ impl RequestProgress {
 }
 
 impl SourceGate {
+    fn start_over(&mut self) {
+        self.resumed = Some(clock::mono());
+        self.corrections = None;
+        if !matches!(self.progress, Some(RequestProgress::CatchingUp { .. })) {
+            self.progress = None;
+        }
+        self.request_unblock();
+    }
+
+    fn is_current(&self, began: RequestProgress) -> bool {
+        matches!(began, RequestProgress::Read { mono, .. } if Some(mono) >= self.resumed)
+    }
+
+    fn report(&mut self, progress: RequestProgress) -> bool {
+        let frees_messages = match progress {
+            RequestProgress::Read { .. } if !self.is_current(progress) => {
+                // The round may have used up the signal that was meant for the next one.
+                self.wake();
+                return false;
+            }
+            RequestProgress::Read { .. } => true,
+            RequestProgress::CatchingUp { .. } => false,
+            RequestProgress::Unreadable => {
+                let awaited = self.corrections.take().unwrap_or_default();
+                self.has_blocked_messages |= !awaited.keys.is_empty();
+                !awaited.keys.is_empty()
+                    || matches!(
+                        self.progress,
+                        None | Some(RequestProgress::CatchingUp { .. })
+                    )
+            }
+        };
+
+        self.progress = Some(progress);
+        frees_messages
+    }
+
+    /// Makes the relay unblock the source's messages after its next read.
+    fn request_unblock(&mut self) {
+        self.has_blocked_messages = true;
+        self.wake();
+    }
+
+    fn wake(&self) {
+        if let Some(relay) = &self.relay {
+            relay.interrupt();
+        }
+    }
+
     /// Whether the message in `row` may be claimed. If not, wakes the relay. `due_ms` is `None` if
     /// the message is unscheduled.
     fn admit(&mut self, row: i64, due_ms: Option<i64>) -> bool {
@@ -218,10 +301,7 @@ impl SourceGate {
         };
 
         if !is_open && !self.has_blocked_messages {
-            self.has_blocked_messages = true;
-            if let Some(relay) = &self.relay {
-                relay.interrupt();
-            }
+            self.request_unblock();
         }
         is_open
     }

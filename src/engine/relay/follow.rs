@@ -13,16 +13,19 @@ use std::time::{Duration, Instant};
 
 use super::{BATCH, Link, RelayError};
 use crate::base::{clock, disk};
-use crate::model::fingerprint;
+use crate::engine::dispatcher::RequestProgress;
 use crate::model::reason::{self, ReasonCode};
 use crate::policy::route;
 use crate::store::db::descriptors::Mark;
 use crate::store::db::{self, DbError, side_files};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
+use crate::store::inbox::recovery::lost_rows;
 use crate::store::inbox::sources::followed_path::FollowedPath;
 use crate::store::inbox::{self, sources};
-use crate::store::outbox::follow::{Copied, CopyRules, Ignored, Mirror, Review, SqliteLog, TABLE};
+use crate::store::outbox::follow::{
+    Copied, CopyRules, Edit, Ignored, Mirror, Position, Review, SqliteLog, TABLE,
+};
 use crate::store::outbox::sqlite::unused::Note;
 
 /// How often to look for an application whose WAL is hidden behind stale side files.
@@ -43,10 +46,46 @@ pub(super) struct Follower {
 /// How much of the log the mirror has.
 pub(super) enum Mirrored {
     All,
-    Part,
+    Part(Option<Position>),
+}
+
+/// The end of the log in the round that `began`, the first after a start or a pause.
+pub(super) struct CatchUpGoal {
+    began: RequestProgress,
+    last_id: i64,
 }
 
 impl Link {
+    /// Applies the requests once the mirror has reached the goal, so that the rows that keep arriving
+    /// do not prolong the wait of earlier messages.
+    pub(super) fn catch_up_in_part(
+        &mut self,
+        began: RequestProgress,
+        position: Option<Position>,
+        goal: Option<CatchUpGoal>,
+    ) -> Result<(), RelayError> {
+        let gate = &self.context.dispatcher.requests;
+        let source = &self.source.name;
+        let (Some(position), Some(RequestProgress::CatchingUp { .. })) =
+            (position, gate.progress(source))
+        else {
+            return Ok(());
+        };
+
+        let goal = match goal {
+            Some(goal) if gate.is_current(source, goal.began) => goal,
+            _ => CatchUpGoal {
+                began,
+                last_id: position.last_assigned_id,
+            },
+        };
+        if position.last_copied_id >= goal.last_id {
+            self.look_and_answer(goal.began)?;
+        }
+        self.catch_up_goal = Some(goal);
+        Ok(())
+    }
+
     /// Copies one page of the log into the mirror. Does nothing unless the source is followed.
     pub(super) fn copy_log(&mut self) -> Result<Mirrored, RelayError> {
         let Some(mut follower) = self.follower.take() else {
@@ -123,7 +162,7 @@ impl Link {
         if copied.is_complete {
             Ok(Mirrored::All)
         } else {
-            Ok(Mirrored::Part)
+            Ok(Mirrored::Part(copied.position))
         }
     }
 

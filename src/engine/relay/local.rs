@@ -10,7 +10,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::{InitialStatus, Turn};
 use crate::store::outbox::follow::TABLE;
-use crate::store::outbox::{self, Row};
+use crate::store::outbox::{self, Place, Row};
 
 impl Link {
     /// The steps of a round.
@@ -19,6 +19,10 @@ impl Link {
         let look = self.look_and_answer(began)?;
         self.warn_about_unread_log();
         self.restore_lost_keys()?;
+
+        if look.waiting as usize <= self.taken.len() {
+            self.note_corrections_ingested(i64::MAX);
+        }
 
         let will_claim = !stopping && self.can_claim(&look);
         let wait = self.wait_for_changes(look.last_change);
@@ -60,15 +64,17 @@ impl Link {
     /// other outbox has nothing to copy.
     pub(super) fn round(&mut self, stopping: bool) -> Result<NextRound, RelayError> {
         let began = RequestProgress::now();
+        let goal = self.catch_up_goal.take();
 
         match self.copy_log() {
             Ok(Mirrored::All) => self.serve(began, stopping),
-            Ok(Mirrored::Part) if stopping => {
+            Ok(Mirrored::Part(_)) if stopping => {
                 self.write_back_only()?;
                 Ok(NextRound::Now)
             }
-            Ok(Mirrored::Part) => {
+            Ok(Mirrored::Part(position)) => {
                 self.report_catching_up()?;
+                self.catch_up_in_part(began, position, goal)?;
                 Ok(NextRound::Now)
             }
             Err(trouble) => {
@@ -102,10 +108,19 @@ impl Link {
             judged.iter().map(|new| store(turn, source, new)).collect()
         })?;
 
+        if let Some(Place::Conflict(row)) = self.taken.last().map(|taken| taken.place) {
+            self.note_corrections_ingested(row);
+        }
+
         if has_doubt {
             self.context.dispatcher.send(Event::TryNow(None)); // starts a round of lookups
         }
         Ok(())
+    }
+
+    fn note_corrections_ingested(&self, last_row: i64) {
+        let gate = &self.context.dispatcher.requests;
+        gate.corrections_ingested(&self.source.name, last_row);
     }
 
     /// Warns about a log that nobody follows. The application has changed to one, or the agent was

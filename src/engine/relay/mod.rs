@@ -44,7 +44,7 @@ use std::time::{Duration, Instant};
 use rusqlite::Connection;
 
 use self::error::RelayError;
-use self::follow::Follower;
+use self::follow::{CatchUpGoal, Follower};
 pub use self::initial_status::Intake;
 use self::shared::Membership;
 use crate::base::clock;
@@ -130,6 +130,8 @@ struct Link {
     drift: drift::DriftState,
     /// Set if the outbox is a mirror.
     follower: Option<Follower>,
+    /// Carried from one round to the next, while the mirror lacks a part of the log.
+    catch_up_goal: Option<CatchUpGoal>,
 }
 
 impl Relay {
@@ -166,6 +168,7 @@ impl Relay {
             next_delete: clock::mono(),
             has_restored_keys: false,
             drift: drift::DriftState::default(),
+            catch_up_goal: None,
         };
         Self { link, membership }
     }

@@ -66,10 +66,22 @@ impl Link {
         } else {
             began
         };
+        self.announce_corrections(progress)?;
         self.answer_requests(progress, seen)?;
 
         self.read_named_destinations_once()?;
         Ok(look)
+    }
+
+    /// Tells the gate which keys have a correction that is not ingested, unless it knows.
+    fn announce_corrections(&mut self, began: RequestProgress) -> Result<(), RelayError> {
+        let gate = &self.context.dispatcher.requests;
+        if let Some(file) = self.outbox.as_file()
+            && gate.lacks_corrections(&self.source.name, began)
+        {
+            gate.await_corrections(&self.source.name, began, file.corrections()?);
+        }
+        Ok(())
     }
 
     fn look(&mut self) -> Result<(Look, Requests), RelayError> {
@@ -160,7 +172,8 @@ impl Link {
         Ok(())
     }
 
-    /// At the start, keeps even unscheduled messages waiting until the requests have been applied.
+    /// After a start or a pause, keeps even unscheduled messages waiting until the requests have been
+    /// applied.
     pub(super) fn report_catching_up(&self) -> Result<(), RelayError> {
         let gate = &self.context.dispatcher.requests;
         let source = &self.source.name;
@@ -175,17 +188,11 @@ impl Link {
     pub(super) fn report_progress(&mut self, progress: RequestProgress) -> Result<(), RelayError> {
         let gate = self.context.dispatcher.requests.clone();
         let source = self.source.name.clone();
-        let was_catching_up = matches!(
-            gate.progress(&source),
-            Some(RequestProgress::CatchingUp { .. })
-        );
-        gate.report(&source, progress);
-
-        let is_unreadable = matches!(progress, RequestProgress::Unreadable);
-        if is_unreadable && !was_catching_up {
+        if !gate.report(&source, progress) {
             return Ok(());
         }
 
+        let is_unreadable = matches!(progress, RequestProgress::Unreadable);
         gate.unblock_with(&source, || {
             if !is_unreadable {
                 self.check_due_rows()?;

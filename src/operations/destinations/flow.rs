@@ -80,6 +80,10 @@ impl Request for Resume {
         let scope = scope(operator, self.destination.as_deref())?;
         let by = By::new(who, Did::Resume, None);
         let resumed = scope.as_str().to_owned();
+
+        // An application may have cancelled or corrected the waiting messages a moment ago.
+        let gate = &operator.running()?.requests;
+        gate.wait_for_first_reports(&gate.start_over());
         let was_paused = operator.write(move |turn| turn.resume(&resumed, &by))?;
 
         let lead = if operator.is_paused_everywhere(scope) {

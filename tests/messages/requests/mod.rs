@@ -2,6 +2,7 @@
 
 mod answers;
 mod at_once;
+mod backlogs;
 mod bulk_stops;
 mod interfaces;
 mod outages;

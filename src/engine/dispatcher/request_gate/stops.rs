@@ -55,9 +55,8 @@ impl Drop for RunningStop {
         for source in &self.sources {
             self.gate.with(source, |gate| {
                 gate.stops.retain(|stop| !Arc::ptr_eq(stop, &self.stop));
-                gate.has_blocked_messages = true;
+                gate.request_unblock();
             });
-            self.gate.wake(source);
         }
     }
 }

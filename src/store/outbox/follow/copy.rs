@@ -59,6 +59,15 @@ pub(crate) struct Copied {
     /// The latest creation time of a message that any review has copied.
     pub(crate) reviewed_until_ms: Option<i64>,
     pub(crate) abandoned_outbox: Option<String>,
+    /// `None` during a review, whose ids say nothing about what is new.
+    pub(crate) position: Option<Position>,
+}
+
+/// How far the mirror is behind the log.
+#[derive(Clone, Copy)]
+pub(crate) struct Position {
+    pub(crate) last_copied_id: i64,
+    pub(crate) last_assigned_id: i64,
 }
 
 impl Copied {
@@ -212,6 +221,10 @@ impl<'a> Copier<'a> {
         }
 
         self.copied.is_complete = page.is_last;
+        self.copied.position = self.cursor.review.is_none().then_some(Position {
+            last_copied_id: self.cursor.last_id,
+            last_assigned_id: page.last_assigned_id,
+        });
         self.copied.reviewed_until_ms = self.cursor.reviewed_until_ms;
         self.copied.has_passed_existing = self.existing_until().is_none();
         Ok(())

@@ -27,8 +27,9 @@ mod row;
 mod sqlite;
 mod values;
 
-pub(crate) use self::copy::{Copied, CopyRules};
+pub(crate) use self::copy::{Copied, CopyRules, Position};
 pub(crate) use self::cursor::{Existing, Review};
+pub(crate) use self::edits::Edit;
 pub(crate) use self::ignored::Ignored;
 pub(crate) use self::mirror::{Kinship, Mirror};
 pub(crate) use self::row::LogRow;

@@ -1,0 +1,55 @@
+//! Keeps a message from overtaking its correction, which may have another number.
+//!
+//! An outbox file yields its corrections last, after any backlog. So at a start, and when a pause
+//! ends, the relay first reads their keys. Only the messages with those keys wait for the backlog.
+
+use super::{RequestGate, RequestProgress, SourceGate};
+use crate::store::outbox::sqlite::waiting::Corrections;
+
+impl RequestGate {
+    /// Whether the relay must read the keys in the round that `began`.
+    pub(crate) fn lacks_corrections(&self, source: &str, began: RequestProgress) -> bool {
+        self.with(source, |gate| {
+            gate.corrections.is_none() && gate.is_current(began)
+        })
+    }
+
+    pub(crate) fn await_corrections(
+        &self,
+        source: &str,
+        began: RequestProgress,
+        found: Corrections,
+    ) {
+        self.with(source, |gate| {
+            if gate.is_current(began) {
+                gate.corrections = Some(found);
+            }
+        });
+    }
+
+    /// Reports that the rows of `outbox_conflict` up to this one are ingested.
+    pub(crate) fn corrections_ingested(&self, source: &str, row: i64) {
+        self.with(source, |gate| {
+            if let Some(awaited) = &mut gate.corrections
+                && !awaited.keys.is_empty()
+                && awaited.last_row <= row
+            {
+                *awaited = Corrections::default();
+                gate.request_unblock();
+            }
+        });
+    }
+}
+
+impl SourceGate {
+    /// A resent copy or a released correction has its event's key before a `#`.
+    pub(super) fn awaits_correction(&self, key: &str) -> bool {
+        let Some(Corrections { keys, .. }) = &self.corrections else {
+            return false;
+        };
+        let is_awaited = |end: usize| keys.contains(&key[..end]);
+
+        !keys.is_empty()
+            && (is_awaited(key.len()) || key.match_indices('#').any(|(end, _)| is_awaited(end)))
+    }
+}
