@@ -22,6 +22,7 @@ mod discount;
 mod gateway;
 mod late_clerk;
 mod national_number;
+mod older_application;
 mod one_token;
 #[path = "../support/one_token_vendor.rs"]
 mod one_token_vendor;

@@ -348,10 +348,7 @@ fn not_read_as_korean(
 ) -> rusqlite::Result<Decision> {
     let waiting = &candidate.waiting;
     let settings = planner.rules.policy.settings();
-    let destination = settings.destination(waiting.message.destination.as_str());
-
-    let reads_late = destination.is_some_and(|destination| destination.reads_numbers_late());
-    let is_held = planner.turn.hold_if_read_as_korean(waiting, reads_late)?;
+    let is_held = planner.turn.hold_if_read_as_korean(waiting, settings)?;
     Ok(Decision::recorded_if(is_held))
 }
 

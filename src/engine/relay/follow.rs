@@ -265,23 +265,18 @@ impl Link {
         let dispatcher = &self.context.dispatcher;
         let source = &self.source.name;
         for messages in blocked_scheduled(&self.inbox, source)?.chunks(BATCH as usize) {
-            // A released key conflict has a row under the plain key.
-            let keys_of = |one: &BlockedMessage| {
-                [
-                    fingerprint::original_key(&one.dedup_key).map(str::to_owned),
-                    Some(one.dedup_key.clone()),
-                ]
-            };
-            let keys = Vec::from_iter(messages.iter().flat_map(keys_of).flatten());
-            let edits = mirror.edits(log, &Vec::from_iter(keys.iter().map(String::as_str)))?;
+            let keys = Vec::from_iter(messages.iter().map(|one| one.dedup_key.as_str()));
+            let edits = mirror.edits(log, &keys)?;
 
             if !edits.is_empty() {
                 let mut holds = Vec::new();
-                for message in messages {
-                    let keys = keys_of(message);
-                    let is_its_own = |key: &str| keys.iter().flatten().any(|own| own == key);
-                    if let Some(edit) = edits.iter().find(|edit| is_its_own(edit.key())) {
-                        holds.push((message.id, ReasonCode::RowChanged.with(edit.describe())));
+                for BlockedMessage { id, dedup_key, .. } in messages {
+                    let is_decided = lost_rows::is_decided(&self.inbox, *id)?;
+                    let holds_it =
+                        |edit: &&Edit| edit.concerns(dedup_key) && !(edit.is_lost() && is_decided);
+
+                    if let Some(edit) = edits.iter().find(holds_it) {
+                        holds.push((*id, ReasonCode::RowChanged.with(edit.describe())));
                     }
                 }
 

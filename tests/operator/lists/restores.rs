@@ -37,6 +37,28 @@ fn states(world: &World) -> String {
 }
 
 #[test]
+fn a_contradicted_reminder_in_doubt_stays_on_hold_until_its_release() {
+    let world = clinic("");
+    let agent = world.start();
+    begin(&world, &ALL);
+    wait_for_write_back(&world);
+    back_up(&world, "backup");
+    agent.stop();
+    world.lose_disk();
+    restore(&world, "backup");
+
+    let renamed = sheet(&world, &ALL).replace("Patient2", "Patient9");
+    upload(&world, &renamed, &["--skip-invalid", "--yes"]).exited_with_one_of(&[0, 65]);
+    release(&world);
+    assert_eq!(states(&world), "PENDING HELD PENDING");
+
+    update(&world, &ALL);
+    assert_eq!(states(&world), "PENDING HELD PENDING");
+    release(&world);
+    assert_eq!(states(&world), "PENDING PENDING PENDING");
+}
+
+#[test]
 #[ignore = "a long scenario"]
 fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
     for (loses_disk, repeats_return, expected) in [

@@ -315,6 +315,14 @@ impl Changes<'_> {
         versions: &Versions,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
+        let restored = moves.iter().filter(|one| one.ends_restore_hold());
+        let restored = Vec::from_iter(restored.map(|one| one.change.id));
+        let restored = inbox::records(&*self.operator.read()?, &restored)?;
+        versions
+            .second_holds
+            .borrow_mut()
+            .note(self.operator, &restored)?;
+
         let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
             moves.iter().map(|_| Written::Done).collect()
         } else {
@@ -404,6 +412,11 @@ enum Written {
 }
 
 impl Planned {
+    fn ends_restore_hold(&self) -> bool {
+        self.change.to == Status::Pending
+            && Holds::parse(Some(&self.holds)).has(ReasonCode::Adopted)
+    }
+
     fn write(
         &self,
         turn: &Turn<'_>,

@@ -18,6 +18,7 @@ pub(crate) mod replace;
 pub(crate) mod reschedule;
 pub(crate) mod resend;
 mod run;
+mod second_holds;
 pub(crate) mod sendable;
 pub(crate) mod settle;
 pub(crate) mod skips;

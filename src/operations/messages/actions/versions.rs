@@ -11,6 +11,7 @@ use rusqlite::{Connection, Result};
 use super::apply::Changed;
 use super::correction::Caution;
 use super::lift::{Causes, Lift};
+use super::second_holds::SecondHolds;
 use super::skips::Bulk;
 use crate::config::Settings;
 use crate::model::first;
@@ -48,6 +49,7 @@ pub(crate) struct Versions {
     pub(super) unverified: RefCell<HashSet<i64>>,
     /// The held key conflicts that were released so far.
     pub(super) released_corrections: RefCell<Vec<i64>>,
+    pub(super) second_holds: RefCell<SecondHolds>,
     /// By source and key: the messages that may go.
     chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
     warnings: RefCell<Vec<String>>,
@@ -63,6 +65,7 @@ impl Versions {
             causes: RefCell::default(),
             unverified: RefCell::default(),
             released_corrections: RefCell::default(),
+            second_holds: RefCell::default(),
             chosen: RefCell::default(),
             warnings: RefCell::default(),
             cautions: RefCell::default(),
@@ -178,6 +181,7 @@ impl Versions {
         if matches!(self.rule, VersionRule::Newest(_)) {
             self.causes.into_inner().summarize(changed);
         }
+        self.second_holds.into_inner().summarize(changed);
         changed.summarize_skips(dry_run);
         if changed.passed_over > 0 {
             let versions = words::count(changed.passed_over, "version stays", "versions stay");

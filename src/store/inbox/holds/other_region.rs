@@ -5,8 +5,9 @@
 //! Only the message and the current region decide, because an earlier release may have seen the
 //! change, and a restore may bring the message back.
 
-use rusqlite::Result;
+use rusqlite::{Connection, Result};
 
+use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::content;
 use crate::model::lifecycle::Status;
@@ -18,6 +19,29 @@ use crate::store::inbox::lists::batches;
 use crate::store::inbox::{Fact, Record, Turn, Waiting, inspection, named, records};
 
 impl Record {
+    /// Whether its claim will hold the message.
+    pub(crate) fn awaits_hold_for_region(
+        &self,
+        inbox: &Connection,
+        settings: &Settings,
+    ) -> Result<bool> {
+        let region = settings.agent.region;
+        if region == Region::KOREA || self.outgoing().recipient.starts_with('+') {
+            return Ok(false);
+        }
+
+        let is_korean = if render::was_neutral(&self.message, self.message_type()) {
+            self.stays_korean(region)
+        } else {
+            let destination = settings.destination(self.message.destination.as_str());
+            destination.is_some_and(|one| one.reads_numbers_late()) && self.has_korean_phone(region)
+        };
+        Ok(
+            is_korean
+                && !Fact::HeldForRegion.is_true_of(inbox, self.message.message_id.as_str())?,
+        )
+    }
+
     /// Whether a neutral message is bound to Korea only by the region of its ingest.
     fn stays_korean(&self, current: Region) -> bool {
         let message = &self.message;
@@ -42,7 +66,7 @@ impl Turn<'_> {
     pub(crate) fn hold_if_read_as_korean(
         &self,
         waiting: &Waiting,
-        reads_numbers_late: bool,
+        settings: &Settings,
     ) -> Result<bool> {
         if self.region == Region::KOREA || waiting.message.recipient.starts_with('+') {
             return Ok(false);
@@ -51,17 +75,11 @@ impl Turn<'_> {
             return Ok(false);
         };
 
-        let is_korean = if render::was_neutral(&record.message, record.message_type()) {
-            record.stays_korean(self.region)
-        } else {
-            reads_numbers_late && record.has_korean_phone(self.region)
-        };
-        let id = &record.message.message_id;
-        if !is_korean || Fact::HeldForRegion.is_true_of(self, id.as_str())? {
+        if !record.awaits_hold_for_region(self, settings)? {
             return Ok(false);
         }
 
-        self.hold_for_region(&[record.id], id)?;
+        self.hold_for_region(&[record.id], &record.message.message_id)?;
         Ok(true)
     }
 

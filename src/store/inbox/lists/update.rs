@@ -20,6 +20,7 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::{Cause, trace};
+use crate::store::inbox::recovery::adopt;
 use crate::store::inbox::sources::OWN;
 use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key,
@@ -97,7 +98,11 @@ impl Turn<'_> {
         let message = &record.message;
         self.keep_marks(id)?;
 
-        let holds = record.holds().without(ReasonCode::RowInvalid);
+        let mut holds = record.holds().without(ReasonCode::RowInvalid);
+        if holds.is_empty() && record.has_incomplete_history() {
+            // Only a release ends the doubt. The claim would hold it too, but unseen until then.
+            holds = Holds::parse(Some(adopt::MAY_BE_SENT));
+        }
         let to = match status {
             Status::Held if record.holds().has(ReasonCode::RowInvalid) => holds.status(),
             Status::Cancelled => Status::Pending,

@@ -23,6 +23,7 @@ pub(crate) mod adopt;
 pub(crate) mod forgotten;
 pub(super) mod identity;
 pub(super) mod lost_copies;
+pub(crate) mod lost_rows;
 pub(crate) mod merge;
 pub(crate) mod missing;
 pub(crate) mod moving;

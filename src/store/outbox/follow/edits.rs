@@ -2,7 +2,8 @@
 //! that release 0.4.0 has marked as disputed.
 //!
 //! Pruning deletes the rows of scheduled messages too, but takes the oldest first. So a deletion
-//! counts only if an older row remains.
+//! counts only if an older row remains. A row is *lost* instead of deleted if the table has yet to assign
+//! its id, as after a restore of the application's database.
 
 use std::collections::HashSet;
 
@@ -12,6 +13,7 @@ use super::copy::{Copier, CopyRules};
 use super::cursor::Cursor;
 use super::row::{Identity, Purpose};
 use super::{Log, LogRow, Mirror, TABLE};
+use crate::model::fingerprint;
 use crate::store::db::DbError;
 
 /// How many of the table's first rows are searched for one that is older than a deleted row.
@@ -28,12 +30,18 @@ pub(crate) struct Edit {
 enum Change {
     Edited(Box<LogRow>),
     Deleted,
+    Lost,
     Disputed,
 }
 
 impl Edit {
-    pub(crate) fn key(&self) -> &str {
-        &self.recorded.key
+    /// Whether it is about the message with this key in the inbox.
+    pub(crate) fn concerns(&self, key: &str) -> bool {
+        row_keys(key).any(|key| key == self.recorded.key)
+    }
+
+    pub(crate) fn is_lost(&self) -> bool {
+        matches!(self.change, Change::Lost)
     }
 
     /// What happened to the row, for the reason of the message's hold.
@@ -41,19 +49,30 @@ impl Edit {
         match self.change {
             Change::Edited(_) => format!("its row in {TABLE} was edited"),
             Change::Deleted => format!("its row in {TABLE} was deleted, and older rows were not"),
+            Change::Lost => format!("its row in {TABLE} was deleted, as by a restore"),
             Change::Disputed => format!("a later row in {TABLE} has an invalid action for it"),
         }
     }
 }
 
+/// The keys that a message's row can have. A released key conflict has a row under the plain key.
+fn row_keys(key: &str) -> impl Iterator<Item = &str> {
+    fingerprint::original_key(key).into_iter().chain([key])
+}
+
 impl Mirror {
     /// Reads the rows of the messages with these keys again, and returns the edits.
     pub(crate) fn edits(&self, log: &mut dyn Log, keys: &[&str]) -> Result<Vec<Edit>, DbError> {
-        let records = self.records(keys).map_err(|error| self.failed(error))?;
+        let keys = Vec::from_iter(keys.iter().flat_map(|key| row_keys(key)));
+        let records = self.records(&keys).map_err(|error| self.failed(error))?;
         let cursor = Cursor::read(self.connection()).map_err(|error| self.failed(error))?;
         let mut rows = log.rows(&Vec::from_iter(records.iter().map(|(id, ..)| *id)))?;
 
         let deleted = deleted(log, &records, &rows)?;
+        let mut last_assigned_id = i64::MAX;
+        if !deleted.is_empty() {
+            last_assigned_id = log.page(0, 1)?.last_assigned_id;
+        }
 
         let mut edits = Vec::new();
         for (id, recorded, is_disputed) in records {
@@ -62,6 +81,7 @@ impl Mirror {
                 .position(|row| row.id == id && is_edit(&recorded, row, &cursor));
             let change = match at {
                 Some(at) => Change::Edited(Box::new(rows.swap_remove(at))),
+                None if deleted.contains(&id) && id > last_assigned_id => Change::Lost,
                 None if deleted.contains(&id) => Change::Deleted,
                 None if is_disputed => Change::Disputed,
                 None => continue,
@@ -104,7 +124,7 @@ impl Mirror {
                     Change::Edited(row) => row,
                     Change::Disputed => continue,
                     // The record stays, so that the row is recognised if a restore brings it back.
-                    Change::Deleted => {
+                    Change::Deleted | Change::Lost => {
                         tx.execute(
                             &format!("UPDATE log_row SET is_message = 0 WHERE {record}"),
                             params![key, created_at_ms, id, digest],

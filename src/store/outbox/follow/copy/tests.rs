@@ -104,7 +104,8 @@ impl Followed {
     fn edited_keys(&mut self, keys: &[&str]) -> Vec<String> {
         let edits = self.mirror.edits(&mut self.log, keys).unwrap();
         self.mirror.accept(&edits).unwrap();
-        Vec::from_iter(edits.iter().map(|edit| edit.key().to_owned()))
+        let is_edited = |key: &&&str| edits.iter().any(|edit| edit.concerns(key));
+        Vec::from_iter(keys.iter().filter(is_edited).map(|key| (*key).to_owned()))
     }
 }
 
