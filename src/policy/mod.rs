@@ -124,6 +124,24 @@ impl Policy {
         }
     }
 
+    /// When the advertising hours begin, if the message would wait for them once it is due at `due_ms`.
+    pub(crate) fn opens_at(&self, message: &Message, due_ms: i64) -> Option<i64> {
+        let message = Message {
+            not_before_ms: due_ms,
+            ..message.clone()
+        };
+
+        match self.judge_when_due(&message) {
+            Verdict::Wait { until_ms, .. } if message.class == Class::Advertising => Some(until_ms),
+            _ => None,
+        }
+    }
+
+    /// What a claim would decide at the message's send time.
+    pub(crate) fn judge_when_due(&self, message: &Message) -> Verdict {
+        self.judge(message, Stage::Claim, Now::sure(message.not_before_ms))
+    }
+
     /// Applies every rule except opt-outs, which are in [`consent`].
     pub fn judge(&self, message: &Message, stage: Stage, now: Now) -> Verdict {
         self.judge_aged(message, message.meant_ms(), stage, now)

@@ -5,11 +5,9 @@ use jiff::Span;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 
-use crate::base::clock::{self, DAY_MS, Now};
+use crate::base::clock::{self, DAY_MS};
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, Towards};
-use crate::model::message::Message;
-use crate::policy::{Policy, Stage, Verdict};
 
 /// How long ago a send time may be, because it can pass while somebody reads the preview.
 const GRACE_MS: i64 = 5 * 60_000;
@@ -142,9 +140,4 @@ pub(crate) fn describe(time_ms: i64, zone: &TimeZone) -> String {
     clock::local(time_ms, zone)
         .strftime("%Y-%m-%d %H:%M")
         .to_string()
-}
-
-pub(crate) fn judge_when_due(policy: &Policy, message: &Message) -> Verdict {
-    let now = Now::sure(message.not_before_ms);
-    policy.judge(message, Stage::Claim, now)
 }

@@ -20,14 +20,13 @@ use jiff::civil::Date;
 use super::Other;
 use super::duplicates::{is_live, makes_a_copy_needless};
 use crate::base::text::remark::{Remark, remark};
-use crate::lists::options::schedule::judge_when_due;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
 use crate::lists::stored::repeats::Repeats;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
-use crate::policy::{Policy, Verdict};
+use crate::policy::Policy;
 
 /// Compares the rows to queue or change with another batch. Adds each repeat to `duplicates`,
 /// with that batch's name.
@@ -164,14 +163,11 @@ impl<'a> SendingDays<'a> {
         let days = cache.entry(due_ms).or_insert_with(|| {
             let message = Message {
                 class: Class::Advertising,
-                not_before_ms: due_ms,
                 expires_at_ms: None,
                 ..plan.composer.blank.clone()
             };
-            match judge_when_due(policy, &message) {
-                Verdict::Wait { until_ms, .. } => day..=plan.calendar.day(until_ms),
-                _ => day..=day,
-            }
+            let goes_ms = policy.opens_at(&message, due_ms).unwrap_or(due_ms);
+            day..=plan.calendar.day(goes_ms)
         });
         days.clone()
     }

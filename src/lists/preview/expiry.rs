@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::render;
-use crate::lists::options::schedule::judge_when_due;
 use crate::lists::plan::Plan;
 use crate::model::message::Class;
 use crate::model::remark_code;
@@ -59,7 +58,7 @@ fn expiring_rows(plan: &Plan<'_>) -> Vec<u32> {
         let times = (plan.due_ms(row), row.timing.expires_at_ms);
         let expires = verdicts.entry(times).or_insert_with(|| {
             (message.not_before_ms, message.expires_at_ms) = times;
-            matches!(judge_when_due(&policy, &message), Verdict::Expire(_))
+            matches!(policy.judge_when_due(&message), Verdict::Expire(_))
         });
         if *expires {
             expiring.push(row.row);

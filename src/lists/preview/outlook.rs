@@ -5,10 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::clock::DAY_MS;
-use crate::config::Settings;
 use crate::ingest::render;
 use crate::lists::options::key::RowKey;
-use crate::lists::options::schedule::{self, judge_when_due};
+use crate::lists::options::schedule;
 use crate::lists::plan::{Checked, Plan, left_out};
 use crate::lists::report::outlook::{EarlierList, Outlook, Waiting};
 use crate::lists::row::remark::RowRemark;
@@ -18,7 +17,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
-use crate::policy::{Policy, Verdict};
+use crate::policy::Policy;
 use crate::spreadsheet::meaning::Objection;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::batches::MemberQuery;
@@ -29,18 +28,6 @@ const OPT_OUT_CHUNK: usize = 1_000;
 const NAMED_MAX: usize = 200;
 /// A list may have gone today if it was due this recently. A hold or an outage can delay it.
 const DELAY_MAX_MS: i64 = 7 * DAY_MS;
-
-/// When the advertising hours let a rendered message go, if it is due outside them.
-pub(crate) fn waits_until_ms(settings: &Settings, message: &Message, due_ms: i64) -> Option<i64> {
-    let message = Message {
-        not_before_ms: due_ms,
-        ..message.clone()
-    };
-    match judge_when_due(&Policy::new(settings), &message) {
-        Verdict::Wait { until_ms, .. } => Some(until_ms),
-        Verdict::Go(_) | Verdict::Skip(_) | Verdict::Expire(_) => None,
-    }
-}
 
 pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, Refusal> {
     let first = plan.to_send().chain(plan.to_change()).next();
@@ -98,7 +85,7 @@ fn common_wait_ms(plan: &Plan<'_>, row: &Checked) -> Option<i64> {
 
     let mut input = plan.message(row.row);
     let outgoing = render::predict(plan.settings, &mut input).apply(input);
-    waits_until_ms(plan.settings, &outgoing, plan.due_ms(row))
+    Policy::new(plan.settings).opens_at(&outgoing, plan.due_ms(row))
 }
 
 fn ends_with_day(plan: &Plan<'_>, row: &Checked) -> bool {

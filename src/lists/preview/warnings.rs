@@ -6,7 +6,7 @@ use super::forecast::{Excess, limit_warnings};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::{render, route};
-use crate::lists::options::schedule::{self, judge_when_due};
+use crate::lists::options::schedule;
 use crate::lists::overlaps::warnings::overlap_warnings;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::row::text::{self, Placeholder};
@@ -314,7 +314,7 @@ fn policy(plan: &Plan<'_>) -> Option<Remark> {
     };
     let message = render::predict(plan.settings, &mut input).apply(input);
 
-    match judge_when_due(&Policy::new(plan.settings), &message) {
+    match Policy::new(plan.settings).judge_when_due(&message) {
         Verdict::Wait { until_ms, .. } => {
             let time = schedule::describe(until_ms, &plan.settings.agent.timezone);
             Some(remark!(

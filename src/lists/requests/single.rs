@@ -13,7 +13,6 @@ use crate::ingest::new_message::NewMessage;
 use crate::ingest::render;
 use crate::lists::options::error::ListError;
 use crate::lists::options::schedule;
-use crate::lists::preview::outlook;
 use crate::lists::preview::warnings::foreign_placeholder;
 use crate::lists::row::compose;
 use crate::lists::row::remark::RowRemark;
@@ -24,7 +23,7 @@ use crate::operations::messages::intake::enqueue::Put;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
-use crate::policy::route;
+use crate::policy::{Policy, route};
 use crate::store::inbox::queries::repeats;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::OWN;
@@ -97,7 +96,7 @@ impl SingleMessage {
 
         let not_before_ms = at.filter(|time_ms| *time_ms > now_ms);
         let due_ms = not_before_ms.unwrap_or(now_ms);
-        let waits_until_ms = outlook::waits_until_ms(settings, &outgoing, due_ms);
+        let waits_until_ms = Policy::new(settings).opens_at(&outgoing, due_ms);
         let is_night = schedule::is_at_night(due_ms, &settings.agent.timezone);
         let mut warnings = Vec::new();
         if is_repeat {

@@ -14,7 +14,6 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::markers;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::actions::denial::Denial;
-use crate::operations::messages::actions::sendable::hours_after_ms;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
@@ -54,7 +53,8 @@ impl Visit<'_> {
         } else {
             let policy = Policy::new(&self.operator.settings);
             let record = self.named_record()?;
-            let hours_ms = record.and_then(|record| hours_after_ms(&record.outgoing(), &policy));
+            let due_ms = story.details.not_before_ms.max(words.now_ms);
+            let hours_ms = record.and_then(|record| policy.opens_at(&record.outgoing(), due_ms));
             hours_ms.unwrap_or(0).max(story.details.not_before_ms)
         };
         let released = one.if_released(

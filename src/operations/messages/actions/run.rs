@@ -29,7 +29,6 @@ use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
 use super::lift::Lift;
 use super::replace::{self, Replace};
-use super::sendable::hours_begin_ms;
 use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::too_late::{Marker, TooLate};
@@ -490,7 +489,10 @@ impl<'a> Run<'a> {
             }
             if planned.at_once {
                 early.note(record, operator);
-                if hours_begin_ms(record, &policy).is_some() {
+                if policy
+                    .opens_at(&record.outgoing(), clock::wall_ms())
+                    .is_some()
+                {
                     outside_hours.borrow_mut().insert(record.id);
                 }
             }

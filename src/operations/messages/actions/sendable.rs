@@ -21,7 +21,7 @@ use crate::model::reason::{Reason, ReasonCode, damage};
 use crate::operations::Operator;
 use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::messages::queries::summary::batch_of;
-use crate::policy::{Policy, Stage, Verdict, fitness, number};
+use crate::policy::{Policy, fitness, number};
 use crate::service::problems::corrections::{can_be_replaced, has_named_character};
 use crate::store::inbox::Record;
 use crate::store::inbox::lists::batches;
@@ -63,31 +63,6 @@ pub(crate) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
             "발송 기한이 지나 보낼 수 없습니다. ‘보내지 않기’를 누르고, 필요하면 고객에게 따로 알려 주세요"
         ),
     })
-}
-
-/// When the advertising hours begin, if the message would wait for them even if it were due now.
-pub(crate) fn hours_begin_ms(record: &Record, policy: &Policy) -> Option<i64> {
-    let due_now = Message {
-        not_before_ms: clock::wall_ms(),
-        ..record.outgoing()
-    };
-    hours_after_ms(&due_now, policy)
-}
-
-/// When the advertising hours begin, if the message is to go outside them.
-pub(crate) fn hours_after_ms(message: &Message, policy: &Policy) -> Option<i64> {
-    // A wait for the clock would hide the hours.
-    let now = clock::Now {
-        trusted: true,
-        ..clock::now()
-    };
-
-    match policy.judge(message, Stage::Claim, now) {
-        Verdict::Wait { until_ms, reason } if Reason::parse(&reason).code == ReasonCode::Window => {
-            Some(until_ms)
-        }
-        _ => None,
-    }
 }
 
 /// Checks that a message can be sent under the current settings. Returns its new destination if it

@@ -10,7 +10,6 @@ use crate::model::message::{Class, MessageId};
 use crate::operations::messages::actions::change::{Action, way_to_send};
 use crate::operations::messages::actions::replace;
 use crate::operations::messages::actions::resend::offers;
-use crate::operations::messages::actions::sendable::hours_begin_ms;
 use crate::operations::messages::actions::settle::NeverReceived;
 use crate::policy::Policy;
 use crate::store::inbox::actions::resend::Proof;
@@ -86,7 +85,7 @@ impl Telling<'_> {
                 {
                     // No release gets round the advertising hours.
                     let policy = Policy::new(&self.operator.settings);
-                    let text = match hours_begin_ms(self.record, &policy) {
+                    let text = match policy.opens_at(&self.record.outgoing(), clock::wall_ms()) {
                         None => "To send it ahead of schedule:",
                         Some(begin_ms) if begin_ms < self.record.due_ms => {
                             "To send it when the advertising hours next begin:"

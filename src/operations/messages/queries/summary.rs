@@ -9,7 +9,6 @@ use crate::model::reason::{self, Reason, ReasonCode};
 use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::Operator;
-use crate::operations::messages::actions::sendable::hours_after_ms;
 use crate::operations::opt_outs::verdict;
 use crate::operations::text::words;
 use crate::policy::Policy;
@@ -181,7 +180,7 @@ impl Summary {
                 class: Class::Advertising,
                 ..message.clone()
             };
-            self.hours_ms = hours_after_ms(&advertisement, policy);
+            self.hours_ms = policy.opens_at(&advertisement, message.not_before_ms);
         }
     }
 
