@@ -1,4 +1,4 @@
-//! Finds the waiting messages of a row whose number has changed.
+//! Finds the earlier messages of a row whose number has changed.
 
 use std::collections::BTreeMap;
 

@@ -14,6 +14,7 @@ use super::unreadable::Subject;
 use crate::base::text::remark::{Remark, remark};
 use crate::lists::options::key::RowKey;
 use crate::lists::row::remark::RowRemark;
+use crate::lists::stored::members::Known;
 use crate::model::lifecycle::Status;
 use crate::model::remark_code;
 use crate::spreadsheet::table::Row;
@@ -107,37 +108,24 @@ impl Plan<'_> {
             return;
         }
 
-        let missing = self.missing().filter(|(_, known)| known.may_still_go());
-        let mut waiting = Bookings::of_messages(missing, self.members, |_| true);
-        if waiting.is_empty() {
-            return;
-        }
-
-        let mut additions = std::mem::take(&mut self.additions);
-        waiting.forget_shared_cells(additions.iter().flat_map(|new| {
-            Booking::of_row(self.composer, &self.row(new.row)).map(|booking| (booking, new.key))
-        }));
-
-        additions.retain(|new| {
-            let row = self.row(new.row);
-            let mut keys = waiting.messages_of(self.composer, &row);
-            keys.retain(|key| key.recipient != new.key.recipient);
-            if keys.is_empty() {
-                return true;
-            }
-
+        let waiting = self.missing_bookings(Known::may_still_go);
+        let renumbered = self.renumbered_rows(&waiting);
+        for new in self
+            .additions
+            .extract_if(.., |new| renumbered.contains_key(&new.row))
+        {
             self.in_file.remove(&new.key);
-            self.reject_and_hold(&row, &keys, other_number(self.is_shared()));
-            false
-        });
-        self.additions = additions;
+        }
+        for (number, keys) in &renumbered {
+            self.reject_and_hold(&self.row(*number), keys, other_number(self.is_shared()));
+        }
 
         for number in without_number {
             self.plan_hold(&waiting.messages_of(self.composer, &self.row(number)));
         }
     }
 
-    fn is_shared(&self) -> bool {
+    pub(super) fn is_shared(&self) -> bool {
         self.calendar.batch.source != OWN
     }
 

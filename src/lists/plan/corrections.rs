@@ -1,31 +1,37 @@
-//! A row whose message did not arrive, and whose phone number was then corrected, looks like a new
-//! row. Its old message must not be resent, because the old number may be a stranger's.
+//! A row whose phone number was corrected looks like a new row. What has happened to its old message
+//! must still count, so that message is found by its booking (`bookings.rs`).
+//!
+//! | The old message | Result |
+//! |---|---|
+//! | Waits | An update removes it. In any other upload, the row is invalid (`contradictions.rs`). |
+//! | Was held or cancelled by a person | The new row is held. |
+//! | Did not arrive | It is not resent, because the old number may be a stranger's. |
 //!
 //! An update stops every message whose row is gone. Any other upload may be only a part of its list,
-//! so it needs evidence that a new row replaces the old one. If the old message still waits, that row
-//! is invalid instead (`plan/contradictions.rs`).
+//! so it needs evidence that a new row replaces the old one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
 use super::Plan;
+use super::bookings::{Booking, Bookings};
 use crate::lists::options::key::RowKey;
 use crate::lists::row::person::Person;
-use crate::lists::stored::members::has_failed;
+use crate::lists::stored::members::{Known, has_failed};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
-use crate::store::outbox::OWN;
 
-/// What identifies a row apart from its phone number.
+/// What a row may have in common with its old message if it has no booking. Another customer may have
+/// it too.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Customer {
+enum Likeness {
     Named(Person, Option<DateTime>),
     /// The row number, in a sheet without names or key cells.
     At(Option<u32>),
 }
 
-impl Customer {
+impl Likeness {
     fn of(row: &SheetRow) -> Self {
         match Person::of(row) {
             person if person == Person::default() => Self::At(row.number),
@@ -35,37 +41,93 @@ impl Customer {
 }
 
 impl Plan<'_> {
+    /// The bookings of those messages without a row that `is_meant` selects.
+    pub(super) fn missing_bookings(&self, is_meant: impl Fn(&Known) -> bool) -> Bookings {
+        let missing = self.missing().filter(|(_, known)| is_meant(known));
+        let mut bookings = Bookings::of_messages(missing, self.members, |_| true);
+        if !bookings.is_empty() {
+            bookings.forget_shared_cells(self.additions.iter().flat_map(|new| {
+                Booking::of_row(self.composer, &self.row(new.row)).map(|booking| (booking, new.key))
+            }));
+        }
+        bookings
+    }
+
+    /// The new rows that have the booking of such a message under another number, with those messages.
+    pub(super) fn renumbered_rows(&self, bookings: &Bookings) -> BTreeMap<u32, Vec<RowKey>> {
+        let mut found = BTreeMap::new();
+        if bookings.is_empty() {
+            return found;
+        }
+
+        for new in &self.additions {
+            let mut keys = bookings.messages_of(self.composer, &self.row(new.row));
+            keys.retain(|key| key.recipient != new.key.recipient);
+            if !keys.is_empty() {
+                found.insert(new.row, keys);
+            }
+        }
+        found
+    }
+
+    /// Holds the new rows whose bookings a person has stopped under another number.
+    pub(super) fn hold_renumbered_stops(&mut self) {
+        let stopped = self.missing_bookings(|known| {
+            (known.is_held_by_hand() || known.is_cancelled_by_hand())
+                && !self.calendar.is_over(known)
+        });
+        let rows = self.renumbered_rows(&stopped);
+
+        if self.is_shared() {
+            self.additions.retain(|new| !rows.contains_key(&new.row));
+            for row in rows.into_keys() {
+                self.leave_out_instead_of_holding(row);
+            }
+        } else {
+            self.pairing.to_hold.extend(rows.into_keys());
+        }
+    }
+
     /// The messages that did not arrive, and whose customers are among the new rows.
     pub(crate) fn corrected_numbers(&self, operator: &Operator) -> Result<Vec<RowKey>, Refusal> {
-        if self.update.is_some() || self.calendar.batch.source != OWN {
+        let is_open = |known: &Known| has_failed(known) && known.has_row;
+        if self.update.is_some()
+            || self.is_shared()
+            || !self.missing().any(|(_, known)| is_open(known))
+        {
             return Ok(Vec::new());
         }
 
-        let reader = operator.read()?;
-        let mut failed = Vec::new();
-        for (key, known) in self.missing() {
-            if has_failed(known)
-                && known.has_row
-                && let Some(row) = sheet_rows::of_key(&reader, &self.composer.dedup_key(*key))?
-            {
-                failed.push((*key, Customer::of(&row)));
-            }
-        }
-        if failed.is_empty() {
-            return Ok(Vec::new());
-        }
+        let bookings = self.missing_bookings(|known| known.has_row);
+        let booked = self.renumbered_rows(&bookings).into_values().flatten();
+        let (mut found, others): (BTreeSet<_>, _) =
+            booked.partition(|key| is_open(&self.members[key]));
+        // A further part of the list whose key cells start again also matches other messages.
+        let by_booking = if others.is_empty() {
+            Vec::from_iter(found.iter().copied())
+        } else {
+            Vec::new()
+        };
 
         let added = self.additions.iter().map(|row| self.row(row.row));
         let added =
-            BTreeSet::from_iter(added.map(|row| Customer::of(&self.composer.booking(&row))));
-        failed.retain(|(_, customer)| added.contains(customer));
+            BTreeSet::from_iter(added.map(|row| Likeness::of(&self.composer.booking(&row))));
+        let reader = operator.read()?;
+        for (key, _) in self.missing().filter(|(_, known)| is_open(known)) {
+            if let Some(row) = sheet_rows::of_key(&reader, &self.composer.dedup_key(*key))?
+                && added.contains(&Likeness::of(&row))
+            {
+                found.insert(*key);
+            }
+        }
 
         // A further part of the list can have a namesake, but has none of the earlier rows.
         let is_same_sheet = self.in_file.len() > self.additions.len();
-        let has_only_corrections = failed.len() == self.additions.len();
-        if !is_same_sheet && !has_only_corrections {
-            return Ok(Vec::new());
+        let has_only_corrections = found.len() == self.additions.len();
+        if is_same_sheet || has_only_corrections {
+            Ok(Vec::from_iter(found))
+        } else {
+            Ok(by_booking)
         }
-        Ok(failed.into_iter().map(|(key, _)| key).collect())
     }
 }

@@ -248,6 +248,7 @@ impl<'a> Plan<'a> {
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
         plan.reject_changed_numbers();
+        plan.hold_renumbered_stops();
         Ok(plan)
     }
 

@@ -11,7 +11,6 @@ use crate::lists::stored::members::Known;
 use crate::model::message::Message;
 use crate::model::{mark, remark_code};
 use crate::spreadsheet::table::Row;
-use crate::store::outbox::OWN;
 
 impl Plan<'_> {
     /// Counts the row as skipped if it is no customer to send to. Returns whether it did.
@@ -168,16 +167,8 @@ impl Plan<'_> {
             None if self.is_too_late(&checked) && !self.may_have_lost_reminder(&checked) => {
                 self.count_too_late(&checked)
             }
-            // In a shared outbox, another server may claim the row, and would not hold it.
-            None if self.pairing.to_hold.contains(&row.number)
-                && self.calendar.batch.source != OWN =>
-            {
-                let remark = remark!(
-                    "CHANGED",
-                    "an earlier reminder to this customer may have been held or cancelled",
-                    "전에 알림을 보류했거나 취소한 고객일 수 있어 보내지 않습니다"
-                );
-                self.count_changed(row.number, remark);
+            None if self.pairing.to_hold.contains(&row.number) && self.is_shared() => {
+                self.leave_out_instead_of_holding(row.number)
             }
             None => return Some((checked, outgoing)),
             Some(known) if self.update.is_some() => {
@@ -210,6 +201,16 @@ impl Plan<'_> {
             }
         }
         None
+    }
+
+    /// In a shared outbox, another server may claim a new row, and would not hold it.
+    pub(super) fn leave_out_instead_of_holding(&mut self, row: u32) {
+        let remark = remark!(
+            "CHANGED",
+            "an earlier reminder to this customer may have been held or cancelled",
+            "전에 알림을 보류했거나 취소한 고객일 수 있어 보내지 않습니다"
+        );
+        self.count_changed(row, remark);
     }
 
     /// Whether the row's message waits with another text or time, or without the marks of
