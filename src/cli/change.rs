@@ -115,7 +115,7 @@ pub(super) fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
     let has_held = Cell::new(false);
     let result = ids::apply(selected.names.clone(), |messages| {
         let changed = selected.ask(&Question::never(context), messages, dry_run)?;
-        has_held.set(has_held.get() || changed.changed > 0);
+        has_held.set(has_held.get() || changed.changed + changed.lists > 0);
         Ok(changed)
     });
 

@@ -3,7 +3,7 @@
 
 use crate::base::text::language::Language;
 
-/// The note of "Put all on hold", in each language. It tells that hold from those of single messages.
+/// The note of "Put all on hold", in each language.
 pub(crate) const LIST_ON_HOLD: [&str; 2] = [
     "The whole list was put on hold",
     "명단 전체를 확인 대기로 돌렸습니다",

@@ -37,7 +37,7 @@ use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against
 /// the limits, so it must stay last.
-const GATES: [Gate; 15] = [
+const GATES: [Gate; 16] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
@@ -52,6 +52,7 @@ const GATES: [Gate; 15] = [
     policy_allows_it_now,
     age_is_known,
     its_job_has_run,
+    its_list_is_not_on_hold,
     within_limits,
 ];
 
@@ -483,6 +484,16 @@ fn age_is_known(
         return Ok(Decision::Postpone { until_ms, reason });
     }
     Ok(Decision::Pass)
+}
+
+/// Holds a message that has returned to the queue while its whole list is on hold.
+fn its_list_is_not_on_hold(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    let Waiting { id, message, .. } = &candidate.waiting;
+    let is_held = planner.turn.hold_with_its_list(*id, message)?;
+    Ok(Decision::recorded_if(is_held))
 }
 
 /// Counts the message against `[limits]`, and holds it if it exceeds one.

@@ -12,7 +12,7 @@
 //! | 2. Decide about each row | `rows.rs`, `contradictions.rs`, `update.rs` | `in_file`, `additions`, `contradictions`, `update` |
 //! | 3. Keep the messages of hidden rows | `rows.rs` | `kept` |
 //! | 4. Decide about messages without a row | `update.rs` | `update` |
-//! | 5. Stop rows whose key cell or number was edited | `mod.rs`, `contradictions.rs` | `additions`, `contradictions` |
+//! | 5. Stop rows whose key cell or number was edited | `mod.rs`, `contradictions.rs`, `corrections.rs` | `additions`, `contradictions`, `pairing` |
 //! | 6. Leave out duplicates of other batches | `../overlaps/` | `additions`, `update`, `claims` |
 //! | 7. Count, and note what needs a warning | `summary.rs`, `doubts.rs` | `report`, `doubts` |
 //!
@@ -65,6 +65,7 @@ use crate::lists::stored::calendar::Calendar;
 use crate::lists::stored::identity::Batch;
 use crate::lists::stored::members::{Known, Marks, Members};
 use crate::model::content::MessageType;
+use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::model::{mark, remark_code};
 use crate::operations::opt_outs::verdict;
@@ -110,6 +111,8 @@ pub(super) struct Plan<'a> {
     pub(super) marks: &'a Marks,
     /// A restore may have lost uploads, so every new, moved and returning row is held.
     pub(super) may_lack_rows: bool,
+    /// The whole list is on hold, so every new and changed row is held.
+    pub(super) is_on_hold: bool,
     /// See [`Batch::restored_at_ms`].
     pub(super) restored_at_ms: Option<i64>,
     pub(super) settings: &'a Settings,
@@ -185,6 +188,7 @@ impl<'a> Plan<'a> {
             members: &batch.members,
             marks: &batch.marks,
             may_lack_rows: batch.may_lack_rows,
+            is_on_hold: batch.is_on_hold,
             restored_at_ms: batch.restored_at_ms,
             pairing: Pairing::default(),
             unreadable: Unreadable::default(),
@@ -249,7 +253,20 @@ impl<'a> Plan<'a> {
         plan.leave_out_rekeyed_rows();
         plan.reject_changed_numbers();
         plan.hold_renumbered_stops();
+        plan.check_shared_hold()?;
         Ok(plan)
+    }
+
+    /// Refuses new rows of a held list in a shared outbox. Another server would not hold them.
+    fn check_shared_hold(&self) -> Result<(), ListError> {
+        if self.is_on_hold && self.is_shared() && self.to_send().next().is_some() {
+            return Err(ListError::Conflict(remark!(
+                "LIST_HOLD",
+                "the list is on hold, and other servers would send its new rows. Release the list first, and then upload the file again",
+                "명단 전체가 확인 대기 중인데, 새 행은 다른 서버가 보낼 수 있어 등록하지 않았습니다. 먼저 ‘이어서 보내기’를 누른 뒤 다시 올려 주세요"
+            )));
+        }
+        Ok(())
     }
 
     /// Step 7, after which no decision changes.
@@ -419,6 +436,10 @@ impl<'a> Plan<'a> {
     pub(super) fn is_held_afterwards(&self, row: &Checked) -> bool {
         let known = self.members.get(&row.key);
         self.pairing.to_hold.contains(&row.row)
+            || self.is_on_hold
+                && known.is_none_or(|known| {
+                    known.status != Some(Status::Pending) || self.is_outdated(row, known)
+                })
             || self.may_lack_rows && known.is_none_or(|known| known.may_return || row.has_moved)
             || known.is_some_and(|known| known.is_held_by_hand() || known.waits_in_doubt())
     }

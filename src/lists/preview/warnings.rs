@@ -74,11 +74,17 @@ fn adds_rows(plan: &Plan<'_>) -> bool {
             .any(|update| !update.returning.is_empty())
 }
 
-/// Warns that a restore holds the new rows, or that the list's holds do not apply to them.
+/// Warns that a restore or the list's own hold reaches the new rows, or that other holds do not.
 fn holds(plan: &Plan<'_>) -> Option<Remark> {
     if plan.may_lack_rows {
         let holds_rows = adds_rows(plan) || plan.to_change().any(|row| row.has_moved);
         holds_rows.then(held_after_restore)
+    } else if plan.is_on_hold {
+        Some(remark!(
+            "LIST_HOLD",
+            "the whole list is on hold, so its new and changed rows are held too, until the list is released",
+            "명단 전체가 확인 대기 중이어서 새 행과 바뀐 행도 ‘이어서 보내기’를 누를 때까지 기다립니다"
+        ))
     } else if adds_rows(plan) {
         on_hold(plan)
     } else {

@@ -27,6 +27,7 @@ use crate::lists::options::key::BatchName;
 use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
+use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
@@ -37,6 +38,7 @@ pub(crate) struct Batch {
     pub(crate) members: Members,
     pub(crate) marks: Marks,
     pub(crate) is_new: bool,
+    pub(crate) is_on_hold: bool,
     /// Rows that are new here may have been uploaded and sent in a history that is lost.
     pub(crate) may_lack_rows: bool,
     /// If this server's data was ever restored or moved: until when messages may have gone without
@@ -64,11 +66,13 @@ impl Batch {
 
         let (members, marks) = members::load_with_rows(operator, &definition)?;
         let restored_at_ms = restored_at_ms(&*operator.read()?).map_err(Refusal::from)?;
+        let hold = ListHold::of(&*operator.read()?, &name.key()).map_err(Refusal::from)?;
         let mut batch = Self {
             definition,
             members,
             marks,
             is_new,
+            is_on_hold: hold.is_some(),
             may_lack_rows: false,
             restored_at_ms,
         };

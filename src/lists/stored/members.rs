@@ -15,6 +15,7 @@ use crate::model::mark::{self, Identity, Mark, MarkKind};
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::relation::list_row_key;
+use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::lists::batches::{self, Member, MemberQuery, RowFacts};
 use crate::store::inbox::lists::{marks, sheet_rows};
 use crate::store::inbox::privacy::erase::cancel_reason;
@@ -39,6 +40,8 @@ pub(crate) struct Known {
     pub(crate) timing: Timing,
     /// Its reason, kept only if it has not arrived and will not go by itself.
     pub(crate) reason: Option<Box<str>>,
+    /// It is HELD with the code `HOLD`, and not as part of its whole list.
+    has_own_hold: bool,
     /// An update has cancelled it, and may bring it back.
     pub(crate) may_return: bool,
     /// A request for it, or for a copy, has or may have reached a vendor.
@@ -64,7 +67,7 @@ pub(crate) struct Known {
 }
 
 impl Known {
-    fn of(member: &Member) -> Self {
+    fn of(member: &Member, list_hold: Option<&ListHold>) -> Self {
         let status = member.status;
         let is_copy = member.key != list_row_key(&member.key);
         let is_removed = reason::code(member.reason.as_deref()) == Some(ReasonCode::RowRemoved);
@@ -73,7 +76,13 @@ impl Known {
                 status,
                 Some(Status::Pending | Status::Sending | Status::Sent)
             );
-        let reason = member.reason.as_deref().filter(|_| has_trouble);
+        let reason = if has_trouble {
+            member.reason.as_deref()
+        } else {
+            None
+        };
+        let has_own_hold = status == Some(Status::Held)
+            && ListHold::others(list_hold, Holds::parse(reason)).has(ReasonCode::Hold);
         let was_requested = member.has_doubt
             || is_copy
             || matches!(
@@ -91,6 +100,7 @@ impl Known {
                 expires_at_ms: member.expires_at_ms,
             },
             reason: reason.map(Into::into),
+            has_own_hold,
             may_return: status == Some(Status::Cancelled) && is_removed && member.payload.is_some(),
             was_requested,
             is_fixed: member.is_retrying || is_copy,
@@ -145,9 +155,7 @@ impl Known {
 
     /// Whether somebody has put it on hold, even if it was removed since.
     pub(crate) fn is_held_by_hand(&self) -> bool {
-        self.may_return && self.facts.was_removed_on_hold
-            || self.status == Some(Status::Held)
-                && Holds::parse(self.reason.as_deref()).has(ReasonCode::Hold)
+        self.may_return && self.facts.was_removed_on_hold || self.has_own_hold
     }
 
     pub(crate) fn is_cancelled_by_hand(&self) -> bool {
@@ -203,6 +211,7 @@ fn load_members(
     query: MemberQuery<'_>,
     wording: Option<&Wording>,
 ) -> Result<Members, Refusal> {
+    let list_hold = ListHold::of(&*operator.read()?, query.batch_key)?;
     let mut members = Members::new();
     // The copies, by row and generation. As in `members`, a store that is read later wins.
     let mut copies = BTreeMap::new();
@@ -220,7 +229,7 @@ fn load_members(
         if member.is_delivered {
             delivered.insert(row);
         }
-        let mut known = Known::of(&member);
+        let mut known = Known::of(&member, list_hold.as_ref());
         if let Some((wording, payload)) = wording.zip(member.payload.as_deref()) {
             known.is_marked =
                 (known.may_still_go() || known.was_skipped_for_opt_out()) && is_marked(payload);

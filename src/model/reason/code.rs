@@ -253,6 +253,8 @@ codes! {
     RowChanged = "ROW_CHANGED",
     /// A list update skipped an invalid row, which may belong to this message.
     RowInvalid = "ROW_INVALID",
+    /// The message's whole list is on hold.
+    ListHold = "LIST_HOLD",
     /// Rows of a followed table were deleted before they were read, or are older than the retained
     /// keys.
     RowsMissed = "ROWS_MISSED",

@@ -84,6 +84,7 @@ impl ReasonCode {
             Hold              => hold(&[Person],                   Lifted,      UnlessCaused),
             RowChanged        => hold(&[Ingest, Recovery],         Lifted,      UnlessCaused),
             RowInvalid        => hold(&[List],                     Lifted,      UnlessCaused),
+            ListHold          => hold(&[List, Gate],               Lifted,      Always),
             NewJob            => hold(&[Ingest],                   Lifted,      UnlessCaused),
             OtherContent      => hold(&[Ingest],                   Lifted,      UnlessCaused),
             OtherSource       => hold(&[Ingest, Resend],           Lifted,      UnlessCaused),

@@ -87,6 +87,10 @@ impl Adviser<'_> {
                 return Ok(Advice::for_staff(Button::Handled));
             }
             Trouble::Held if group.code == Some(ReasonCode::OtherContent) => Advice::for_staff(Button::Compare),
+            Trouble::Held if group.code == Some(ReasonCode::ListHold) => Advice {
+                english: " To end that hold, choose “Continue sending” on the list's page, or use `release --operator-hold --batch NAME`.".into(),
+                ..Advice::default()
+            },
             Trouble::Held => Advice::default(),
             Trouble::Parked if group.lacks_kakao_channel => Advice {
                 english: " Add it, reload the settings, and then use `release`.".into(),

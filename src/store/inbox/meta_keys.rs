@@ -87,6 +87,8 @@ keys! {
     SharedPauses = "pauses of " => Newer,
     SharedJobs = "jobs of " => Union,
     Batch = "batch:" => Merged,
+    /// The hold of a whole list. Empty once it has ended.
+    ListHold = "hold of " => Newer,
     /// What a job's last success has worked with: see `jobs::Setup`.
     JobSetup = "setup of job " => Union,
     /// Some message may be waiting for this job's next run.

@@ -2,6 +2,7 @@
 
 use super::Visit;
 use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
 use crate::operations::messages::actions::change::way_to_send;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::actions::lift::is_kept_in_bulk;
@@ -34,7 +35,8 @@ impl Visit<'_> {
             ..filter
         };
         self.any(&held, |record| {
-            OperatorHold::default().is_among(&record.holds())
+            let holds = record.holds();
+            (OperatorHold::default().is_among(&holds) || holds.has(ReasonCode::ListHold))
                 && way_to_send(record, self.operator) == Some(Action::Release)
         })
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Page;
 use super::balance::{RESEND, fail};
 use super::desk::{korean, text};
-use super::korean_alerts::{TEXT, branch, edit_settings, queue};
+use super::korean_alerts::{TEXT, alert, branch, edit_settings, queue};
 use crate::support::{FAR_AHEAD_MS, World, wait};
 
 const ALIMTALK: &str = r#"'{"alimtalk": {"template": "READY", "text": "Ready"}, "text": "Ready"}'"#;
@@ -187,28 +187,49 @@ fn a_second_unknown_outcome_does_not_look_like_the_first() {
 }
 
 #[test]
-fn a_list_on_hold_says_that_its_lost_messages_can_still_go() {
+fn a_list_on_hold_sends_nothing_until_it_is_continued_and_then_everything() {
     let page = on_new_years_day();
     let world = &page.world;
+    world.write("works", "");
     let browser = page.log_in(&[]);
     world.faults(&["report=9070"]);
-    let rows = "Kim,010-2000-0001,2100-01-02 14:00,1\nLee,010-2000-0002,2100-01-20 15:00,1\n";
-    upload(world, rows, "--yes");
+    let lost = "Kim,010-2000-0001,2100-01-02 14:00,1\n";
+    let later = |day: u32| {
+        format!(
+            "Lee,010-2000-0002,2100-01-{day} 15:00,1\nYun,010-2000-0003,2100-01-{day} 16:00,1\n"
+        )
+    };
+    upload(world, &format!("{lost}{}", later(20)), "--yes");
     wait_for_problems(world, 1);
 
     let path = "/batches?batch=visits";
-    let is_warned = || {
-        let html = browser.get(&format!("{path}&lang=en"));
-        html.contains("The hold does not reach")
-    };
-    assert!(!is_warned());
+    let english = |more: &str| text(&browser.get(&format!("{path}{more}&lang=en")));
+    assert!(!english("").contains("The whole list is on hold."));
 
-    browser.post("/batches", "batch=visits&do=hold");
-    assert!(is_warned());
-    has(&korean(&browser, path), "확인 대기가 적용되지 않습니다");
+    run(world, "hold --batch visits --to 0003");
+    browser.post("/batches", "batch=visits&do=hold&lang=en");
+    has(&english(""), "The whole list is on hold.");
+    has(&korean(&browser, path), "명단 전체가 확인 대기 중입니다");
+    has(
+        &browser.get(&format!("{RESEND}&lang=en")),
+        "Nothing more can be sent again",
+    );
 
-    run(world, "handled --undelivered");
-    assert!(!is_warned());
+    let new = "Min,010-2000-0004,2100-01-21 17:00,1\n";
+    upload(world, &format!("{lost}{}{new}", later(21)), "--yes");
+    has(&alert(world, "명단 전체가 확인 대기"), "이어서 보내기");
+
+    let question = english("&do=release");
+    has(&question, "2 messages");
+    has(&question, "1 will keep waiting for another reason");
+    let note = "The+whole+list+was+put+on+hold";
+    browser.post("/batches", &format!("batch=visits&do=release&hold={note}"));
+    assert_eq!((world.count("PENDING"), world.count("HELD")), (2, 1));
+    assert!(!english("").contains("The whole list is on hold."));
+    has(
+        &browser.get(&format!("{RESEND}&lang=en")),
+        "Send 1 message again?",
+    );
 }
 
 #[test]

@@ -110,6 +110,9 @@ pub struct Changed {
     /// Whether rows of a list were released. `text` says that they are not rendered again.
     #[serde(skip)]
     pub has_list_rows: bool,
+    /// Number of whole lists that were put on hold, or whose hold has ended.
+    #[serde(default)]
+    pub lists: u32,
     /// Number of further matches that are unchanged because they are not ingested yet. At most
     /// 1,000.
     #[serde(default)]

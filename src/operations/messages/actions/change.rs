@@ -20,6 +20,7 @@ use crate::model::reason::{Holds, ReasonCode, markers};
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::inbox::doubt::{Objection, awaits_its_outbox};
+use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::{Did, Move, Record};
 
 /// Holds, releases or cancels messages.
@@ -74,7 +75,7 @@ impl Request for Change {
                 let text = "only a release can lift an operator's hold";
                 return Err(Refusal::new(Kind::Usage, text));
             }
-            Some(hold) => Lift::Operators(hold.clone()),
+            Some(hold) => hold.lift(&*operator.read()?)?,
             None if self.all.is_some() => Lift::InBulk,
             None => Lift::All,
         };
@@ -178,7 +179,7 @@ impl Change {
             return Err(unfitting(self.action, record));
         }
 
-        if let Lift::Operators(hold) = lift
+        if let Lift::Operators(hold, _) = lift
             && !lift.applies_to(record)
         {
             let hold = hold.describe();
@@ -199,12 +200,14 @@ impl Change {
         }
 
         // Nothing of a source is released before `adopt` has read it.
-        let is_adopted = operator
-            .read()
-            .is_ok_and(|reader| matches!(awaits_its_outbox(&reader, record), Ok(false)));
-        if !is_adopted {
+        let read = || -> Result<_, Refusal> {
+            let reader = operator.read()?;
+            let list = ListHold::of(&reader, &record.message.dedup_key)?;
+            Ok((awaits_its_outbox(&reader, record)?, list))
+        };
+        let Ok((false, list)) = read() else {
             return Err(objected(Objection::Unadopted));
-        }
+        };
 
         if matches!(lift, Lift::InBulk) && is_kept_in_bulk(record) {
             return Err(remark!(
@@ -214,7 +217,12 @@ impl Change {
             ));
         }
 
-        let change = with_holds(record, &lift.remaining(record.holds()));
+        // A message that had another hold when its list got one has never got the list's.
+        let holds = match &list {
+            Some(list) => list.added_to(record.holds()),
+            None => record.holds(),
+        };
+        let change = with_holds(record, &lift.remaining(record, holds));
         if change.to != Status::Pending {
             return Ok(change);
         }

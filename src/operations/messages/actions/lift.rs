@@ -3,12 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::apply::Changed;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, InBulk, Reason, ReasonCode, markers};
 use crate::store::inbox::Record;
+use crate::store::inbox::holds::whole_list::ListHold;
+use crate::store::inbox::lists::batches;
 
 /// How many causes a response lists.
 pub(crate) const CAUSES_MAX: usize = 20;
@@ -20,14 +23,15 @@ pub(crate) enum Lift {
     /// As [`InBulk`] says of each hold.
     InBulk,
     Only(ReasonCode),
-    Operators(OperatorHold),
+    /// With the keys of the lists that are on hold with another note, and so stay on hold.
+    Operators(OperatorHold, Vec<String>),
 }
 
 impl Lift {
     /// Whether the release is meant for this message. An operator's hold acts as a filter.
     pub(super) fn applies_to(&self, record: &Record) -> bool {
         match self {
-            Self::Operators(hold) => hold.is_among(&record.holds()),
+            Self::Operators(..) => self.remaining(record, record.holds()) != record.holds(),
             Self::All | Self::InBulk | Self::Only(_) => true,
         }
     }
@@ -35,15 +39,23 @@ impl Lift {
     /// Whether the message is on hold, and this would return it to the queue.
     pub(super) fn frees(&self, record: &Record) -> bool {
         matches!(record.status, Status::Held | Status::Parked)
-            && self.remaining(record.holds()).is_empty()
+            && self.remaining(record, record.holds()).is_empty()
     }
 
-    /// The holds that are left after the release.
-    pub(super) fn remaining<'a>(&self, holds: Holds<'a>) -> Holds<'a> {
+    /// Which of these holds of a message are left after the release.
+    pub(super) fn remaining<'a>(&self, record: &Record, holds: Holds<'a>) -> Holds<'a> {
         match self {
             Self::Only(code) => holds.without(*code),
-            Self::Operators(hold) if hold.is_among(&holds) => holds.without(ReasonCode::Hold),
-            Self::Operators(_) => holds,
+            Self::Operators(hold, spared) => {
+                let has_note = hold.is_among(&holds);
+                let list = batches::list_key(&record.message.dedup_key);
+                let is_spared = spared.iter().any(|one| Some(one.as_str()) == list);
+                holds.only(|code| match code {
+                    ReasonCode::Hold => !has_note,
+                    ReasonCode::ListHold => is_spared,
+                    _ => true,
+                })
+            }
             Self::InBulk
                 if holds
                     .iter()
@@ -76,10 +88,20 @@ pub struct OperatorHold {
 }
 
 impl OperatorHold {
+    /// The release that lifts this hold, also from the lists that have it.
+    pub(super) fn lift(&self, inbox: &Connection) -> rusqlite::Result<Lift> {
+        let mut lists = ListHold::all(inbox)?;
+        lists.retain(|(_, hold)| !self.has_note(&hold.note));
+        let spared = lists.into_iter().map(|(list, _)| list).collect();
+        Ok(Lift::Operators(self.clone(), spared))
+    }
+
     pub(crate) fn is_among(&self, holds: &Holds<'_>) -> bool {
-        let Some(stored) = holds.iter().find_map(Reason::operators_note) else {
-            return false;
-        };
+        let stored = holds.iter().find_map(Reason::operators_note);
+        stored.is_some_and(|stored| self.has_note(stored))
+    }
+
+    fn has_note(&self, stored: &str) -> bool {
         self.note
             .as_deref()
             .is_none_or(|wanted| comparable(wanted) == comparable(stored))

@@ -28,6 +28,7 @@ use super::earlier_holds::EarlierHolds;
 use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
 use super::lift::Lift;
+use super::list_hold::{self, EndingHolds};
 use super::replace::{self, Replace};
 use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
@@ -66,6 +67,7 @@ pub(super) struct Run<'a> {
     /// The advertisements that `release --now` leaves waiting for their hours.
     outside_hours: RefCell<HashSet<i64>>,
     earlier_holds: EarlierHolds,
+    ending_holds: EndingHolds,
     versions: Versions,
     canceller: Canceller<'a>,
     /// What [`Run::matching`] was asked for.
@@ -83,8 +85,8 @@ impl<'a> Run<'a> {
         let edits = EditCheck::default();
         let rule = match lift {
             Lift::All => VersionRule::Independent,
-            Lift::Operators(_) if change.all.is_none() => VersionRule::Independent,
-            Lift::InBulk | Lift::Only(_) | Lift::Operators(_) => VersionRule::Newest(lift.clone()),
+            Lift::Operators(..) if change.all.is_none() => VersionRule::Independent,
+            Lift::InBulk | Lift::Only(_) | Lift::Operators(..) => VersionRule::Newest(lift.clone()),
         };
 
         let versions = Versions::new(rule);
@@ -103,6 +105,7 @@ impl<'a> Run<'a> {
             early: EarlyReminders::default(),
             outside_hours: RefCell::default(),
             earlier_holds: EarlierHolds::default(),
+            ending_holds: EndingHolds::default(),
             versions,
             canceller,
             selection: None,
@@ -174,6 +177,8 @@ impl<'a> Run<'a> {
 
     /// Applies the action to all matching messages, in the inbox and in outboxes.
     pub(super) fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+        let (operator, change) = (self.operator, self.change);
+        self.ending_holds = EndingHolds::find(operator, change.action, &self.lift, filter)?;
         self.change_waiting(filter)?;
 
         // A dry run precedes the command itself, so it must not read every open report.
@@ -184,7 +189,8 @@ impl<'a> Run<'a> {
         };
         self.too_late = self.mark_too_late(filter, failure)?;
         self.changed.text += &self.too_late.in_words(self.change.dry_run);
-        Ok(())
+
+        std::mem::take(&mut self.ending_holds).end(operator, change, &self.by, &mut self.changed)
     }
 
     fn mark_too_late(&self, filter: &Filter, failure: Failure) -> Result<TooLate, Refusal> {
@@ -273,6 +279,8 @@ impl<'a> Run<'a> {
         }
 
         self.change_matches(filter, narrower.clone())?;
+        // Only now, so that the waiting messages get the operator's hold, and raise no alert.
+        list_hold::begin(operator, self.change, filter, &self.by, &mut self.changed)?;
 
         // A bulk resend during the waits that follow must skip these already.
         if self.awaits_ingest() && !std::mem::replace(&mut self.has_marked_failures, true) {
@@ -444,7 +452,7 @@ impl<'a> Run<'a> {
     /// The states of the messages that a filter can select.
     fn states(&self) -> &'static [Status] {
         match self.lift {
-            Lift::Operators(_) => &[Status::Held],
+            Lift::Operators(..) => &[Status::Held],
             _ => self.change.action.states(),
         }
     }
@@ -465,6 +473,7 @@ impl<'a> Run<'a> {
             reasons,
             early,
             outside_hours,
+            ending_holds,
             versions,
             changed,
             ..
@@ -472,6 +481,7 @@ impl<'a> Run<'a> {
 
         let policy = Policy::new(&operator.settings);
         let plan = |record: &Record| -> Result<Move, Remark> {
+            ending_holds.reach(record, lift);
             let is_replacement = matches!(versions.rule, VersionRule::Replace);
             let planned = match change.action {
                 Action::Hold => change.plan_hold(record)?,
@@ -534,7 +544,7 @@ impl<'a> Run<'a> {
         match &self.selection {
             Some(filter) if changed + left + in_outboxes + still_held == 0 => {
                 let text = match &self.lift {
-                    Lift::Operators(hold) => {
+                    Lift::Operators(hold, _) => {
                         format!("No matching message has {}.", hold.describe())
                     }
                     _ if !self.too_late.is_empty() => "No waiting message matches.".into(),
@@ -548,6 +558,9 @@ impl<'a> Run<'a> {
             }
         }
 
+        if self.change.action == Action::Hold && self.changed.lists > 0 {
+            self.changed.text += " Until the list is released or cancelled, its new and changed rows are held too, and bulk resends skip it.";
+        }
         self.early.summarize(&mut self.changed);
         self.earlier_holds.summarize(&mut self.changed);
         self.versions

@@ -70,6 +70,9 @@ impl Turn<'_> {
             self.overrule_doubt(*id, &change.message_id, by)?;
             if let Some(record) = &before {
                 self.add_holds(*id, &record.dormant_holds())?;
+                if by.did == Did::Release.as_str() {
+                    self.pass_list_hold(&record.message.dedup_key, change.message_id.as_str())?;
+                }
             }
             for record in &records(self, &[*id])? {
                 self.cancel_superseded_copies(record, by)?;

@@ -212,6 +212,8 @@ impl Turn<'_> {
         if terms.inherits_age {
             let age_from_ms = age::start_of_copy_ms(self, &record)?;
             self.establish(Fact::AgeFrom, copy.as_str(), &age_from_ms.to_string())?;
+        } else {
+            self.pass_list_hold(&record.message.dedup_key, copy.as_str())?;
         }
         Ok(eligibility)
     }

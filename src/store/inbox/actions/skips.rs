@@ -6,6 +6,7 @@
 //! | Its original was cancelled with a job's first run | yes | yes | yes |
 //! | Its job no longer prints it | | yes | |
 //! | A bulk cancellation has matched it after its request | yes | | |
+//! | Its list is on hold | yes | | |
 //! | The vendor has called its number invalid | yes | | |
 //! | Its destination has `bulk_resend = false` | yes | | |
 //! | It would have expired by now, had it waited | yes | | |
@@ -32,6 +33,7 @@ use crate::model::first;
 use crate::model::message::MessageId;
 use crate::model::reason;
 use crate::policy::{Policy, route};
+use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::problems::causes::is_account_blamed;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{By, Fact, Record, Turn};
@@ -52,6 +54,7 @@ pub(crate) enum Skip {
     FirstRunCancelled,
     NoLongerPrinted,
     MatchedCancellation,
+    ListOnHold,
     InvalidNumber,
     /// The destination with this name has `bulk_resend = false`.
     NoBulkResend(String),
@@ -73,6 +76,9 @@ impl Bulk {
         let is_resend = matches!(self, Self::Resend | Self::ResendOnPage);
         if is_resend && has_matched_cancellation(inbox, record.message.message_id.as_str())? {
             return Ok(Some(Skip::MatchedCancellation));
+        }
+        if is_resend && ListHold::of(inbox, &record.message.dedup_key)?.is_some() {
+            return Ok(Some(Skip::ListOnHold));
         }
         if is_resend && let Some(destination) = forbidding_bulk_resend(inbox, record, settings)? {
             return Ok(Some(Skip::NoBulkResend(destination)));
@@ -243,6 +249,7 @@ impl fmt::Display for Skip {
             Self::FirstRunCancelled => "its original was cancelled with its job's first run",
             Self::NoLongerPrinted => "its job now prints another version of this key",
             Self::MatchedCancellation => "it has matched a bulk cancellation",
+            Self::ListOnHold => "its list is on hold",
             Self::InvalidNumber => "the vendor says that its number is invalid",
             Self::Copy => "it is a resent copy that has failed too",
         })

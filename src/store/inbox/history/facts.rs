@@ -56,6 +56,8 @@ crate::base::named::named_enum! {
         FormerId = "FORMER_ID",
         /// It had a hold other than a restore's when an update last removed it from its list.
         RemovedOnHold = "REMOVED_ON_HOLD",
+        /// A person has sent it although its list was on hold. The value is when that hold began.
+        PassedListHold = "PASSED_LIST_HOLD",
         /// It was cancelled with the rest of its list, and not for the sake of its customer.
         CancelledInBulk = "CANCELLED_IN_BULK",
         /// Its customer may have it, and an update of its list has shown it to be out of date.

@@ -14,6 +14,7 @@ pub(crate) mod corrected_number;
 pub(super) mod mocks;
 mod other_region;
 pub(super) mod other_sources;
+pub(crate) mod whole_list;
 
 use rusqlite::{Connection, params};
 

@@ -23,6 +23,12 @@ pub(crate) fn row_id(key: &str) -> MessageId {
     MessageId::new(format!("{ROW_ID_PREFIX}{digits:0<26.26}"))
 }
 
+/// The key of the list that has this key, or a message with this key.
+pub(crate) fn list_key(key: &str) -> Option<&str> {
+    let name = key.strip_prefix(PREFIX)?.split(':').next()?;
+    Some(&key[..PREFIX.len() + name.len()])
+}
+
 pub(crate) fn is_row_id(id: &MessageId) -> bool {
     id.as_str().starts_with(ROW_ID_PREFIX)
 }

@@ -1,5 +1,5 @@
 //! The table `mark`. A *mark* records that an appointment was reminded, held or cancelled, and
-//! `src/lists/appointments/` judges every changed row of a list by the marks of its number.
+//! `src/lists/plan/appointments/` judges every changed row of a list by the marks of its number.
 //!
 //! A mark has no readable number or name, and survives a restore.
 //!
@@ -8,7 +8,7 @@
 //! - **A mark outlasts the row that had it.** While a reminder has its row, its marks are derived
 //!   from its state, so sending writes none. They are stored in the turn that changes the
 //!   reminder's time or name, or removes its row, just before that change. Where the time is lost,
-//!   the mark has the deadline instead, and `src/lists/fallback.rs` marks every slot that fits it.
+//!   the mark has the deadline instead, and `fallback.rs` there marks every slot that fits it.
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
@@ -211,7 +211,7 @@ impl Turn<'_> {
             return Ok(Some(MarkKind::Cancelled));
         }
 
-        let is_held = record.holds().has(ReasonCode::Hold);
+        let is_held = self.own_holds(record)?.has(ReasonCode::Hold);
         Ok(is_held.then_some(MarkKind::Held))
     }
 }

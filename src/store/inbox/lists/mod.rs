@@ -17,8 +17,8 @@ pub(super) fn is_row(source: &str, dedup_key: &str) -> bool {
 }
 
 impl Turn<'_> {
-    /// Holds a row that was just ingested, if its list is on hold, or if a restore may have lost an
-    /// upload that already sent it.
+    /// Holds a row that was just ingested, if its customer's earlier message was stopped, if its list
+    /// is on hold, or if a restore may have lost an upload that already sent it.
     pub(super) fn apply_list_holds(
         &self,
         id: i64,
@@ -28,6 +28,7 @@ impl Turn<'_> {
         if self.starts_held(dedup_key)? {
             self.hold_again(dedup_key)?;
         }
+        self.inherit_list_hold(id, dedup_key)?;
 
         if status.is_waiting() && self.hold_if_period_is_missing(id)? {
             // The lost upload may have had another secret or appointment, or have been made by a

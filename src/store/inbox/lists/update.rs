@@ -117,6 +117,7 @@ impl Turn<'_> {
             self.revise_if_holds_changed(&record)?;
         }
 
+        self.inherit_list_hold(id, &new.dedup_key)?;
         self.set_content(id, new.class.as_str(), &new.payload, new.expires_at_ms)?;
         // After a failover, the claim renders it for the other destination.
         if message.destination == new.destination {
@@ -252,7 +253,7 @@ impl Turn<'_> {
         }
 
         let id = record.message.message_id.as_str();
-        let was_on_hold = record.holds().iter().any(|hold| {
+        let was_on_hold = self.own_holds(record)?.iter().any(|hold| {
             hold.code.is_hold() && !hold.code.implies_doubt() && hold.code != ReasonCode::RowInvalid
         });
         if was_on_hold {

@@ -11,6 +11,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::{Action, Change, Filter, Kind, Refusal};
+use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::store::inbox::results::lost_fallback;
 use crate::web::page::{Visit, redirect, url_encode};
@@ -47,7 +48,7 @@ impl Visit<'_> {
         let remaining = self.stoppable(batch, change.action)?;
         let mark = if remaining + changed.left > 0 {
             "&partly=1"
-        } else if changed.changed + changed.still_held == 0 {
+        } else if changed.changed + changed.still_held + changed.lists == 0 {
             "&unchanged=1"
         } else {
             ""
@@ -65,11 +66,18 @@ impl Visit<'_> {
         } else {
             let count = self.stoppable(batch, change.action)?;
             let causes = self.holds_to_cancel(&change)?;
-            context! { count, causes, is_futile => count == 0 }
+            let is_on_hold = self.list_hold(batch)?.is_some();
+            let changes_list = is_on_hold == (change.action == Action::Cancel);
+            context! { count, causes, is_futile => count == 0 && !changes_list }
         };
 
         let values = context! { batch, action, back => address(batch), ..facts };
         Ok(self.render("lists/change.html", values))
+    }
+
+    fn list_hold(&self, batch: &str) -> Result<Option<ListHold>, Refusal> {
+        let key = BatchName::pattern(batch)?;
+        Ok(ListHold::of(&*self.operator.read()?, &key)?)
     }
 
     /// Why those messages are held or parked that "Cancel the rest" would take.
@@ -101,14 +109,21 @@ impl Visit<'_> {
             })
         };
 
-        let holds = plan_for(None)?.lifted;
-        let mut notes = holds.iter().filter_map(|hold| hold.note.as_deref());
-        let of_list = notes.clone().find(|note| LIST_ON_HOLD.contains(note));
-        let note = self.field("hold").or(of_list).or(notes.next());
+        let mut holds = plan_for(None)?.lifted;
+        holds.retain(|hold| hold.note.is_some());
+        let list_hold = self.list_hold(batch)?;
+        let of_list = list_hold.as_ref().map(|hold| hold.note.trim());
+        let most_frequent = holds.first().and_then(|hold| hold.note.as_deref());
+        let note = self.field("hold").or(of_list).or(most_frequent);
         let plan = plan_for(note)?;
 
+        let show = ShowBatch {
+            name: batch.to_owned(),
+        };
+        let mut still_held = self.run(&show)?.counts.held.saturating_sub(plan.changed);
         let mut others = Vec::new();
         for hold in holds.iter().filter(|hold| hold.note.as_deref() != note) {
+            still_held = still_held.saturating_sub(hold.count);
             let note = url_encode(hold.note.as_deref().unwrap_or_default());
             others.push(context! {
                 count => hold.count,
@@ -125,11 +140,10 @@ impl Visit<'_> {
             ("hold", note.unwrap_or_default().to_owned()),
         ];
         Ok(context! {
-            fields, others,
+            fields, others, still_held,
             why => plan.lifted.first().map(|hold| self.words.explain(hold.reason())),
             count => plan.changed,
-            still_held => plan.still_held,
-            is_futile => plan.changed + plan.still_held == 0,
+            is_futile => plan.changed + plan.still_held + plan.lists == 0,
             may_repeat => plan.may_repeat,
             unverified => plan.unverified,
         })
@@ -176,6 +190,7 @@ impl Visit<'_> {
         let probably_lost =
             lost_fallback::count(&*self.operator.read()?, &BatchName::pattern(batch)?)?;
         let is_from_job = is_kept_by_job(&*self.operator.read()?, &progress.batch.name)?;
+        let is_on_hold = self.list_hold(batch)?.is_some();
         let mut reasons = BTreeMap::<String, u32>::new();
         for (reason, count) in &progress.failures {
             let why = self.words.reason(Some(&self.masked(reason, "")));
@@ -205,8 +220,9 @@ impl Visit<'_> {
             former => Serde(&progress.former),
             probably_lost,
             is_from_job,
+            is_on_hold,
             can_resend => progress.failed + probably_lost > 0 && self.can_resend_any(&filter)?,
-            can_release => progress.counts.held > 0 && self.can_continue(filter)?,
+            can_release => is_on_hold || progress.counts.held > 0 && self.can_continue(filter)?,
             partly => self.field("partly").is_some(),
             unchanged => self.field("unchanged").is_some(),
         };

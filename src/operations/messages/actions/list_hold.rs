@@ -1,0 +1,181 @@
+//! Begins and ends the hold of a whole list (`src/store/inbox/holds/whole_list.rs`).
+//!
+//! | Action | The list's hold |
+//! |---|---|
+//! | `hold` with no filter but the list | Begins |
+//! | `cancel` with no filter but the list, or none at all | Ends |
+//! | A bulk release | Ends, if it is meant to lift that hold from every message that has it |
+
+use std::cell::RefCell;
+use std::collections::HashSet;
+
+use super::apply::{Changed, for_each_match};
+use super::change::{Action, Change};
+use super::lift::Lift;
+use super::stop_batch::is_impersonal;
+use crate::model::lifecycle::Status;
+use crate::operations::text::words;
+use crate::operations::{Filter, Operator, Refusal};
+use crate::store::inbox::holds::whole_list::ListHold;
+use crate::store::inbox::lists::batches::{self, PREFIX};
+use crate::store::inbox::{By, Record};
+
+/// The lists whose holds a bulk release or cancellation may end.
+#[derive(Default)]
+pub(super) struct EndingHolds(Vec<Ending>);
+
+struct Ending {
+    list: String,
+    hold: ListHold,
+    /// The messages that have the list's hold, and that the release has not reached yet.
+    unreached: RefCell<HashSet<i64>>,
+    /// How many messages stay on hold or parked, without having had the list's hold.
+    staying: u32,
+}
+
+fn rows_of(list: &str) -> Filter {
+    Filter {
+        key: Some(format!("{list}:*")),
+        ..Filter::default()
+    }
+}
+
+/// Puts the list on hold, if this is a `hold` of one whole list.
+pub(super) fn begin(
+    operator: &Operator,
+    change: &Change,
+    filter: &Filter,
+    by: &By,
+    changed: &mut Changed,
+) -> Result<(), Refusal> {
+    let Some(list) = filter.key.as_deref().and_then(batches::list_key) else {
+        return Ok(());
+    };
+    if change.action != Action::Hold || list.contains('*') || *filter != rows_of(list) {
+        return Ok(());
+    }
+
+    // Another server may have started a list in a shared outbox.
+    let reader = operator.read()?;
+    let exists = changed.changed > 0 || batches::definition(&reader, name(list))?.is_some();
+    if !exists || ListHold::of(&reader, list)?.is_some() {
+        return Ok(());
+    }
+    drop(reader);
+
+    if !change.dry_run {
+        let (list, by) = (list.to_owned(), by.clone());
+        operator.write(move |turn| turn.begin_list_hold(&list, &by))?;
+    }
+    changed.lists += 1;
+    Ok(())
+}
+
+fn name(list: &str) -> &str {
+    list.strip_prefix(PREFIX).unwrap_or(list)
+}
+
+impl EndingHolds {
+    /// Call this before the action changes any message.
+    pub(super) fn find(
+        operator: &Operator,
+        action: Action,
+        lift: &Lift,
+        filter: &Filter,
+    ) -> Result<Self, Refusal> {
+        if action == Action::Hold || !is_impersonal(filter) {
+            return Ok(Self::default());
+        }
+
+        let lists = ListHold::all(&*operator.read()?)?;
+        let mut found = Self::default();
+        for (list, hold) in lists {
+            let selection = Filter {
+                as_of: None,
+                ..filter.clone()
+            };
+            let is_whole = selection == Filter::default() || selection == rows_of(&list);
+            let mut ending = Ending {
+                list,
+                hold,
+                unreached: RefCell::default(),
+                staying: 0,
+            };
+
+            let ends = match lift {
+                _ if action == Action::Cancel => is_whole,
+                Lift::Operators(_, spared) if spared.contains(&ending.list) => false,
+                _ => ending.read_messages(operator, lift)? || is_whole,
+            };
+            if ends {
+                found.0.push(ending);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Notes a message that the release has selected. Even if it cannot be sent, it then no longer
+    /// keeps its list on hold.
+    pub(super) fn reach(&self, record: &Record, lift: &Lift) {
+        for ending in &self.0 {
+            if !ending
+                .hold
+                .is_among(&lift.remaining(record, record.holds()))
+            {
+                ending.unreached.borrow_mut().remove(&record.id);
+            }
+        }
+    }
+
+    pub(super) fn end(
+        self,
+        operator: &Operator,
+        change: &Change,
+        by: &By,
+        changed: &mut Changed,
+    ) -> Result<(), Refusal> {
+        for ending in self.0 {
+            if !ending.unreached.borrow().is_empty() {
+                continue;
+            }
+            if !change.dry_run {
+                let (list, by) = (ending.list.clone(), by.clone());
+                operator.write(move |turn| turn.end_list_hold(&list, &by))?;
+            }
+
+            changed.lists += 1;
+            let verb = if change.dry_run { "would be" } else { "is" };
+            changed.text += &format!(" The list {} {verb} no longer on hold.", name(&ending.list));
+            if ending.staying > 0 {
+                let many = words::count(
+                    ending.staying,
+                    "of its messages stays",
+                    "of its messages stay",
+                );
+                changed.text += &format!(" {many} on hold for another reason.");
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Ending {
+    /// Returns whether any message has the list's hold.
+    fn read_messages(&mut self, operator: &Operator, lift: &Lift) -> Result<bool, Refusal> {
+        let held = Filter {
+            states: vec![Status::Held],
+            ..rows_of(&self.list)
+        };
+        for_each_match(operator, &held, |records| {
+            for record in &records {
+                if self.hold.is_among(&record.holds()) {
+                    self.unreached.get_mut().insert(record.id);
+                } else if !lift.applies_to(record) {
+                    self.staying += 1;
+                }
+            }
+            Ok(())
+        })?;
+        Ok(!self.unreached.get_mut().is_empty())
+    }
+}

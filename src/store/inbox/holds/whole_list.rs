@@ -1,0 +1,144 @@
+//! The hold of a whole list, which is stored in `meta` for as long as it lasts.
+//!
+//! The messages that wait when it begins get the operator's `HOLD`. Any other message of the list
+//! *inherits* it as `LIST_HOLD`: a new or changed row at once, and at the latest when it is claimed.
+//! Neither counts as a stop of its customer. Only a person's release, or a resend by ID, lets a
+//! message pass.
+
+use rusqlite::{Connection, Result};
+use serde::{Deserialize, Serialize};
+
+use crate::model::message::Message;
+use crate::model::reason::{Holds, Reason, ReasonCode, markers};
+use crate::store::inbox::lists::batches;
+use crate::store::inbox::{By, Fact, Meta, Record, Turn, meta, records, set_meta};
+
+const INHERITED: &str = "LIST_HOLD: its list is on hold. To end that, choose Continue sending on the list's page, or run `onceward release --operator-hold --batch` with the list's name";
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ListHold {
+    /// The note of the operator's hold, or [`markers::NO_NOTE`].
+    pub(crate) note: String,
+    /// Tells this hold from earlier ones of its list.
+    since_ms: i64,
+}
+
+impl ListHold {
+    /// The hold of the list that has this key, or a message with this key.
+    pub(crate) fn of(inbox: &Connection, key: &str) -> Result<Option<Self>> {
+        let Some(list) = batches::list_key(key) else {
+            return Ok(None);
+        };
+        let stored = meta(inbox, Meta::ListHold.of(list))?;
+        Ok(stored.and_then(|json| serde_json::from_str(&json).ok()))
+    }
+
+    /// The lists that are on hold, by their keys.
+    pub(crate) fn all(inbox: &Connection) -> Result<Vec<(String, Self)>> {
+        let stored = Meta::ListHold.all(inbox)?.into_iter();
+        let parse =
+            |(list, json): (String, String)| Some((list, serde_json::from_str(&json).ok()?));
+        Ok(stored.filter_map(parse).collect())
+    }
+
+    /// The operator's hold that its first messages have got.
+    pub(crate) fn reason(&self) -> Reason<'_> {
+        Reason {
+            code: ReasonCode::Hold,
+            detail: &self.note,
+        }
+    }
+
+    pub(crate) fn is_among(&self, holds: &Holds<'_>) -> bool {
+        holds
+            .iter()
+            .any(|hold| hold == self.reason() || hold.code == ReasonCode::ListHold)
+    }
+
+    /// A message's holds, with this one among them.
+    pub(crate) fn added_to<'a>(&self, holds: Holds<'a>) -> Holds<'a> {
+        if self.is_among(&holds) {
+            holds
+        } else {
+            holds.with(&Holds::parse(Some(INHERITED)))
+        }
+    }
+
+    /// The holds of a message apart from that of its list, if it has one.
+    pub(crate) fn others<'a>(list: Option<&Self>, holds: Holds<'a>) -> Holds<'a> {
+        let holds = holds.without(ReasonCode::ListHold);
+        match list {
+            Some(list) if list.is_among(&holds) => holds.without(ReasonCode::Hold),
+            _ => holds,
+        }
+    }
+}
+
+impl Turn<'_> {
+    /// Puts a list on hold. A list that is on hold already keeps its note, as its messages do.
+    pub(crate) fn begin_list_hold(&self, list: &str, by: &By) -> Result<()> {
+        if ListHold::of(self, list)?.is_some() {
+            return Ok(());
+        }
+
+        let hold = ListHold {
+            note: by.note.as_deref().unwrap_or(markers::NO_NOTE).to_owned(),
+            since_ms: self.now_ms,
+        };
+        let json = serde_json::json!(hold).to_string();
+        set_meta(self, Meta::ListHold.of(list), &json)?;
+        self.audit(by, list, None, None)
+    }
+
+    /// The key stays, so that a restore can tell an ended hold from an unknown one.
+    pub(crate) fn end_list_hold(&self, list: &str, by: &By) -> Result<()> {
+        set_meta(self, Meta::ListHold.of(list), "")?;
+        self.audit(by, list, None, None)
+    }
+
+    /// The holds that a message has for its own sake.
+    pub(in crate::store::inbox) fn own_holds<'a>(&self, record: &'a Record) -> Result<Holds<'a>> {
+        let list = ListHold::of(self, &record.message.dedup_key)?;
+        Ok(ListHold::others(list.as_ref(), record.holds()))
+    }
+
+    /// Gives a new or changed message the hold of its list, if that has one.
+    pub(in crate::store::inbox) fn inherit_list_hold(&self, id: i64, key: &str) -> Result<()> {
+        if let Some(list) = ListHold::of(self, key)?
+            && let Some(record) = records(self, &[id])?.pop()
+            && !list.is_among(&record.holds())
+        {
+            self.hold(&[id], INHERITED)?;
+        }
+        Ok(())
+    }
+
+    /// Records that a person sends this message, although its list may be on hold.
+    pub(in crate::store::inbox) fn pass_list_hold(
+        &self,
+        key: &str,
+        message_id: &str,
+    ) -> Result<()> {
+        match ListHold::of(self, key)? {
+            Some(list) => {
+                self.establish(Fact::PassedListHold, message_id, &list.since_ms.to_string())
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Holds a queued message whose list is on hold, unless a person has let it pass. Returns
+    /// whether it did.
+    pub(crate) fn hold_with_its_list(&self, id: i64, message: &Message) -> Result<bool> {
+        let Some(list) = ListHold::of(self, &message.dedup_key)? else {
+            return Ok(false);
+        };
+        let passed = Fact::PassedListHold.values(self, message.message_id.as_str())?;
+        if passed.contains(&list.since_ms.to_string()) {
+            return Ok(false);
+        }
+
+        self.hold(&[id], INHERITED)?;
+        Ok(true)
+    }
+}
