@@ -739,6 +739,27 @@ CREATE TABLE opt_out_key (key TEXT NOT NULL, entry INTEGER NOT NULL, PRIMARY KEY
 CREATE TABLE opt_out_cursor (seq INTEGER NOT NULL, token INTEGER NOT NULL);
 INSERT INTO opt_out_cursor VALUES (0, 0);
 
+-- The refusals that jobs of opt-outs have read. They block messages as opt-outs do, but only their own job ends them.
+CREATE TABLE job_refusal (
+  id          INTEGER PRIMARY KEY,
+  job         TEXT NOT NULL,
+  phone       TEXT NOT NULL,                  -- the most likely reading of the number, normalised
+  key         TEXT NOT NULL,                  -- a reading that it blocks; an ambiguous number has a row for each
+  destination TEXT NOT NULL,                  -- destination to class: as in `suppress`
+  channel     TEXT NOT NULL,
+  class       TEXT NOT NULL,
+  at_ms       INTEGER NOT NULL,
+  UNIQUE (key, job, phone, destination, channel, class)
+) STRICT;
+-- Each job that has read refusals. Like those, its row outlasts the one in `job`.
+CREATE TABLE refusing_job (
+  name           TEXT PRIMARY KEY,
+  note           TEXT,
+  unconfirmed    INTEGER,                     -- set while no run may end a refusal: how many the last one would have ended
+  doubled_at_ms  INTEGER,                     -- the last run that more than doubled them
+  awaited_scopes TEXT                         -- JSON: the scopes of forgotten refusals, whose messages wait for the next run
+) STRICT;
+
 -- ==== 9. Unused input and jobs ===================================================================================================
 -- The facts behind the problems of producers: input that was not used, and jobs that have failed or are overdue.
 
@@ -784,7 +805,7 @@ CREATE TABLE job (
 
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '26');
+INSERT INTO meta (key, value) VALUES ('schema', '27');
 
 -- ==== 11. Views of the agent =====================================================================================================
 -- The views named v_* are the stable SQL interface, described in docs/operators/sql.md. All views must work in a stock sqlite3 3.37.
@@ -841,7 +862,7 @@ SELECT inbox.id, CASE
          WHEN EXISTS (SELECT 1 FROM destination WHERE name IN ('ALL', inbox.destination) AND paused_at_ms IS NOT NULL) THEN 'PAUSED'
          WHEN behind & 1 THEN 'EARLIER_MESSAGE'
          WHEN behind OR EXISTS (SELECT 1 FROM meta WHERE key = 'drift ' || source) THEN 'SOURCE'
-         WHEN due_ms > (SELECT now_ms FROM v_agent) AND reason GLOB 'OUTBOX:*' THEN 'SOURCE'
+         WHEN due_ms > (SELECT now_ms FROM v_agent) AND (reason GLOB 'OUTBOX:*' OR reason GLOB 'JOB_WAIT:*') THEN 'SOURCE'
          WHEN due_ms > (SELECT now_ms FROM v_agent) AND (reason GLOB 'WINDOW:*' OR reason GLOB 'QUIET_HOURS:*') THEN 'SENDING_HOURS'
          WHEN EXISTS (SELECT 1 FROM destination WHERE name = inbox.destination AND state = 'CLOSED') THEN 'DESTINATION'
          WHEN EXISTS (SELECT 1 FROM destination WHERE name = inbox.destination AND state = 'WAITING') THEN 'THROTTLED'
@@ -1039,9 +1060,14 @@ SELECT name, command,
 
 CREATE VIEW v_opt_out AS
   -- One row per opted-out number and scope. `phone` is in international form, such as '+821012345678'. A NULL scope means all.
+  -- `job` is set for the refusal of a job.
 SELECT key AS phone, recipient, nullif(destination, '') AS destination, nullif(channel, '') AS channel, nullif(class, '') AS class, note,
-       strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS since
-  FROM opt_out_key CROSS JOIN opt_out USING (entry);
+       strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS since, CAST(NULL AS TEXT) AS job
+  FROM opt_out_key CROSS JOIN opt_out USING (entry)
+UNION ALL
+SELECT key, phone, nullif(destination, ''), nullif(channel, ''), nullif(class, ''), (SELECT note FROM refusing_job WHERE name = job),
+       strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch'), job
+  FROM job_refusal;
 
 CREATE VIEW v_batch AS
   -- The messages of each list, counted by status and delivery.

@@ -39,6 +39,7 @@ mod from_0_7_0;
 mod from_0_8_0;
 mod from_0_9_0;
 mod interrupted;
+mod job_refusals;
 mod messages;
 mod own_files;
 mod previous_release;
@@ -51,7 +52,7 @@ mod unmigrated;
 mod views;
 
 /// The current format version of each store. Release 0.1.0 wrote version 1.
-const INBOX_VERSION: u32 = 26;
+const INBOX_VERSION: u32 = 27;
 const OUTBOX_VERSION: u32 = 7;
 #[cfg(feature = "postgres")]
 const POSTGRES_VERSION: u32 = 5;

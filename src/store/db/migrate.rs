@@ -54,6 +54,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0024_derived_messages.sql"),
         include_str!("migrations/inbox/0025_job_runs.sql"),
         include_str!("migrations/inbox/0026_numbers_and_replacements.sql"),
+        include_str!("migrations/inbox/0027_job_refusals.sql"),
     ]),
 };
 

@@ -240,6 +240,17 @@ pub(crate) const INBOX: &[Table] = &[
     table("opt_out", Rule::OptOuts),
     table("opt_out_key", Rule::Nothing),    // derived from opt_out
     table("opt_out_cursor", Rule::Nothing), // a position in the backup's own log
+    // As with opt-outs, one that has ended may come back. The job's next run ends it again.
+    table("job_refusal", Rule::Union(
+        "INSERT OR IGNORE INTO main.job_refusal (job, phone, key, destination, channel, class, at_ms)
+         SELECT job, phone, key, destination, channel, class, at_ms FROM replaced.job_refusal ORDER BY id",
+    )),
+    // An open question and a wait in either file stay.
+    table("refusing_job", Rule::Union(
+        "INSERT INTO main.refusing_job SELECT * FROM replaced.refusing_job WHERE TRUE
+         ON CONFLICT DO UPDATE SET unconfirmed = coalesce(excluded.unconfirmed, unconfirmed),
+                                   awaited_scopes = coalesce(excluded.awaited_scopes, awaited_scopes)",
+    )),
     table("vendor_opt_out", Rule::Union("INSERT OR IGNORE INTO main.vendor_opt_out SELECT * FROM replaced.vendor_opt_out")),
     // A pause in either file stays.
     table("destination", Rule::Union(
@@ -278,10 +289,12 @@ pub(crate) const INBOX: &[Table] = &[
     )),
     // The newer file knows what was handled or erased since.
     table("unused_input", Rule::Newer("DELETE FROM main.unused_input; INSERT INTO main.unused_input SELECT * FROM replaced.unused_input")),
-    // A job without a record is new again.
+    // A job without a record is new again. But advertising would not wait for a job of opt-outs, so
+    // that one stays unless it was removed.
     table("job", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.job SELECT * FROM replaced.job",
-        "DELETE FROM main.job; INSERT INTO main.job SELECT * FROM replaced.job",
+        "DELETE FROM main.job WHERE command <> 'suppress' OR name IN (SELECT target FROM replaced.audit WHERE did = 'REMOVE_JOB');
+         INSERT OR REPLACE INTO main.job SELECT * FROM replaced.job",
     )),
     table("event", Rule::Nothing),      // each merged result is a new event
     table("day", Rule::Nothing),        // retention counts merged messages from the restore on
@@ -416,7 +429,8 @@ pub(crate) const OUTBOX: &[Table] = &[
         batches!("outbox_meta"),
         "INSERT INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'revision:*'
          ON CONFLICT DO UPDATE SET value = merged_revision(value, excluded.value);
-         INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*' OR key GLOB 'unused:*' OR key GLOB 'disputed:*'",
+         INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*' OR key GLOB 'unused:*' OR key GLOB 'disputed:*'
+             OR key GLOB 'refusals:*'",
     ))),
 ];
 

@@ -11,13 +11,18 @@ pub(crate) fn last_turn(inbox: &Connection) -> Result<i64> {
     inbox.query_row("SELECT number FROM turn", [], |row| row.get(0))
 }
 
-/// Whether the inbox has never had a message.
+/// Whether the inbox has never had a message, and has no job's refusal.
 pub(crate) fn is_fresh(inbox: &Connection) -> Result<bool> {
-    inbox.query_row(
+    let has_no_message: bool = inbox.query_row(
         "SELECT change = 0 AND NOT EXISTS (SELECT 1 FROM inbox) FROM turn",
         [],
         |row| row.get(0),
-    )
+    )?;
+
+    // The file may be of an earlier format.
+    let has_refusal = inbox.table_exists(None, "job_refusal")?
+        && inbox.prepare("SELECT 1 FROM job_refusal")?.exists([])?;
+    Ok(has_no_message && !has_refusal)
 }
 
 /// A text that changes with every message, result, request, erasure and action of an operator, but
