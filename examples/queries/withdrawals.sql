@@ -1,5 +1,5 @@
 /*
-# Stops the advertising to each member who has withdrawn her consent. The account needs SELECT on the table below.
+# Stops the advertising to each member for as long as her flag is no. The account needs SELECT on the table below.
 # Copy this file to /etc/onceward/jobs/withdrawals.sql, and enter your database, table and columns. See docs/administrators/other-software.md.
 type = "mysql"
 port = 3306
@@ -10,4 +10,4 @@ password = "file:shop.password"
 class = "ADVERTISING" # "" blocks all messages
 */
 
-SELECT phone AS Phone FROM members WHERE sms_consent = 'N';
+SELECT phone AS Phone, sms_consent AS Consent FROM members;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
+use crate::jobs::ForgetRefusals;
 use crate::model::recipient::strict;
 use crate::operations::opt_outs::OptOutsChanged;
 use crate::operations::{AddOptOuts, Kind, ListOptOuts, Refusal, RemoveOptOuts};
@@ -14,7 +15,17 @@ pub(super) enum Suppress {
     /// Block messages to these recipients
     Add(AddOptOuts),
     /// Remove opt-outs, so that these recipients receive messages again
-    Remove(RemoveOptOuts),
+    #[command(mut_arg("recipients", |numbers| numbers.required(false).required_unless_present("job")))]
+    Remove {
+        #[command(flatten)]
+        request: RemoveOptOuts,
+        /// Forget all refusals of this job instead. Their messages then wait for its next run
+        #[arg(long, value_name = "NAME", conflicts_with_all = ["recipients", "destination", "channel", "class"])]
+        job: Option<String>,
+        /// With --job: do not ask
+        #[arg(long, requires = "job")]
+        yes: bool,
+    },
     /// List opt-outs
     List {
         #[command(flatten)]
@@ -31,7 +42,12 @@ pub(super) fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
     let context = || Context::load(settings);
     match what {
         Suppress::Add(request) => add(&context()?, request),
-        Suppress::Remove(request) => report(&context()?.ask(&request)?, |at| {
+        Suppress::Remove {
+            job: Some(job),
+            yes,
+            ..
+        } => forget(&context()?, job, yes),
+        Suppress::Remove { request, .. } => report(&context()?.ask(&request)?, |at| {
             request.recipients[at].clone()
         }),
         Suppress::List { wanted, json } => list(&context()?, &wanted, json),
@@ -60,6 +76,15 @@ fn add(context: &Context, mut request: AddOptOuts) -> Result<(), Refusal> {
     }
 }
 
+fn forget(context: &Context, job: String, yes: bool) -> Result<(), Refusal> {
+    let mut request = ForgetRefusals { job, dry_run: true };
+    super::input::confirm(&context.ask(&request)?, yes)?;
+
+    request.dry_run = false;
+    outln!("{}", context.ask(&request)?);
+    Ok(())
+}
+
 fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refusal> {
     let page = context.ask(wanted)?;
     if json {
@@ -80,7 +105,12 @@ fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refus
             }
         });
         let since = print::time(opt_out.at_ms, &context.settings.agent.timezone);
-        let ends = [since, opt_out.note.clone().unwrap_or_default()];
+        let job = opt_out
+            .job
+            .iter()
+            .map(|job| format!("refusal of the job {job}"));
+        let note = Vec::from_iter(job.chain(opt_out.note.clone()));
+        let ends = [since, note.join(": ")];
         [opt_out.recipient.clone()]
             .into_iter()
             .chain(covers)

@@ -2,15 +2,17 @@
 //!
 //! The command runs the program (`src/cli/job/`), and passes its whole output to the agent in one
 //! request. `lines.rs` queues the messages of `enqueue --job`, after `cancellations.rs` has applied
-//! its cancellations. `list.rs` uploads the list of `send --job`, `opt_outs.rs` adds the numbers of
+//! its cancellations. `list.rs` uploads the list of `send --job`, `opt_outs.rs` follows the refusals of
 //! a job with `[opt_outs]`, and `run.rs` keeps the job's record for all three. `large.rs` takes an output of lines that is too large for an ordinary request.
 
 mod cancellations;
+mod consent;
 mod large;
 mod lines;
 mod list;
 mod opt_outs;
 mod output;
+mod refusals;
 mod review;
 mod run;
 mod session;
@@ -24,6 +26,7 @@ pub(crate) use self::large::{LargeRun, WAY_OUT, is_large};
 pub(crate) use self::lines::{EnqueueJob, LinesReport, PreviewJob};
 pub(crate) use self::list::{PreviewListJob, SendJob};
 pub(crate) use self::opt_outs::{OptOutJob, OptOutsReport};
+pub(crate) use self::refusals::ForgetRefusals;
 use self::run::Run;
 pub(crate) use self::run::digest_of;
 use crate::operations::messages::actions::held::unknown_job;
@@ -101,7 +104,7 @@ impl Request for RemoveJob {
         }
         if job.is_some_and(|job| job.command == jobs::SUPPRESS) {
             return Ok(format!(
-                "Removed the job {}. Its opt-outs are kept.",
+                "Removed the job {}. Its refusals are kept, and no message waits for it any more.",
                 self.name
             ));
         }

@@ -1,31 +1,29 @@
-//! A job with `[opt_outs]`: adds the numbers that a query selects as opt-outs.
+//! A run of a job with `[opt_outs]`. `consent.rs` reads its answers, and `refusals.rs` follows them.
 //!
-//! # Invariants
-//!
-//! - **It never lifts an opt-out,** because a wrong query would lift them all.
-//! - **It never changes an existing opt-out.** So a run without news writes none, and its note
-//!   marks exactly those that only the job has asked for.
+//! Refusals are not replicated. With a shared outbox, the run therefore adds ordinary opt-outs, and
+//! never changes or lifts one. Either way, a run without news writes none.
 
-use std::collections::BTreeMap;
 use std::sync::PoisonError;
 
 use serde::{Deserialize, Serialize};
 
+use super::consent::Answers;
+use super::refusals::{self, Difference};
 use super::run::{Findings, Run, digest_of};
 use super::{JobRun, Succeeded};
 use crate::base::clock;
 use crate::model::job_warning;
-use crate::model::unused::{OPT_OUTS, UnusedInput};
-use crate::operations::opt_outs::{self, Covers};
-use crate::operations::text::words;
+use crate::model::unused::{CONSENT, OPT_OUTS, UnusedInput};
+use crate::operations::opt_outs::{self, Covers, OptOutsChanged};
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, Operator, Refusal, Request};
-use crate::spreadsheet::list::{Finding, numbers_in};
-use crate::spreadsheet::table::exact::{self, Format};
-use crate::store::inbox::jobs::{self, Digest};
+use crate::spreadsheet::table::exact::Format;
+use crate::store::inbox::jobs;
+use crate::store::inbox::opt_outs::refusals::RefusingJob;
 
-/// Maximum number of invalid cells that are reported. Further ones are only counted.
-const INVALID_MAX: usize = 1_000;
+/// A later run raises an alert if it adds more refusals than this, and more than there were.
+const ADDED_MAX: u32 = 100;
+const UNKNOWN_WORD: &str = "is neither yes nor no, and counts as a refusal";
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -36,11 +34,16 @@ pub(crate) struct OptOutJob {
     pub(crate) note: Option<String>,
     /// Only counts, and does not count as a run.
     pub(crate) dry_run: bool,
+    /// A person has agreed to end this many refusals.
+    pub(crate) confirmed: Option<u32>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct OptOutsReport {
     pub(crate) new: u32,
+    pub(crate) ended: u32,
+    /// Set if no refusal ends until a person confirms: how many would.
+    pub(crate) unconfirmed: Option<u32>,
     pub(crate) known: u32,
     pub(crate) invalid: u32,
     /// The invalid cells, masked. A run omits those that it has reported before.
@@ -49,8 +52,13 @@ pub(crate) struct OptOutsReport {
     pub(crate) warnings: Vec<String>,
 }
 
-/// The invalid cells: each masked, with its row, and why it is invalid.
-type Invalid = BTreeMap<Digest, (String, String)>;
+/// A run that has added what it must, and has yet to end refusals.
+struct Added {
+    answers: Answers,
+    difference: Difference,
+    job: RefusingJob,
+    report: OptOutsReport,
+}
 
 impl Request for OptOutJob {
     const NAME: &'static str = "opt_out_job";
@@ -58,111 +66,199 @@ impl Request for OptOutJob {
     type Answer = Succeeded<OptOutsReport>;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
+        let _only_change = refusals::exclude_others();
+
         // This can take seconds, and may be repeated, so other jobs need not wait for it.
-        let imported = match &self.run.output {
-            Ok(output) => self.import(operator, &output.0, who),
+        let added = match &self.run.output {
+            Ok(output) => self.add(operator, &output.0, who),
             Err(why) => Err(Refusal::new(Kind::No, why.clone())),
         };
         if self.dry_run {
-            let (mut report, invalid) = imported?;
-            report.errors = invalid.values().map(describe).collect();
-
-            let job = jobs::named(&*operator.read()?, &self.run.name)?;
-            return Ok(findings(&report).preview(job.as_ref(), report));
+            return self.preview(operator, added?);
         }
 
         Run::watch(operator, &self.run, jobs::SUPPRESS, |run, _| {
-            let (mut report, invalid) = imported?;
-            for (digest, cell) in &invalid {
-                if !run.reported.contains(digest) {
-                    report.errors.push(describe(cell));
-                }
-                let cause = format!("a value {}", cell.1);
-                let input = UnusedInput::new(&run.origin(), None, OPT_OUTS, &cause);
-                run.invalid.insert(*digest, input);
+            let mut added = added?;
+            // A later run may have read a no where this one has a yes.
+            if run.is_overtaken {
+                added.report.ended = 0;
+                added.report.unconfirmed = added.report.unconfirmed.or(self.confirmed);
+            } else {
+                self.end(operator, &added, who)?;
             }
 
-            if report.new > 0 {
+            if added.report.new > 0 {
                 run.job.last_new_ms = Some(clock::wall_ms());
             }
-            run.findings = findings(&report);
-            Ok(report)
+            run.findings = findings(&added.answers);
+            added.report.errors = report_once(run, &added.answers);
+            Ok(added.report)
         })
     }
 }
 
 impl OptOutJob {
-    fn import(
-        &self,
-        operator: &Operator,
-        output: &[u8],
-        who: &str,
-    ) -> Result<(OptOutsReport, Invalid), Refusal> {
+    fn add(&self, operator: &Operator, output: &[u8], who: &str) -> Result<Added, Refusal> {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
-        let sheet = exact::read(output, self.format)
-            .map_err(|error| Refusal::new(Kind::BadData, error.to_string()))?;
-        if sheet.width(1).is_some_and(|columns| columns != 1) {
-            let text = "the query must select one column, with the numbers. No opt-out was added";
-            return Err(Refusal::new(Kind::No, text));
-        }
+        let name = &self.run.name;
+        let is_shared = !operator.settings.sources.is_empty();
+        let scope = opt_outs::scope::checked(&self.covers, operator)?;
+        let mut answers = Answers::read(output, self.format, operator.settings.agent.region)?;
+        let mut difference = Difference::of(operator, name, &answers, &scope)?;
 
-        let mut report = OptOutsReport::default();
-        let mut invalid = Invalid::new();
-        let mut reject = |row: Option<u32>, text: &str, why: &str| {
-            report.invalid += 1;
-            if invalid.len() < INVALID_MAX {
-                let place = row.map(|row| format!("row {row}, ")).unwrap_or_default();
-                let masked = place + &words::masked(text);
-                invalid.insert(digest_of(text), (masked, why.to_owned()));
-            }
-        };
-
-        let mut numbers = Vec::new();
-        for row in sheet.rows_from(2) {
-            // The heading is no row of the query's result.
-            let place = Some(row.number - 1);
-            for cell in row.cells {
-                for finding in numbers_in(cell.text, operator.settings.agent.region) {
-                    match finding {
-                        Finding::Recipient(number) => numbers.push(number),
-                        Finding::Rejected(why) => reject(place, cell.text, &why),
-                        Finding::Skipped | Finding::Excluded => {}
-                    }
-                }
-            }
-        }
-        drop(sheet);
-
-        let selected = numbers.len();
-        let request = ImportOptOuts {
-            recipients: opt_outs::without_known(operator, numbers, &self.covers)?,
-            covers: self.covers.clone(),
-            note: Some(opt_outs::note_of_job(&self.run.name, self.note.as_deref())),
+        let selected = answers.refusing.len();
+        let mut request = ImportOptOuts {
+            recipients: std::mem::take(&mut difference.new),
+            covers: scope.clone(),
+            note: Some(opt_outs::note_of_job(name, self.note.as_deref())),
             dry_run: self.dry_run,
         };
-        let done = request.answer(operator, who)?;
+        let mut done = OptOutsChanged::default();
+        if is_shared {
+            let refusing = std::mem::take(&mut answers.refusing);
+            request.recipients = opt_outs::without_known(operator, refusing, &scope)?;
+            done = request.answer(operator, who)?;
+        } else {
+            let valid = request.validate(&scope, &operator.settings, &mut done);
+            done.changed = valid.len() as u32;
+            if !self.dry_run {
+                refusals::add(operator, name, &valid, &scope, who)?;
+            }
+        }
         for (index, why) in &done.bad {
-            reject(None, &request.recipients[*index], why);
+            answers.invalid.add(None, &request.recipients[*index], why);
         }
 
-        report.new = done.changed;
-        report.known = (selected - done.bad.len()) as u32 - done.changed;
+        let mut report = OptOutsReport {
+            new: done.changed,
+            known: (selected - done.bad.len()) as u32 - done.changed,
+            invalid: answers.invalid.count,
+            ..OptOutsReport::default()
+        };
         if done.changed > 0 {
             report.warnings = done.warnings;
         }
-        Ok((report, invalid))
+
+        let before = if is_shared {
+            report.known
+        } else {
+            difference.stored
+        };
+        let job = self.note_additions(operator, report.new > before.max(ADDED_MAX))?;
+        if difference.needs_person(&job, self.confirmed) {
+            report.unconfirmed = Some(difference.ending());
+        } else {
+            report.ended = difference.ending();
+        }
+        Ok(Added {
+            answers,
+            difference,
+            job,
+            report,
+        })
+    }
+
+    /// Stores the job's note, and whether a later run `has_doubled` its refusals.
+    fn note_additions(
+        &self,
+        operator: &Operator,
+        has_doubled: bool,
+    ) -> Result<RefusingJob, Refusal> {
+        let stored = RefusingJob::named(&*operator.read()?, &self.run.name)?;
+        let is_first = stored
+            .as_ref()
+            .is_none_or(|job| !job.awaited_scopes.is_empty());
+
+        let mut job = stored.clone().unwrap_or_default();
+        job.note.clone_from(&self.note);
+        if has_doubled && !is_first {
+            job.doubled_at_ms = Some(clock::wall_ms());
+        }
+        if !self.dry_run && stored.as_ref() != Some(&job) {
+            self.store(operator, job.clone())?;
+        }
+        Ok(job)
+    }
+
+    /// Ends the refusals that may end. With that, the job has read all of its refusals.
+    fn end(&self, operator: &Operator, added: &Added, who: &str) -> Result<(), Refusal> {
+        if added.report.unconfirmed.is_none() {
+            added.difference.end(operator, &self.run.name, who)?;
+        }
+
+        let job = RefusingJob {
+            unconfirmed: added.report.unconfirmed,
+            awaited_scopes: Vec::new(),
+            ..added.job.clone()
+        };
+        if job != added.job {
+            self.store(operator, job)?;
+        }
+        Ok(())
+    }
+
+    fn store(&self, operator: &Operator, job: RefusingJob) -> Result<(), Refusal> {
+        let name = self.run.name.clone();
+        operator.write(move |turn| turn.store_refusing_job(&name, &job))
+    }
+
+    fn preview(
+        &self,
+        operator: &Operator,
+        added: Added,
+    ) -> Result<Succeeded<OptOutsReport>, Refusal> {
+        let Added {
+            answers,
+            mut report,
+            ..
+        } = added;
+        for (masked, why) in answers.invalid.cells.values() {
+            report.errors.push(format!("{masked}: {why}"));
+        }
+        for (word, row) in &answers.unknown {
+            report
+                .errors
+                .push(format!("row {row}: the consent {word:?} {UNKNOWN_WORD}"));
+        }
+
+        let job = jobs::named(&*operator.read()?, &self.run.name)?;
+        Ok(findings(&answers).preview(job.as_ref(), report))
     }
 }
 
-fn describe((masked, why): &(String, String)) -> String {
-    format!("{masked}: {why}")
+/// Records the invalid numbers and the unknown words, and describes those that are new. A word is
+/// not quoted, because a wrong column may have names.
+fn report_once(run: &mut Run<'_>, answers: &Answers) -> Vec<String> {
+    let mut errors = Vec::new();
+    let mut report = |digest, error: String, field, cause: &str| {
+        if !run.reported.contains(&digest) {
+            errors.push(error);
+        }
+        let input = UnusedInput::new(&run.origin(), None, field, &format!("a value {cause}"));
+        run.invalid.insert(digest, input);
+    };
+
+    for (digest, (masked, why)) in &answers.invalid.cells {
+        report(*digest, format!("{masked}: {why}"), OPT_OUTS, why);
+    }
+    for (word, row) in &answers.unknown {
+        let error = format!("row {row}: its consent {UNKNOWN_WORD}");
+        report(
+            digest_of(&format!("{CONSENT} {word}")),
+            error,
+            CONSENT,
+            UNKNOWN_WORD,
+        );
+    }
+    errors
 }
 
-fn findings(report: &OptOutsReport) -> Findings {
+fn findings(answers: &Answers) -> Findings {
     let mut findings = Findings {
-        has_lines: report.new + report.known + report.invalid > 0,
+        has_lines: answers.has_rows,
         ..Findings::default()
     };
-    findings.warn_if(report.invalid > 0, job_warning::INVALID_INPUT);
+    let has_invalid = answers.invalid.count > 0 || !answers.unknown.is_empty();
+    findings.warn_if(has_invalid, job_warning::INVALID_INPUT);
     findings
 }

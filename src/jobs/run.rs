@@ -81,7 +81,7 @@ impl<'a> Run<'a> {
                 .and_then(|()| work(&mut run, &output.0)),
             Err(why) if command == jobs::SUPPRESS => Err(Refusal::new(
                 Kind::No,
-                format!("{why}. No opt-out was added"),
+                format!("{why}. No refusal was added or ended"),
             )),
             Err(why) => Err(Refusal::new(Kind::No, format!("{why}. Nothing was queued"))),
         };

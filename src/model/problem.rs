@@ -59,6 +59,10 @@ named_enum! {
         JobCancelledMost = "JOB_CANCELLED_MOST",
         /// The last run of a job has succeeded, but its output seems damaged.
         JobOutputDamaged = "JOB_OUTPUT_DAMAGED",
+        /// A job of opt-outs ends no refusal until a person confirms, because one run would have ended many.
+        JobRefusalsKept = "JOB_REFUSALS_KEPT",
+        /// A run has more than doubled a job's refusals within the last day.
+        JobRefusalsDoubled = "JOB_REFUSALS_DOUBLED",
         /// Input was refused or partly ignored, within the last seven days.
         InputUnused = "INPUT_UNUSED",
         /// Some opt-outs cannot match any message.

@@ -18,6 +18,8 @@ pub(crate) const KEY: &str = "dedup_key";
 
 /// The field of an entry about opt-outs that were not stored.
 pub(crate) const OPT_OUTS: &str = "opt-outs";
+/// The field of an entry about a word in a job's column of consent.
+pub(crate) const CONSENT: &str = "Consent";
 
 /// The cause of the one entry that all empty request bodies share.
 pub(crate) const EMPTY_BODY: &str = "the request's body is empty";

@@ -102,7 +102,8 @@ impl Verdicts {
             UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => {
                 (Grade::Warning, "messages".into(), whole)
             }
-            JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged => {
+            JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged
+            | JobRefusalsKept | JobRefusalsDoubled => {
                 (Grade::Warning, format!("job {subject}"), whole)
             }
             InputUnused => (Grade::Warning, "input".into(), whole),

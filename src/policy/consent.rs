@@ -37,6 +37,19 @@ pub struct OptOut {
     /// Only TRANSACTIONAL or ADVERTISING
     #[arg(long, default_value = "", hide_default_value = true)]
     pub class: String,
+    /// Set if this is no opt-out, but a refusal that this job has read.
+    #[serde(skip)]
+    #[arg(skip)]
+    pub job: Option<String>,
+}
+
+/// In the reason of a skipped message, the words before the name of the job that refuses it.
+const BY_JOB: &str = ", according to the job ";
+
+/// The job that the detail of a `CONSENT` reason names.
+pub(crate) fn refusing_job(detail: &str) -> Option<&str> {
+    let (_, rest) = detail.split_once(BY_JOB)?;
+    rest.split(". ").next()
 }
 
 /// The keys under which opt-outs of the message's recipient are indexed. The first is the number
@@ -141,10 +154,13 @@ impl OptOut {
             .iter()
             .filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| format!(" of {name} {value}"));
-        ReasonCode::Consent.with(format_args!(
-            "this customer has opted out{}",
-            parts.collect::<String>()
-        ))
+
+        let mut detail = format!("this customer has opted out{}", parts.collect::<String>());
+        if let Some(job) = &self.job {
+            detail +=
+                &format!("{BY_JOB}{job}. If she agrees, change her flag in the shop's software");
+        }
+        ReasonCode::Consent.with(detail)
     }
 }
 
@@ -195,6 +211,7 @@ mod tests {
                 destination: destination.into(),
                 channel: channel.into(),
                 class: kind.into(),
+                job: None,
             };
             let reason = judge(&[row], &message(class, "010-0000-0001", payload));
             assert_eq!(
@@ -215,6 +232,7 @@ mod tests {
             destination: destination.into(),
             channel: channel.into(),
             class: class.into(),
+            job: None,
         }
     }
 

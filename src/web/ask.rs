@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 
 use crate::erase::Erase;
 use crate::jobs::{
-    EnqueueJob, LargeRun, OptOutJob, PreviewJob, PreviewListJob, RemoveJob, SendJob,
+    EnqueueJob, ForgetRefusals, LargeRun, OptOutJob, PreviewJob, PreviewListJob, RemoveJob, SendJob,
 };
 use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
@@ -57,7 +57,7 @@ requests! {
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused Replace WhyStopped LookAtNames
-    EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ChangeNewJob
+    EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ChangeNewJob ForgetRefusals
 }
 
 impl Operator {

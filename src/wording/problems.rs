@@ -220,6 +220,16 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
             "Job “{name}” cancelled most of its waiting messages",
             "‘{name}’ 자동 작업이 대기 중인 메시지 대부분을 취소했습니다"
         )),
+        JobRefusalsKept => ask_admin(say!(
+            language,
+            "Job “{name}” read that many customers have agreed. They get no messages until that is confirmed",
+            "‘{name}’ 자동 작업이 많은 고객의 수신 동의를 읽어 왔습니다. 확인 전까지 해당 고객에게는 발송하지 않습니다"
+        )),
+        JobRefusalsDoubled => ask_admin(say!(
+            language,
+            "Job “{name}” suddenly blocks far more customers than before",
+            "‘{name}’ 자동 작업의 수신 거부가 갑자기 크게 늘었습니다"
+        )),
         JobOutputDamaged => ask_admin(say!(
             language,
             "Job “{name}” may be sending garbled text",

@@ -101,6 +101,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Reassigned => ("A server that was lost may have sent it", "장애가 난 서버에서 이미 보냈을 수 있습니다"),
         MayBeSent => ("Another server or program may have sent it", "다른 서버나 프로그램에서 이미 보냈을 수 있습니다"),
         GivenAway => ("Another server is now handling it", "다른 서버로 넘어간 메시지입니다"),
+        JobWait => ("Waiting for an automatic job to read the latest cancellations and opt-outs", "자동 작업이 최신 취소와 수신 거부를 확인할 때까지 기다립니다"),
         Outbox => ("The database is not responding", "데이터베이스가 응답하지 않습니다"),
         Hold => ("A staff member put it on hold", "담당자가 확인 대기로 돌렸습니다"),
         Cancel => ("A staff member cancelled it", "담당자가 발송을 취소했습니다"),

@@ -21,6 +21,8 @@ mod credit;
 mod discount;
 mod gateway;
 mod late_clerk;
+#[path = "../support/members.rs"]
+mod members;
 mod national_number;
 mod older_application;
 mod one_token;

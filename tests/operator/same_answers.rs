@@ -124,7 +124,8 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 28] = [
+const COMMANDS_ALONE: [&str; 29] = [
+    "forget_refusals",
     "opt_out_job",
     "why_stopped",
     "note_unused",

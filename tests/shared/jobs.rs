@@ -19,7 +19,7 @@ fn run_job(world: &World, refusers: &str) {
     .unwrap();
 
     let file = format!(
-        "/*\ntype = 'sqlite'\ndatabase = '{}'\noverdue = '4m'\n[opt_outs]\nclass = 'ADVERTISING'\n*/\nSELECT phone FROM members WHERE flag = 'N';",
+        "/*\ntype = 'sqlite'\ndatabase = '{}'\noverdue = '4m'\n[opt_outs]\nclass = 'ADVERTISING'\n*/\nSELECT phone, flag AS Consent FROM members;",
         world.path("shop.db").display()
     );
     std::fs::create_dir_all(world.path("jobs")).unwrap();
@@ -64,6 +64,23 @@ fn an_agent_without_the_job_waits_for_its_run() {
     wait("both coupons have ended", || {
         (server.count("SENT"), server.count("SKIPPED")) == (2, 1)
     });
+
+    // With a shared outbox, those are ordinary opt-outs, which a person lifts.
+    run_job(&worlds[0], "0");
+    for world in &worlds {
+        assert_eq!(
+            world.rows("outbox", "SELECT note FROM suppress"),
+            "job:withdrawals"
+        );
+    }
+    let said = worlds[0].exits(
+        0,
+        &["suppress", "remove", "01020000001", "--class=ADVERTISING"],
+    );
+    assert!(
+        said.contains("1 opt-out removed") && said.contains("at its next run"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -126,9 +126,24 @@ pub(super) fn mysql(file: &JobFile, collation: Collation) -> Result<Command, Ref
 }
 
 pub(super) fn psql(file: &JobFile) -> Result<Command, Refusal> {
+    psql_with(&[], file)
+}
+
+/// The query changes nothing, and fails with the code 42501 if row-level security applies to it. The
+/// settings end with their transaction, because a pooler may pass the session on.
+pub(super) fn psql_without_row_security(file: &JobFile) -> Result<Command, Refusal> {
+    let options = [
+        "--set=VERBOSITY=sqlstate",
+        "--single-transaction",
+        "--command=SET TRANSACTION READ ONLY; SET LOCAL row_security = off",
+    ];
+    psql_with(&options, file)
+}
+
+fn psql_with(options: &[&str], file: &JobFile) -> Result<Command, Refusal> {
     let database = &file.database;
     let mut command = Command::new(find(&["psql"])?);
-    command.args([
+    command.args(options).args([
         "--no-psqlrc",
         "--no-password",
         "--quiet",

@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::path::Path;
 
 use super::file::{DEFAULT_OVERDUE, DatabaseKind, JobFile, Selects};
-use super::{Job, begin_run, charset, client, name, run_command, sqlite, unit};
+use super::{Job, begin_run, charset, client, name, opt_outs, run_command, sqlite, unit};
 use crate::cli::print::errln;
 use crate::jobs::{JobRun, digest_of};
 use crate::lists::ListOptions;
@@ -31,6 +31,9 @@ pub(in crate::cli) struct Args {
     /// Show what a run would queue. As root, run the query the same way as the job's service
     #[arg(long)]
     dry_run: bool,
+    /// With [opt_outs]: end many refusals without asking
+    #[arg(long, conflicts_with = "dry_run")]
+    yes: bool,
     /// Print JSON
     #[arg(long)]
     json: bool,
@@ -43,12 +46,15 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
     let Args {
         name,
         dry_run,
+        yes,
         json,
         in_unit,
     } = args;
-    if *dry_run && !in_unit && unit::can_run(settings) {
+    // Root may be unable to log in as the job's user.
+    if (*dry_run || *yes) && !in_unit && unit::can_run(settings) {
+        let mode = if *dry_run { "--dry-run" } else { "--yes" };
         let flags: &[&str] = if *json { &["--json"] } else { &[] };
-        let arguments = [&["job", name, "--dry-run", "--in-unit"], flags].concat();
+        let arguments = [&["job", name, mode, "--in-unit"], flags].concat();
         return unit::run_like(name, &arguments);
     }
 
@@ -91,19 +97,20 @@ pub(in crate::cli) fn run(settings: &Path, args: &Args) -> Result<(), Refusal> {
             };
             job.send(run, &options)
         }
-        Selects::OptOuts(options) => job.add_opt_outs(run, &options, format),
+        Selects::OptOuts(options) => job.follow_refusals(run, &options, format, *yes),
     }
 }
 
 fn run_query(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
     match file.database.kind {
         DatabaseKind::Mariadb | DatabaseKind::Mysql => charset::run(name, file),
-        DatabaseKind::Postgresql => Ok(run_command(
-            name,
-            file.overdue,
-            client::psql(file)?,
-            file.prints(),
-        )),
+        DatabaseKind::Postgresql => {
+            let mut run = run_command(name, file.overdue, client::psql(file)?, file.prints());
+            if matches!(file.selects, Selects::OptOuts(_)) {
+                opt_outs::refuse_hidden_rows(&mut run, file)?;
+            }
+            Ok(run)
+        }
         DatabaseKind::Sqlite => sqlite::run(name, file),
     }
 }

@@ -61,6 +61,7 @@ impl OptOuts {
             destination: self.dest.clone(),
             channel: self.channel.clone(),
             class: self.class.clone().unwrap_or_default(),
+            job: None,
         }
     }
 }

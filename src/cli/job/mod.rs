@@ -17,6 +17,7 @@ mod client_error;
 pub(super) mod command;
 mod file;
 mod large;
+mod opt_outs;
 mod program;
 mod sqlite;
 mod unit;
@@ -27,7 +28,6 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use self::file::OptOuts;
 use self::program::Ended;
 pub(super) use self::program::Prints;
 use super::print::{self, errln, outln};
@@ -36,8 +36,8 @@ use super::{enqueue, lists};
 use crate::base::clock;
 use crate::config::parse_duration;
 use crate::jobs::{
-    CancellationsReport, EnqueueJob, JobRun, LinesReport, OptOutJob, OptOutsReport, PreviewJob,
-    PreviewListJob, SendJob, Session, Succeeded,
+    CancellationsReport, EnqueueJob, JobRun, LinesReport, PreviewJob, PreviewListJob, SendJob,
+    Session, Succeeded,
 };
 use crate::lists::{ListOptions, ListReport, PreviewList};
 use crate::model::job_warning;
@@ -45,7 +45,6 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::upload_lock::BUSY;
 use crate::operations::{Kind, Refusal, Request};
-use crate::spreadsheet::table::exact::Format;
 
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 const OVERDUE_MAX: Duration = Duration::from_secs(400 * 86_400);
@@ -251,28 +250,6 @@ impl Job<'_> {
         Ok(())
     }
 
-    fn add_opt_outs(&self, run: JobRun, options: &OptOuts, format: Format) -> Result<(), Refusal> {
-        let context = Context::load(self.settings)?;
-        let succeeded = submit(
-            &context,
-            &OptOutJob {
-                run,
-                format,
-                covers: options.covers(),
-                note: options.note.clone(),
-                dry_run: self.dry_run,
-            },
-        )?;
-
-        if self.json {
-            print::json(&succeeded.report)?;
-        } else {
-            print_opt_outs(&succeeded.report, self.dry_run);
-        }
-        print_warnings(&succeeded.warnings);
-        Ok(())
-    }
-
     fn explain_holds(&self, name: &str, report: &LinesReport) {
         if self.dry_run {
             let holds = report.new > 0 && (report.is_new_job || report.is_in_doubt);
@@ -395,23 +372,6 @@ fn print_cancellations(report: &CancellationsReport) {
     for key in &report.too_late_keys {
         outln!("  {key}: too late, but would never be resent");
     }
-}
-
-fn print_opt_outs(report: &OptOutsReport, is_dry_run: bool) {
-    for line in report.errors.iter().chain(&report.warnings) {
-        errln!("{line}");
-    }
-    outln!(
-        "{} {}, {} already known, {} rejected.",
-        words::count(report.new, "opt-out", "opt-outs"),
-        if is_dry_run {
-            "would be added"
-        } else {
-            "added"
-        },
-        report.known,
-        report.invalid
-    );
 }
 
 fn print_list(report: &ListReport) {

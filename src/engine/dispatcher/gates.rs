@@ -415,7 +415,7 @@ fn policy_allows_it_now(
     }
 }
 
-/// After a start, postpones a message that a job's first run may still stop. A message with a
+/// Postpones a message that a job's next run may still stop. After a start, a message with a
 /// deadline waits for at most half of the time in which it can go.
 fn its_job_has_run(
     planner: &Planner<'_>,
@@ -429,12 +429,19 @@ fn its_job_has_run(
         now,
         ..
     } = *planner;
+    let message = &candidate.waiting.message;
+    let settings = planner.rules.policy.settings();
+    if let Some(reason) = first_run::lacks_refusals(turn, settings, message)? {
+        let recheck_ms = now.ms + clock::ms(first_run::WAIT_MAX);
+        let until_ms = recheck_ms.min(message.expires_at_ms.unwrap_or(recheck_ms));
+        return Ok(Decision::Postpone { until_ms, reason });
+    }
+
     let waited = mono.saturating_duration_since(since);
     if waited >= first_run::WAIT_MAX {
         return Ok(Decision::Pass);
     }
 
-    let message = &candidate.waiting.message;
     let Some((job, end)) = first_run::awaited(turn, message, started, since, mono, now.ms)? else {
         return Ok(Decision::Pass);
     };

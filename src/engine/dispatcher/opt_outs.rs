@@ -14,6 +14,7 @@
 //!   and by its worker, which syncs first.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rusqlite::Connection;
@@ -54,6 +55,8 @@ pub(crate) struct OptOutSync {
     inbox_path: PathBuf,
     inbox_place: FilePlace,
     state: Mutex<State>,
+    /// A job has added a refusal since the start. The change log does not show those.
+    has_new_refusals: AtomicBool,
 }
 
 #[derive(Default)]
@@ -76,12 +79,17 @@ impl ToDispatcher {
             .sync(&mut |update| self.commit_opt_outs(update))
     }
 
+    /// Call this before a job adds refusals, so that they also stop the messages that are claimed.
+    pub(crate) fn expect_refusals(&self) {
+        self.opt_outs.has_new_refusals.store(true, Ordering::SeqCst);
+    }
+
     fn commit_opt_outs(&self, update: Update) -> Result<(), WriteError> {
         self.write(move |turn| turn.update_opt_outs(&update))
     }
 
     /// Returns the recipient's current opt-outs. `cleared_at` is the log position at which the
-    /// claim found that none blocks the message. If the log is still at that position, returns an
+    /// claim found that none blocks the message. If nothing can have changed since, returns an
     /// empty list.
     pub(crate) fn recheck_opt_outs(
         &self,
@@ -89,7 +97,9 @@ impl ToDispatcher {
         cleared_at: Option<LogPosition>,
     ) -> Result<Vec<OptOut>, SyncError> {
         let sync = &self.opt_outs;
-        if cleared_at == Some(sync.list.head()?.position) {
+        if cleared_at == Some(sync.list.head()?.position)
+            && !sync.has_new_refusals.load(Ordering::SeqCst)
+        {
             return Ok(Vec::new());
         }
 
@@ -113,6 +123,7 @@ impl OptOutSync {
             inbox_path: inbox.path().to_owned(),
             inbox_place: FilePlace::of(inbox.path()),
             state: Mutex::default(),
+            has_new_refusals: AtomicBool::new(false),
         };
 
         let mut commit = |update| {

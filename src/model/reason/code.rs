@@ -171,6 +171,8 @@ codes! {
     GivenAway = "GIVEN_AWAY",
     /// The message waits until its shared outbox responds.
     Outbox = "OUTBOX",
+    /// The message waits for a run of a job, which may stop it.
+    JobWait = "JOB_WAIT",
 
     // Operator actions
     /// An operator put the message on hold.

@@ -108,7 +108,7 @@ impl ReasonCode {
             | NoKakaotalk | TemplateMismatch | UnknownTemplate | OutsideHours | RepeatLimit
             | NoBalance | AccountLimit | SourceLocked | SourceDenied | SourceMissing
             | SourceUnusable | SourceDrift | RowsMissed | RowsUnread | SourceRemoved
-            | SourceStarting | SourceReconciling | AgentMissing | InboxFailed | Other => None,
+            | SourceStarting | SourceReconciling | AgentMissing | InboxFailed | JobWait | Other => None,
         }
     }
 

@@ -74,8 +74,7 @@ impl Request for ImportOptOuts {
     type Answer = OptOutsChanged;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
-        let scope = scope::normalize(&self.covers, operator)?;
-        scope::validate(&scope, operator)?;
+        let scope = scope::checked(&self.covers, operator)?;
 
         let mut result = OptOutsChanged::default();
         let valid = self.validate(&scope, &operator.settings, &mut result);
@@ -99,7 +98,7 @@ impl Request for ImportOptOuts {
 
 impl ImportOptOuts {
     /// Returns the valid recipients in their stored form, and records the others in `result`.
-    fn validate(
+    pub(crate) fn validate(
         &self,
         scope: &Covers,
         settings: &Settings,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Listed, OptOutsChanged, RemoveOptOuts, find, in_outbox, origin, repeats};
+use super::{Listed, OptOutsChanged, RemoveOptOuts, find, in_outbox, of_jobs, origin, repeats};
 use crate::base::text::remark::Remark;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
@@ -35,8 +35,14 @@ impl Lifting {
 
         let notes = lifted.iter().chain([&opt_out]);
         let notes = BTreeSet::from_iter(notes.filter_map(|one| one.note.clone()));
+        let mut ways_back = origin::ways_back(operator, &notes)?;
+        ways_back.extend(of_jobs::remarks(
+            operator,
+            std::slice::from_ref(&opt_out.recipient),
+        )?);
+
         Ok(Some(Self {
-            ways_back: origin::ways_back(operator, &notes)?,
+            ways_back,
             requests: repeats::stamp(&opt_out.recipient, operator.settings.agent.region),
             opt_out,
             remaining,

@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Listed, find, in_outbox};
+use super::{Listed, find, in_outbox, of_jobs};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox::opt_outs::refusals;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress;
 
-/// Lists opt-outs, newest first.
+/// Lists opt-outs, newest first, and then the refusals of jobs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct ListOptOuts {
@@ -45,21 +46,43 @@ impl Request for ListOptOuts {
         let limit = if self.limit == 0 { 50 } else { self.limit };
         let before = self.after.unwrap_or(i64::MAX);
 
-        let (text, mut rows) = match &self.recipient {
-            Some(recipient) => {
-                let rows = suppress::newest(&find(operator, &[recipient])?, before, limit);
-                let text = format!(
-                    "This recipient has {}opted out.",
-                    if rows.is_empty() { "not " } else { "" }
-                );
-                (text, rows)
-            }
+        let recipient = self.recipient.as_deref();
+        let mut rows = match recipient {
+            Some(recipient) => suppress::newest(&find(operator, &[recipient])?, before, limit),
             None => in_outbox(operator, |outbox| {
-                let total = words::count(suppress::count(outbox)?, "opt-out", "opt-outs");
-                let rows = suppress::list(outbox, None, before, limit)?;
-                Ok((format!("{total}."), rows))
+                suppress::list(outbox, None, before, limit)
             })?,
         };
+
+        // The opt-outs can be listed without an inbox.
+        let mut counts = Vec::new();
+        if let Ok(inbox) = operator.read() {
+            let room = limit - rows.len() as u32;
+            rows.extend(of_jobs::list(operator, &inbox, recipient, before, room)?);
+            if recipient.is_none() {
+                counts = refusals::counts(&inbox)?;
+            }
+        }
+
+        let mut text = match recipient {
+            Some(_) if rows.is_empty() => "This recipient has not opted out.".to_owned(),
+            Some(_) => "This recipient has opted out.".to_owned(),
+            None => words::count(
+                in_outbox(operator, suppress::count)?,
+                "opt-out.",
+                "opt-outs.",
+            ),
+        };
+        for (job, count) in &counts {
+            text += &format!(
+                " The job {job} has {}.",
+                words::count(*count, "refusal", "refusals")
+            );
+        }
+        if !counts.is_empty() || rows.iter().any(|row| row.job.is_some()) {
+            text += " To end a job's refusal, change the flag in the shop's software, which its query selects as Consent.";
+        }
+
         let is_full = rows.len() == limit as usize;
         let next = match rows.last() {
             Some(last) if is_full => Some(last.id),

@@ -12,7 +12,7 @@ mod origin;
 mod remove;
 mod repeats;
 mod replicate;
-mod scope;
+pub(crate) mod scope;
 pub(crate) mod verdict;
 
 use rusqlite::Connection;
@@ -23,7 +23,7 @@ pub(crate) use self::add::ImportOptOuts;
 pub(crate) use self::lift::Lifting;
 pub use self::list::ListOptOuts;
 pub(crate) use self::list::OptOutPage;
-pub(crate) use self::of_jobs::{note_of_job, without_known};
+pub(crate) use self::of_jobs::{await_lost_refusals, note_of_job, without_known};
 pub(crate) use self::origin::Origin;
 pub use self::remove::RemoveOptOuts;
 use crate::base::text::remark::Remark;

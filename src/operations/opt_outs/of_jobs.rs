@@ -1,14 +1,24 @@
-//! The opt-outs that jobs add. Their notes name the job.
+//! What the commands know about jobs of opt-outs: their own refusals, and the ordinary opt-outs that
+//! they add with a shared outbox, whose notes name the job.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
-use super::{Covers, find, scope};
+use rusqlite::Connection;
+
+use super::{Covers, Listed, find, in_outbox};
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient;
 use crate::operations::{Operator, Refusal};
+use crate::store::inbox::jobs::{self, Job, first_run};
+use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
+use crate::store::outbox::suppress::refusing_jobs;
 use crate::store::outbox::suppress::rows::JOB_NOTE;
 
 /// The number of recipients that are looked up at a time.
 const BATCH: usize = 10_000;
+/// Subtracted from a refusal's id in the list, where the refusals follow all opt-outs.
+const LISTED_BELOW: i64 = 1 << 50;
 
 /// Such as `job:withdrawals`, followed by a space and the job's own note.
 pub(crate) fn note_of_job(job: &str, note: Option<&str>) -> String {
@@ -23,9 +33,8 @@ pub(crate) fn note_of_job(job: &str, note: Option<&str>) -> String {
 pub(crate) fn without_known(
     operator: &Operator,
     numbers: Vec<String>,
-    covers: &Covers,
+    scope: &Covers,
 ) -> Result<Vec<String>, Refusal> {
-    let scope = scope::normalize(covers, operator)?;
     let region = operator.settings.agent.region;
 
     let mut new = Vec::new();
@@ -35,11 +44,89 @@ pub(crate) fn without_known(
         for text in batch {
             let mut keys = recipient::keys(text, region);
             keys.truncate(1);
-            let is_known = known.scopes(&keys).iter().any(|one| one.is_same(&scope));
+            let is_known = known.scopes(&keys).iter().any(|one| one.is_same(scope));
             if !is_known && new_keys.insert(keys.concat()) {
                 new.push(text.clone());
             }
         }
     }
     Ok(new)
+}
+
+/// Up to `limit` refusals as rows of the list, with an id below `before`, optionally of one recipient.
+pub(super) fn list(
+    operator: &Operator,
+    inbox: &Connection,
+    recipient: Option<&str>,
+    before: i64,
+    limit: u32,
+) -> Result<Vec<Listed>, Refusal> {
+    let region = operator.settings.agent.region;
+    let before = before.saturating_add(LISTED_BELOW);
+    let mut found = match recipient {
+        Some(text) => refusals::with_keys(inbox, &recipient::keys(text, region))?,
+        None => refusals::newest(inbox, before, limit)?,
+    };
+    found.retain(|refusal| refusal.id < before);
+    found.sort_by_key(|refusal| std::cmp::Reverse(refusal.id));
+
+    let mut rows = Vec::new();
+    for refusal in found.into_iter().take(limit as usize) {
+        let mut covers = refusal.scope;
+        let job = covers.job.take().unwrap_or_default();
+        rows.push(Listed {
+            id: refusal.id - LISTED_BELOW,
+            recipient: recipient::stored_form(&refusal.phone, region),
+            covers,
+            note: RefusingJob::named(inbox, &job)?.and_then(|job| job.note),
+            at_ms: refusal.at_ms,
+            job: Some(job),
+        });
+    }
+    Ok(rows)
+}
+
+/// Names each job that refuses one of these recipients.
+pub(super) fn remarks(operator: &Operator, recipients: &[String]) -> Result<Vec<Remark>, Refusal> {
+    let inbox = operator.read()?;
+    let mut names = BTreeSet::new();
+    for text in recipients {
+        let keys = recipient::keys(text, operator.settings.agent.region);
+        let found = refusals::with_keys(&inbox, &keys)?;
+        names.extend(found.into_iter().filter_map(|refusal| refusal.scope.job));
+    }
+
+    let remark = |name| {
+        remark!(
+            "JOB_REFUSES",
+            "the refusal that the job {name} has read still applies. To end it, change the customer’s consent in the shop’s software",
+            "자동 작업({name})이 읽어 온 수신 거부는 그대로 적용됩니다. 해제하려면 연동 프로그램에서 수신 동의로 바꿔 주세요"
+        )
+    };
+    Ok(names.into_iter().map(remark).collect())
+}
+
+/// Makes messages wait for each job whose refusals a rebuilt or restored inbox has lost altogether.
+pub(crate) fn await_lost_refusals(operator: &Operator) -> Result<(), Refusal> {
+    let noted = in_outbox(operator, refusing_jobs::all)?;
+    operator.write(move |turn| {
+        for (name, scope) in &noted {
+            if RefusingJob::named(turn, name)?.is_some() {
+                continue;
+            }
+
+            let mut job = jobs::named(turn, name)?.unwrap_or_else(|| Job::new(name));
+            job.command = jobs::SUPPRESS.to_owned();
+            job.overdue_ms = job.overdue_ms.max(clock::ms(first_run::WAIT_MAX));
+            job.failure = Some("its refusals were lost with inbox.db".to_owned());
+            turn.store_job(&job)?;
+
+            let lost = RefusingJob {
+                awaited_scopes: vec![scope.clone()],
+                ..RefusingJob::default()
+            };
+            turn.store_refusing_job(name, &lost)?;
+        }
+        Ok(())
+    })
 }

@@ -67,6 +67,11 @@ pub(super) fn ways_back(
         }
     }
 
+    // Only with a shared outbox do jobs add opt-outs.
+    if operator.settings.sources.is_empty() {
+        return Ok(remarks);
+    }
+
     let all_jobs = jobs::all(&*operator.read()?)?;
     for job in all_jobs.iter().filter(|job| job.command == jobs::SUPPRESS) {
         let name = &job.name;

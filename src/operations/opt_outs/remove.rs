@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Covers, OptOutsChanged, find, origin, record, replicate, scope, sync};
+use super::{Covers, OptOutsChanged, find, of_jobs, origin, record, replicate, scope, sync};
 use crate::base::text::remark::remark;
 use crate::model::recipient::{Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
@@ -95,6 +95,9 @@ impl Request for RemoveOptOuts {
                 "other opt-outs still apply: see `onceward suppress list NUMBER`",
                 "이 고객의 다른 수신 거부는 그대로 적용됩니다"
             ));
+        }
+        for remark in of_jobs::remarks(operator, &valid)? {
+            result.warn(remark);
         }
         if result.changed > 0 {
             ways_back.into_iter().for_each(|one| result.warn(one));

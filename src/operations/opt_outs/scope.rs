@@ -33,7 +33,15 @@ pub(super) fn normalize(scope: &Covers, operator: &Operator) -> Result<Covers, R
         destination,
         channel,
         class: class.to_owned(),
+        job: None,
     })
+}
+
+/// The scope of a new opt-out, as it is stored.
+pub(crate) fn checked(scope: &Covers, operator: &Operator) -> Result<Covers, Refusal> {
+    let scope = normalize(scope, operator)?;
+    validate(&scope, operator)?;
+    Ok(scope)
 }
 
 /// Refuses a scope that no message can match.

@@ -7,6 +7,7 @@ use crate::model::message::Message;
 use crate::operations::Operator;
 use crate::policy::consent;
 use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::opt_outs::refusals;
 use crate::store::outbox::suppress::search::Matches;
 
 /// For each message, whether an opt-out covers it now. Empty if the list is unreadable, which must
@@ -28,7 +29,8 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
     };
 
     let names = inbox
-        .and_then(|inbox| Names::under(&inbox, &operator.settings).ok())
+        .as_deref()
+        .and_then(|inbox| Names::under(inbox, &operator.settings).ok())
         .unwrap_or_default();
     let is_covered = |message: &Message| {
         let mut routed = message.clone();
@@ -36,7 +38,12 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
         // Rendering a rendered message changes neither its class nor its channels.
         let rendered = render::predict(&operator.settings, &mut routed);
 
-        let mut scopes = matches.scopes(&consent::keys(message, region));
+        let keys = consent::keys(message, region);
+        let mut scopes = matches.scopes(&keys);
+        if let Some(inbox) = &inbox {
+            let refused = refusals::with_keys(inbox, &keys).unwrap_or_default();
+            scopes.extend(refused.into_iter().map(|refusal| refusal.scope));
+        }
         names.extend_opt_outs(&mut scopes);
         scopes.retain(|scope| {
             rendered.message_type != MessageType::Invalid || scope.covers_all_channels()

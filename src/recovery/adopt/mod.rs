@@ -29,6 +29,7 @@ use crate::base::text::shell;
 use crate::engine::dispatcher::Event;
 use crate::lists::with_two_secrets;
 use crate::operations::health::adopt_review::Review;
+use crate::operations::opt_outs::await_lost_refusals;
 use crate::operations::sources::forgotten::unblock;
 use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Operator, Refusal, Request};
@@ -71,6 +72,7 @@ impl Request for Adopt {
             check_restore_is_complete(operator)?;
             let id = inbox::new_agent_id(&operator.settings.agent.state_dir);
             let files = source_names(operator)?;
+            await_lost_refusals(operator)?;
             operator.write(move |turn| {
                 turn.become_new_agent(&id)?;
                 turn.mark_unadopted(&files)

@@ -39,7 +39,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         ErasureIncomplete | PeriodMissing => REPEAT_EVERY,
         OffsiteFailing if may_be_an_outage(problem, state_dir) => CATCH_UP,
         OffsiteFailing | InputUnused | JobFailed | JobOverdue | JobGap | JobCancelledMost
-        | JobOutputDamaged => Duration::ZERO,
+        | JobOutputDamaged | JobRefusalsKept | JobRefusalsDoubled => Duration::ZERO,
         // After a boot, the timer catches up by then.
         OffsiteOverdue => SLOW,
         InboxUnwritable | OutboxMoved => POLL_EVERY,

@@ -45,7 +45,8 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
         NeedsAdopt => CHECK,
 
         // The agent does not know the command of a job that has no file.
-        JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged => "",
+        JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged | JobRefusalsKept
+        | JobRefusalsDoubled => "",
 
         Stopping | OutageEnded => "",
     };

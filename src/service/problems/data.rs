@@ -7,7 +7,7 @@ use crate::model::message::MessageId;
 use crate::model::problem::ProblemKind::{self, *};
 use crate::model::problem::Severity::{Critical, Warning};
 use crate::model::reason::ReasonCode;
-use crate::model::unused::{KEPT_MAX, OPT_OUTS};
+use crate::model::unused::{CONSENT, KEPT_MAX, OPT_OUTS};
 use crate::policy::opt_out_validity::Defect;
 use crate::service::unused;
 use crate::store::inbox::actions::resend::{
@@ -85,9 +85,9 @@ impl Survey<'_> {
         } else {
             ""
         };
-        let are_refused_messages = inputs
-            .iter()
-            .all(|input| input.origin != "send" && !input.origin.starts_with("source "));
+        let are_refused_messages = inputs.iter().all(|input| {
+            input.origin != "send" && !input.origin.starts_with("source ") && input.field != CONSENT
+        });
         let headline = if inputs.iter().any(|input| input.field == OPT_OUTS) {
             format::count(count, "input was", "inputs were") + " refused, so opt-outs are missing"
         } else if are_refused_messages {

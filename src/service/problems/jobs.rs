@@ -5,19 +5,23 @@ use crate::base::clock::{self, DAY_MS};
 use crate::base::text::format;
 use crate::model::job_warning;
 use crate::model::problem::ProblemKind::{
-    self, JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue,
+    self, JobCancelledMost, JobFailed, JobGap, JobOutputDamaged, JobOverdue, JobRefusalsDoubled,
+    JobRefusalsKept,
 };
 use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
 use crate::store::inbox::jobs::{self, Job};
+use crate::store::inbox::opt_outs::refusals::RefusingJob;
 
 /// The longest time that a timer gets after a start to make up for a missed run. A longer wait
 /// would never end on a server that is off each night.
 const CATCH_UP_MAX_MS: i64 = 3_600_000;
 
 /// What follows while a job does not succeed.
-fn consequence(job: &Job) -> &'static str {
-    if job.command == jobs::SUPPRESS {
+fn consequence(job: &Job, refusing: &RefusingJob) -> &'static str {
+    if !refusing.awaited_scopes.is_empty() {
+        "The messages in the scope of its refusals wait until it succeeds"
+    } else if job.command == jobs::SUPPRESS {
         "Customers who have withdrawn their consent since then still get messages"
     } else {
         "Its queued messages still go, even if they were cancelled meanwhile"
@@ -42,6 +46,7 @@ fn command_of_unit(kind: ProblemKind, name: &str) -> String {
     match kind {
         JobFailed => format!("journalctl -u onceward-job@{name} -n 20"),
         JobOverdue | JobGap => format!("systemctl status onceward-job@{name}.timer"),
+        JobRefusalsKept => format!("sudo onceward job {name}"),
         _ => format!("sudo onceward job {name} --dry-run"),
     }
 }
@@ -50,7 +55,9 @@ impl Survey<'_> {
     pub(super) fn jobs(&mut self) -> rusqlite::Result<()> {
         for job in jobs::all(self.inbox)? {
             let first = self.found.len();
-            self.last_run(&job)?;
+            let refusing = RefusingJob::named(self.inbox, &job.name)?.unwrap_or_default();
+            self.last_run(&job, consequence(&job, &refusing))?;
+            self.refusals(&job.name, &refusing);
             self.damaged_output(&job);
             self.recent_events(&job);
 
@@ -69,9 +76,8 @@ impl Survey<'_> {
         folder.join(format!("{}.sql", job.name)).exists()
     }
 
-    fn last_run(&mut self, job: &Job) -> rusqlite::Result<()> {
+    fn last_run(&mut self, job: &Job, consequence: &str) -> rusqlite::Result<()> {
         let name = &job.name;
-        let consequence = consequence(job);
         let retire = format!("If the job is retired, run `onceward source remove --job {name}`");
 
         if let Some(why) = &job.failure {
@@ -93,6 +99,29 @@ impl Survey<'_> {
                 .advise(format!("Check its timer. {retire}"));
         }
         Ok(())
+    }
+
+    fn refusals(&mut self, name: &str, job: &RefusingJob) {
+        if let Some(count) = job.unconfirmed {
+            let headline = format!("Job {name:?} ends no refusal until a person confirms");
+            self.add(JobRefusalsKept, Warning, name, headline)
+                .because(format!(
+                    "one run would have ended unusually many, and the last one {count}. Customers who have agreed stay blocked meanwhile"
+                ))
+                .advise(format!("Check that its query is not inverted. Then run `sudo onceward job {name}` on a terminal, which asks"));
+        }
+
+        if let Some(at_ms) = job.doubled_at_ms
+            && is_recent(job.doubled_at_ms, self.now_ms)
+        {
+            let headline = format!(
+                "Job {name:?} more than doubled its refusals at {}",
+                self.date_and_time(at_ms)
+            );
+            self.add(JobRefusalsDoubled, Warning, name, headline).since(Some(at_ms)).advise(format!(
+                "If its query or the flags were wrong, correct them, and run `onceward suppress remove --job {name}`. This is shown for a day"
+            ));
+        }
     }
 
     fn damaged_output(&mut self, job: &Job) {

@@ -7,6 +7,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::text::words;
+use crate::policy::consent;
 use crate::store::inbox::KeptReport;
 use crate::store::inbox::actions::versions;
 use crate::wording::{notes, reasons, rejections};
@@ -67,6 +68,16 @@ impl Words {
             && let Some(quoted) = captures!(r#""([^"]+)""#, reason.detail)
         {
             return reasons::no_template(self.language(), &quoted[1]);
+        }
+
+        if reason.code == ReasonCode::Consent
+            && let Some(job) = consent::refusing_job(reason.detail)
+        {
+            return say!(
+                self,
+                "The customer has not agreed, according to the job {job}. If she agrees, change that in the shop’s software",
+                "자동 작업({job})에 따르면 수신에 동의하지 않은 고객입니다. 고객이 동의하면 연동 프로그램에서 변경해 주세요"
+            );
         }
 
         // The author of the sending program needs these details to fix it.

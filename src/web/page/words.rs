@@ -344,6 +344,9 @@ impl Words {
                     "앞선 메시지가 먼저 발송되어야 합니다",
                 )
                 .into(),
+            Source if message.reason_code == Some(ReasonCode::JobWait) => {
+                crate::wording::reasons::explain_code(self.language(), ReasonCode::JobWait).into()
+            }
             Source => self
                 .say(
                     "Waiting until its application's database can be read",

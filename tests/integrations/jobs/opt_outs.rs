@@ -5,7 +5,7 @@ use std::time::Duration;
 use rusqlite::Connection;
 
 use super::mysql::Flavour;
-use super::shop::{Shop, account, excerpt};
+use super::shop::{Shop, account};
 use crate::postgres::Server;
 use crate::support::{programs, wait};
 
@@ -35,8 +35,9 @@ fn on_sqlite() -> (Shop, Connection) {
 }
 
 fn opt_outs(shop: &Shop) -> String {
-    let sql = "SELECT substr(recipient, -4), class, note FROM suppress ORDER BY 1, 2";
-    shop.world.rows("outbox", sql).replace('\n', " ")
+    let sql =
+        "SELECT substr(phone, -4), class, concat_ws(' ', job, note) FROM v_opt_out ORDER BY 1, 2";
+    shop.world.rows("inbox", sql).replace('\n', " ")
 }
 
 fn withdraw(id: u32) -> String {
@@ -47,13 +48,13 @@ fn withdraw(id: u32) -> String {
 fn reads_the_members(shop: &Shop) {
     let said = shop.job(0, &["withdrawals", "--dry-run"]);
     assert!(
-        said.contains("1 opt-out would be added, 1 already known, 0 rejected"),
+        said.contains("1 refusal would be added, 0 would be ended, 1 already known, 0 rejected"),
         "{said}"
     );
     assert_eq!(opt_outs(shop), "");
 
     shop.job(0, &JOB);
-    assert_eq!(opt_outs(shop), "0001|ADVERTISING|job:withdrawals");
+    assert_eq!(opt_outs(shop), "0001|ADVERTISING|withdrawals");
 }
 
 #[test]
@@ -113,8 +114,47 @@ fn a_member_who_withdraws_gets_no_coupon_even_after_a_stop() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL"]
-fn it_works_on_postgresql() {
+#[ignore = "needs MariaDB"]
+fn a_member_who_agrees_gets_the_next_coupon_unless_she_has_refused_by_phone() {
+    let (shop, database) = Shop::on(Flavour::MariaDb);
+    database.sql(MEMBERS);
+    database.sql(account("Opt-outs"));
+    shop.add_job("withdrawals", super::job_file("Opt-outs"), &database);
+    shop.world.set_time_of_day(10);
+    let advertise = |name: &str, expected: &str| {
+        shop.job(0, &JOB);
+        for id in [7, 8] {
+            let line = format!(
+                "enqueue --kind=K --class=ADVERTISING --key={name}{id} --text={name} --to=0102000000{id}"
+            );
+            shop.world.exits(0, &Vec::from_iter(line.split(' ')));
+        }
+        let sql =
+            format!("SELECT status FROM inbox WHERE dedup_key GLOB '{name}*' ORDER BY dedup_key");
+        wait(expected, || {
+            shop.world.rows("inbox", &sql).replace('\n', " ") == expected
+        });
+    };
+
+    database.sql("INSERT INTO members VALUES (7, '010-2000-0007', 'N'), (8, '010-2000-0008', 'N')");
+    advertise("spring", "SKIPPED SKIPPED");
+
+    shop.world.exits(
+        0,
+        &["suppress", "add", "010-2000-0008", "--class=ADVERTISING"],
+    );
+    database.sql("UPDATE members SET sms_consent = 'Y' WHERE id > 6");
+    advertise("summer", "SENT SKIPPED");
+
+    // Many frameworks store a flag as a BIT.
+    database.sql("ALTER TABLE members DROP sms_consent; ALTER TABLE members ADD sms_consent BIT(1) DEFAULT 0");
+    advertise("autumn", "SKIPPED SKIPPED");
+    database.sql("UPDATE members SET sms_consent = 1");
+    advertise("winter", "SENT SKIPPED");
+    assert_eq!(shop.texts().len(), 2);
+}
+
+fn on_postgresql() -> (Shop, Server) {
     let shop = Shop::new(&programs::postgres("psql"));
     let server = Server::start();
     server.sql(MEMBERS);
@@ -128,36 +168,41 @@ fn it_works_on_postgresql() {
             server.port
         ),
     );
+    (shop, server)
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_run_fails_if_row_level_security_leaves_it_no_row() {
+    let (shop, server) = on_postgresql();
+    server.sql("ALTER TABLE members ENABLE ROW LEVEL SECURITY");
+    assert!(shop.job(1, &JOB).contains("row-level security"));
+    shop.alerts("row-level security");
+
+    server.sql("CREATE POLICY all_rows ON members TO onceward_job USING (true)");
     reads_the_members(&shop);
+
+    server.sql("DELETE FROM members; ALTER TABLE members DISABLE ROW LEVEL SECURITY");
+    assert!(shop.job(0, &JOB).contains("0 refusals added, 0 ended"));
 }
 
 #[test]
 #[ignore = "needs sqlite3"]
-fn a_run_without_news_writes_nothing_and_a_lifted_opt_out_returns() {
+fn a_query_with_one_column_only_adds() {
     let (shop, database) = on_sqlite();
-    reads_the_members(&shop);
-    let writes = || {
-        let changes = "SELECT value FROM outbox_meta WHERE key = 'opt_outs'";
-        (
-            shop.world.rows("outbox", changes),
-            shop.world.rows("inbox", "SELECT count(*) FROM audit"),
-        )
-    };
-
-    let before = writes();
-    shop.job(0, &JOB);
-    assert_eq!(writes(), before);
-
-    shop.world.exits(
-        0,
-        &["suppress", "remove", "01020000001", "--class=ADVERTISING"],
+    let file = std::fs::read_to_string(shop.world.path("jobs/withdrawals.sql")).unwrap();
+    let query = ", sms_consent AS Consent FROM members";
+    shop.world.write(
+        "jobs/withdrawals.sql",
+        &file.replace(query, " FROM members WHERE sms_consent = 'N'"),
     );
+    reads_the_members(&shop);
+
+    database
+        .execute_batch("UPDATE members SET sms_consent = 'Y'")
+        .unwrap();
     shop.job(0, &JOB);
-    database.execute_batch("DELETE FROM members").unwrap();
-    shop.job(0, &JOB);
-    shop.world
-        .exits(0, &["source", "remove", "--job", "withdrawals"]);
-    assert_eq!(opt_outs(&shop), "0001|ADVERTISING|job:withdrawals");
+    assert_eq!(opt_outs(&shop), "0001|ADVERTISING|withdrawals");
 }
 
 #[test]
@@ -170,10 +215,10 @@ fn an_invalid_number_stops_no_other_and_is_reported_once() {
 
     let said = shop.job(0, &JOB);
     assert!(
-        said.contains("3 opt-outs added, 1 already known, 1 rejected"),
+        said.contains("3 refusals added, 0 ended, 1 already known, 1 rejected"),
         "{said}"
     );
-    assert!(said.contains("row 4, "), "{said}");
+    assert!(said.contains("row 7, "), "{said}");
     shop.alerts("opt-outs are missing");
     assert_eq!(shop.job(0, &JOB).lines().count(), 1);
     assert_eq!(
@@ -195,7 +240,7 @@ fn an_invalid_number_stops_no_other_and_is_reported_once() {
 
 #[test]
 #[ignore = "needs sqlite3"]
-fn it_needs_a_class_and_one_column() {
+fn it_needs_a_class_and_its_columns() {
     let (shop, _database) = on_sqlite();
     let file = std::fs::read_to_string(shop.world.path("jobs/withdrawals.sql")).unwrap();
     let edit = |old, new| {
@@ -208,61 +253,15 @@ fn it_needs_a_class_and_one_column() {
         shop.job(78, &["withdrawals", "--dry-run"])
             .contains("needs a class")
     );
+    edit("AS Consent", "AS OptedOut");
+    assert!(shop.job(1, &JOB).contains("AS Consent"));
     edit("SELECT phone", "SELECT id, phone");
     assert!(shop.job(1, &JOB).contains("one column"));
     shop.alerts("Job \"withdrawals\" failed");
 
     edit("\"ADVERTISING\"", "\"\"\nnote = 'my page'");
     shop.job(0, &JOB);
-    assert_eq!(opt_outs(&shop), "0001||job:withdrawals my page");
-}
-
-#[test]
-#[ignore = "needs sqlite3"]
-fn the_manual_lifts_exactly_what_only_the_job_has_added() {
-    let (shop, database) = on_sqlite();
-    let add = |number| {
-        shop.world.exits(
-            0,
-            &[
-                "suppress",
-                "add",
-                number,
-                "--class=ADVERTISING",
-                "--note=phone",
-            ],
-        )
-    };
-    add("010-2000-0002");
-    database
-        .execute_batch("UPDATE members SET sms_consent = 'N'")
-        .unwrap();
-    shop.job(0, &JOB);
-    add("010-2000-0003");
-
-    let by_application = "INSERT INTO suppress (recipient, class, note) VALUES ('+82 10-2000-0004', 'ADVERTISING', 'app')";
-    database
-        .execute_batch("INSERT INTO members VALUES (7, '010-2000-0004', 'N')")
-        .unwrap();
-    shop.job(0, &JOB);
-    let outbox = shop.world.open("outbox");
-    outbox.execute_batch(by_application).unwrap();
-
-    let path = excerpt("Opt-outs", "/var/lib/onceward/", " ");
-    assert_eq!(
-        shop.world.path("state").join(path),
-        shop.world.database("outbox")
-    );
-    outbox
-        .execute_batch(excerpt("Opt-outs", "outbox.db \"", "\""))
-        .unwrap();
-
-    assert_eq!(
-        opt_outs(&shop),
-        "0002|ADVERTISING|phone 0003|ADVERTISING|phone 0004|ADVERTISING|app"
-    );
-    let said = shop.world.exits(0, &["suppress", "list", "010-2000-0001"]);
-    assert!(said.contains("has not opted out"), "{said}");
+    assert_eq!(opt_outs(&shop), "0001||withdrawals my page");
 }
 
 #[test]
@@ -281,5 +280,5 @@ fn it_records_opt_outs_while_the_settings_forbid_sending() {
     shop.world.exits(78, &["check"]);
 
     shop.job(0, &JOB);
-    assert_eq!(opt_outs(&shop), "0001|ADVERTISING|job:withdrawals");
+    assert_eq!(opt_outs(&shop), "0001|ADVERTISING|withdrawals");
 }

@@ -2,10 +2,13 @@
 
 mod cancellations;
 mod clocks;
+mod consent;
 mod first_run;
 mod large;
 mod lines;
 mod lists;
+#[path = "../../support/members.rs"]
+mod members;
 mod output;
 mod restores;
 mod watching;

@@ -269,6 +269,19 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --yes -- printf";
             start(SOLAPI).after(&Vec::from_iter(job.split(' ').chain([list])))
         }
+        JobRefusalsKept | JobRefusalsDoubled => {
+            // `tests/judge/withdrawals.rs` and `tests/integrations/jobs` reach these by real runs.
+            let scene =
+                start("").after(&["enqueue", "--job=members", "--overdue=1h", "--", "true"]);
+            let (column, value) = match kind {
+                JobRefusalsKept => ("unconfirmed", 51),
+                _ => ("doubled_at_ms", scene.world.now_ms()),
+            };
+            let sql =
+                format!("INSERT INTO refusing_job (name, {column}) VALUES ('members', {value})");
+            scene.world.open("inbox").execute_batch(&sql).unwrap();
+            scene
+        }
         JobCancelledMost => {
             let job = "send --job visits --overdue 1h --batch visits --text Hello --dest sol --at 2d --update --cancel-most --yes -- printf";
             let run = |list| Vec::from_iter(job.split(' ').chain([list]));

@@ -26,7 +26,6 @@ use crate::store::inbox::actions::skips::has_matched_cancellation;
 use crate::store::inbox::actions::versions::{self, OtherVersions};
 use crate::store::inbox::actions::{event_group, printed};
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::jobs::first_run;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record};
 use crate::store::outbox::OWN;
@@ -392,10 +391,13 @@ impl Telling<'_> {
                 ),
                 None => "It is blocked by an earlier message with the same ordering_key.".into(),
             },
-            Source if let Some(job) = record.reason.as_deref().and_then(first_run::awaited_in) => {
-                format!(
-                    "It is due, but waits for the first run of the job {job} since the agent's start, which may cancel it or bring an opt-out. That wait ends after 15 minutes at the latest."
-                )
+            Source
+                if let Some(Reason {
+                    code: ReasonCode::JobWait,
+                    detail,
+                }) = record.reason.as_deref().map(Reason::parse) =>
+            {
+                format!("It is due, but {detail}.")
             }
             Source if inbox::actions::requests::is_blocked(reader, record.id)? => {
                 format!(

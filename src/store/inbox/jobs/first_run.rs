@@ -1,7 +1,7 @@
 //! Which messages wait for a job's first successful run after the agent's start. While the agent
 //! was stopped, a booking may have been cancelled, or a customer may have withdrawn her consent.
 //!
-//! Only [`awaited`] decides whether a job is awaited. It notes each job that it names, so a run
+//! Only this module decides whether a job is awaited. It notes each job that it names, so a run
 //! needs no rule of its own to end the wait.
 
 use std::time::{Duration, Instant};
@@ -9,24 +9,42 @@ use std::time::{Duration, Instant};
 use rusqlite::{Connection, Result};
 
 use super::{ENQUEUE, Job, SEND, SUPPRESS, lines, shared};
+use crate::config::Settings;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
+use crate::policy::consent;
 use crate::store::inbox::lists::batches;
+use crate::store::inbox::opt_outs::{self, refusals};
 use crate::store::inbox::{Fact, Meta, Turn, remove_meta, set_meta};
 
 /// The longest wait. After it, a failing job would cost every other customer her message.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(15 * 60);
 
-const DETAIL: &str = "waiting for the first run since the agent's start of the job ";
-
-/// The reason of a message that waits for this job.
+/// The reason of a message that waits for this job after a start.
 pub(crate) fn reason(job: &str) -> String {
-    ReasonCode::Outbox.with(format_args!("{DETAIL}{job}"))
+    ReasonCode::JobWait.with(format_args!(
+        "it waits for the first run of the job {job} since the agent's start, which may cancel it or bring an opt-out. \
+         That wait ends after 15 minutes at the latest"
+    ))
 }
 
-/// The job for which a message with this reason waits.
-pub(crate) fn awaited_in(reason: &str) -> Option<&str> {
-    reason.strip_prefix(&self::reason(""))
+/// The reason to wait, if the message is in the scope of refusals that are forgotten. That wait has
+/// no limit, because everybody who has ever refused would get the message.
+pub(crate) fn lacks_refusals(
+    inbox: &Turn<'_>,
+    settings: &Settings,
+    message: &Message,
+) -> Result<Option<String>> {
+    for (job, scopes) in refusals::awaited(inbox)? {
+        let scopes = opt_outs::follow_destinations(inbox, message, scopes)?;
+        if consent::judge_at(settings, &scopes, message).is_some() {
+            set_meta(inbox, Meta::JobAwaited.of(&job), "")?;
+            return Ok(Some(ReasonCode::JobWait.with(format_args!(
+                "it waits for the next run of the job {job}, which must read its refusals again"
+            ))));
+        }
+    }
+    Ok(None)
 }
 
 /// A job for which a due message must wait, and the end of that wait. The wait has run from `since`,
@@ -94,8 +112,8 @@ fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
 }
 
 impl Turn<'_> {
-    /// Makes the messages that wait for this job due again. If any may wait, it reads all queued
-    /// messages.
+    /// If any message may wait for this job, makes all that wait for a job due again, which reads
+    /// all queued messages. Their gate then decides anew.
     pub(crate) fn end_wait_for_job(&self, name: &str) -> Result<()> {
         if !remove_meta(self, Meta::JobAwaited.of(name))? {
             return Ok(());
@@ -103,8 +121,8 @@ impl Turn<'_> {
 
         self.execute(
             "UPDATE inbox INDEXED BY inbox_due SET due_ms = not_before_ms, reason = NULL
-              WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND reason = ?1",
-            [reason(name)],
+              WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND reason GLOB ?1 || ':*'",
+            [ReasonCode::JobWait.as_str()],
         )
         .map(drop)
     }

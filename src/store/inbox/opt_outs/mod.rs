@@ -7,6 +7,7 @@
 pub(crate) mod alias;
 mod defects;
 pub(crate) mod published;
+pub(crate) mod refusals;
 pub(crate) mod reported;
 mod row;
 mod wiped;
@@ -198,17 +199,33 @@ pub(crate) fn with_key(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<En
         .collect()
 }
 
-/// The opt-outs of a message's recipient. They may or may not cover the message.
+/// The opt-outs of a message's recipient, and the jobs' refusals. They may or may not cover the
+/// message.
 pub(crate) fn of_recipient(
     inbox: &Connection,
     message: &Message,
     region: Region,
 ) -> rusqlite::Result<Vec<OptOut>> {
+    let mut select = inbox.prepare_cached(
+        "SELECT destination, channel, class, NULL AS job FROM opt_out_key CROSS JOIN opt_out USING (entry) WHERE key = ?1
+         UNION ALL SELECT destination, channel, class, job FROM job_refusal WHERE key = ?1",
+    )?;
+
     let mut scopes = Vec::new();
     for key in alias::Salts::in_index(inbox)?.expand(consent::keys(message, region)) {
-        let entries = with_key(inbox, &key)?;
-        scopes.extend(entries.iter().map(|entry| entry.row.identity.scope()));
+        for scope in select.query_map([key], read_scope)? {
+            scopes.push(scope?);
+        }
     }
+    follow_destinations(inbox, message, scopes)
+}
+
+/// Lets the scopes that name a destination follow its renames, and a failover of the message.
+pub(super) fn follow_destinations(
+    inbox: &Connection,
+    message: &Message,
+    mut scopes: Vec<OptOut>,
+) -> rusqlite::Result<Vec<OptOut>> {
     if scopes.iter().all(|scope| scope.destination.is_empty()) {
         return Ok(scopes);
     }
@@ -239,6 +256,15 @@ pub(crate) fn page(
             OptOutRow::read(row)
         })?
         .collect()
+}
+
+fn read_scope(row: &rusqlite::Row<'_>) -> rusqlite::Result<OptOut> {
+    Ok(OptOut {
+        destination: row.lossy("destination")?,
+        channel: row.lossy("channel")?,
+        class: row.lossy("class")?,
+        job: row.lossy("job")?,
+    })
 }
 
 fn entry_and_keys(row: &rusqlite::Row<'_>) -> rusqlite::Result<(i64, Vec<String>)> {

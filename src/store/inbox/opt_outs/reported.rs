@@ -56,9 +56,9 @@ impl From<OptOutScope> for OptOut {
     fn from(scope: OptOutScope) -> Self {
         let class = scope.class.map_or("", Class::as_str).to_owned();
         Self {
-            destination: String::new(),
             channel: scope.channel.to_owned(),
             class,
+            ..Self::default()
         }
     }
 }

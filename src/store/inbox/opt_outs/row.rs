@@ -34,6 +34,7 @@ impl Identity {
             destination: self.destination.lossy().into(),
             channel: self.channel.lossy().into(),
             class: self.class.lossy().into(),
+            job: None,
         }
     }
 

@@ -29,6 +29,7 @@ fn scope(destination: &str, channel: &str, class: &str) -> OptOut {
         destination: destination.into(),
         channel: channel.into(),
         class: class.into(),
+        job: None,
     }
 }
 

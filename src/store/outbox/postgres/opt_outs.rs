@@ -231,6 +231,7 @@ fn read(row: &Row) -> Result<OptOutChange, Error> {
             destination: text("destination")?,
             channel: text("channel")?,
             class: row.try_get("class")?,
+            job: None,
         },
         note: super::row::text(row, "note")?,
         is_removal: row.try_get("opt_in")?,

@@ -2,6 +2,7 @@
 
 pub(crate) mod head;
 pub(crate) mod log;
+pub(crate) mod refusing_jobs;
 pub(crate) mod rows;
 pub(crate) mod search;
 
@@ -20,7 +21,7 @@ pub(crate) const BATCH: u32 = 2_000;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "OptOut")]
 pub struct Listed {
-    /// The row id.
+    /// The row id. That of a job's refusal is negative.
     pub id: i64,
     /// The recipient as it was written.
     pub recipient: String,
@@ -30,6 +31,10 @@ pub struct Listed {
     pub note: Option<String>,
     /// When it was added, UTC milliseconds.
     pub at_ms: i64,
+    /// Set if this is a refusal that this job has read. It ends when the flag changes in the shop's
+    /// software, and cannot be removed.
+    #[serde(default)]
+    pub job: Option<String>,
 }
 
 impl Listed {
@@ -40,6 +45,7 @@ impl Listed {
             covers: row.identity.scope(),
             note: row.note,
             at_ms: row.at_ms,
+            job: None,
         }
     }
 }

@@ -62,8 +62,8 @@ pub(crate) fn set_time(
         .map(drop)
 }
 
-/// Gives a row that a job has added the note of a later request for it. The row then stays when that
-/// job's opt-outs are lifted.
+/// Gives a row that a job has added the note of a later request for it. A person then sees that it
+/// is no longer the job's alone.
 pub(crate) fn take_over_from_job(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<()> {
     let sql = "UPDATE suppress SET note = ?5 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)
                   AND note GLOB ?6 || '*' AND ifnull(?5, '') NOT GLOB ?6 || '*'";

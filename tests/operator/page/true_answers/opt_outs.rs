@@ -63,19 +63,23 @@ fn the_question_says_what_brings_an_opt_out_back() {
     run_job(world);
     world.exits(0, &["suppress", "add", "010-2000-0007"]);
     staff.open("/opt-outs?number=01020000007").press("Lift");
-    staff.sees("other opt-outs, which stay");
-    staff.sees("If the application has a refusal too");
+    staff.sees("the job withdrawals has read still applies");
     staff.press("Lift the opt-out");
 
-    staff.open("/opt-outs?number=01020000007").press("Lift");
-    staff.sees("Added by the job withdrawals");
-    staff.sees("adds the opt-out again at its next run");
+    staff.open("/opt-outs?number=01020000007");
     staff
-        .press("Lift the opt-out")
-        .sees("adds the opt-out again");
-    assert_eq!(world.rows("outbox", COUNT), "1");
-    run_job(world);
-    assert_eq!(world.rows("outbox", COUNT), "2");
+        .sees("opted out of advertising")
+        .sees("Read by the job withdrawals");
+    staff.sees("in the shop’s software").lacks("Lift");
+
+    world.insert_with(
+        "later",
+        &[("class", "'ADVERTISING'"), ("recipient", "'01020000007'")],
+    );
+    let skipped = "SELECT message_id FROM inbox WHERE dedup_key = 'later' AND status = 'SKIPPED'";
+    wait("it is skipped", || !world.rows("inbox", skipped).is_empty());
+    staff.open("/message?id=later");
+    staff.sees("according to the job withdrawals");
 
     staff.open("/opt-outs?lang=ko");
     staff.lacks("reported by").lacks("job:");
