@@ -54,8 +54,8 @@ fn day_word(word: &str) -> Option<(String, i32)> {
         ),
         word
     )?;
-    // 명일로 is a street.
-    if word.starts_with("명일로") {
+    // 명일로 is a street, and 오늘도 begins a greeting.
+    if word.starts_with("명일로") || word == "오늘도" {
         return None;
     }
 
