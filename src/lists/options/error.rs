@@ -44,7 +44,12 @@ pub(crate) fn explain(remark: &Remark) -> String {
         "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
-        remark_code::REFUSES => " (--where 'COLUMN!=VALUE' or --ignore-column COLUMN)",
+        remark_code::REFUSES => {
+            " (--where 'COLUMN!=VALUE' or --ignore-column COLUMN). So that no other list reaches the customer, add an opt-out with `onceward suppress add NUMBER`, and --class ADVERTISING if it is only for advertising"
+        }
+        remark_code::CONSENT_DIFFERS => {
+            ". Otherwise add an opt-out with `onceward suppress add NUMBER`"
+        }
         remark_code::MARKED_VOID => {
             " (--where 'COLUMN!=VALUE', --where 'COLUMN=VALUE' or --ignore-column COLUMN)"
         }

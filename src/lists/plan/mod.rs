@@ -214,6 +214,7 @@ impl<'a> Plan<'a> {
             digest: Context::new(&SHA256),
         };
 
+        plan.note_guessed_objections();
         if composer.has_appointments() {
             plan.pair_appointments();
             plan.kept.clone_from(&plan.pairing.unsure);

@@ -105,9 +105,29 @@ impl Plan<'_> {
         self.objections.concern(row.number) || self.composer.is_struck(row)
     }
 
-    /// Whether an update removes the message of this row, even if it is only hidden or excluded.
+    /// Whether an update stops the message of this row, even if it is only hidden or excluded.
     pub(crate) fn counts_as_deleted(&self, row: &Row<'_>) -> bool {
         self.update.is_some() && self.speaks_against_message(row)
+    }
+
+    /// Makes an update hold, instead of cancel, the messages of the hidden and excluded rows against
+    /// which only a guess speaks. The list's own condition is a fact, and cancels.
+    pub(super) fn note_guessed_objections(&mut self) {
+        let Some(update) = &self.update else {
+            return;
+        };
+
+        let composer = self.composer;
+        let mailing = &composer.mailing;
+        let is_excluded = |row: &Row<'_>| mailing.filter.excludes(row).is_some();
+        let excluded = mailing.rows().filter(is_excluded);
+        for row in excluded.chain(mailing.sheet().hidden_rows()) {
+            let is_gone =
+                composer.is_struck(&row) || update.removes_excluded_rows && is_excluded(&row);
+            if self.objections.are_only_guesses(row.number) && !is_gone {
+                self.unreadable.add_objecting(composer, &row);
+            }
+        }
     }
 
     /// Validates a row. Returns it with its rendered message, or else its problems.

@@ -66,7 +66,7 @@ pub(crate) struct Unreadable {
 impl Unreadable {
     pub(crate) fn add(&mut self, composer: &Composer<'_>, row: &Row<'_>, problem: &RowRemark) {
         if [REFUSES, MARKED_VOID].contains(&problem.remark.code.as_str()) {
-            self.objecting.extend(Subject::of_row(composer, row));
+            self.add_objecting(composer, row);
         } else if !composer.has_cells_in_place(row) {
             self.clues.insert((false, false));
         } else if let Some(key) = composer.key_of(row) {
@@ -80,6 +80,10 @@ impl Unreadable {
             }
             self.clues.insert((name.is_some(), key_cell.is_some()));
         }
+    }
+
+    pub(super) fn add_objecting(&mut self, composer: &Composer<'_>, row: &Row<'_>) {
+        self.objecting.extend(Subject::of_row(composer, row));
     }
 
     /// Whether every invalid row could be read in full.

@@ -36,7 +36,7 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::upload_lock::{UPLOAD, Writing};
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::list::mailing::Mailing;
-use crate::spreadsheet::table::{Sheet, exact, shown};
+use crate::spreadsheet::table::{Sheet, UNKNOWN_ENCODING, exact, shown};
 use crate::store::inbox::destinations::names::Names;
 
 /// Checks a list without queueing anything.
@@ -211,6 +211,14 @@ pub(crate) fn read_sheets(file: &[u8], region: Region) -> Result<Vec<Sheet>, Rem
 }
 
 fn unreadable(error: io::Error) -> Remark {
+    if error.to_string() == UNKNOWN_ENCODING {
+        return remark!(
+            "UNREADABLE_FILE",
+            "{error}",
+            "UTF-8도 아니고 온전한 CP949도 아닌 파일입니다. 엑셀에서 열어 xlsx나 CSV(UTF-8)로 저장해 주세요"
+        );
+    }
+
     remark!(
         "UNREADABLE_FILE",
         "{error}",

@@ -29,6 +29,7 @@ use crate::model::recipient::Region;
 use crate::operations::Refusal;
 use crate::policy::route;
 use crate::spreadsheet::list::mailing::{self, Mailing};
+use crate::spreadsheet::meaning::cell::is_unreadable;
 use crate::spreadsheet::table::{Cell, Row};
 use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
@@ -131,8 +132,6 @@ impl<'a> Composer<'a> {
             used.extend(&times.columns);
         }
         used.push(mailing.phone_column);
-        let is_running = batch.revision > 0 && (options.update || options.is_job);
-        mailing.check_columns(&used, is_running)?;
 
         let expires = options.expires.as_ref().or(batch.written.expires.as_ref());
         let day_words = DayWords::find(&text::own_words(&template), options.before.is_some())
@@ -156,6 +155,12 @@ impl<'a> Composer<'a> {
             template,
             blank,
         };
+
+        let is_running = batch.revision > 0 && (options.update || options.is_job);
+        let is_plainly_reminder = composer.quotes_appointment() && !composer.is_advertising;
+        composer
+            .mailing
+            .check_columns(&composer.used, is_running, is_plainly_reminder)?;
         objections::require_advertising(&composer)?;
         Ok(composer)
     }
@@ -356,9 +361,12 @@ impl<'a> Composer<'a> {
 
     /// Whether the list has appointments, and its text tells of them.
     pub(crate) fn reminds(&self) -> bool {
+        self.quotes_appointment() || self.has_appointments() && self.day_words.is_some()
+    }
+
+    fn quotes_appointment(&self) -> bool {
         let mut columns = self.variables.iter().map(|(_, column)| *column);
-        self.has_appointments()
-            && (self.day_words.is_some() || columns.any(|one| self.is_time(one)))
+        self.has_appointments() && columns.any(|one| self.is_time(one))
     }
 
     /// Whether the text quotes every cell of the row's time.
@@ -519,7 +527,7 @@ impl<'a> Composer<'a> {
 
         // A word in another encoding may refuse the message. A lost accent hides no such word.
         let may_hide_objection = |cell: &Cell<'_>| {
-            cell.text.contains("\u{fffd}\u{fffd}")
+            is_unreadable(cell.text)
                 && !self.name_columns.contains(&cell.column)
                 && self.mailing.ignored_columns().all(|one| one != cell.column)
         };

@@ -1,6 +1,6 @@
 //! Finds the rows whose own cells speak against their message: they refuse it, or say that they are
-//! cancelled. Such a row is invalid. If it is hidden or excluded, it does not keep its earlier
-//! message.
+//! cancelled. Such a row is invalid. If it is hidden or excluded, an update cancels its earlier
+//! message for a fact, and holds it for a guess.
 //!
 //! A cell does not count if its column is ignored, or if a condition asks for its value.
 
@@ -24,7 +24,7 @@ pub(crate) struct Objections {
     rows: BTreeMap<u32, (Objection, u32)>,
     /// The objections that are facts, each with its row.
     facts: BTreeSet<(u32, Objection)>,
-    /// Further rows that fail a condition on consent, as with an empty cell.
+    /// The rows that fail a condition on consent, as with an empty cell.
     without_consent: BTreeSet<u32>,
     /// The numbers that refuse in some row, with that row. Empty among appointments, where
     /// relatives may share a number.
@@ -33,7 +33,22 @@ pub(crate) struct Objections {
 
 struct Column<'a> {
     meaning: Meaning<'a>,
-    cache: HashMap<&'a str, Option<Objection>>,
+    cache: HashMap<&'a str, Option<(Objection, Basis)>>,
+}
+
+impl<'a> Column<'a> {
+    fn read(&mut self, text: &'a str) -> Option<(Objection, Basis)> {
+        if let Some(known) = self.cache.get(text) {
+            return *known;
+        }
+
+        let objection = self.meaning.objection(text);
+        let found = objection.map(|objection| (objection, self.meaning.basis(text)));
+        if self.cache.len() < CACHED_MAX {
+            self.cache.insert(text, found);
+        }
+        found
+    }
 }
 
 impl Objections {
@@ -54,25 +69,41 @@ impl Objections {
         let mut found = Self::default();
         for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
             let mut objections = Vec::new();
+            let mut is_meant_for_cancelled = false;
             for cell in &row.cells {
-                let Some(Column { meaning, cache }) = columns.get_mut(&cell.column) else {
+                let column = columns.get_mut(&cell.column);
+                let Some((objection, basis)) = column.and_then(|column| column.read(cell.text))
+                else {
                     continue;
                 };
-                let objection = cache.get(cell.text).copied().unwrap_or_else(|| {
-                    meaning
-                        .objection(cell.text)
-                        .filter(|one| advertising_counts || *one != Objection::NoAdvertising)
-                        .filter(|_| !mailing.filter.asks_for(cell.column, cell.text))
-                });
-                if cache.len() < CACHED_MAX {
-                    cache.insert(cell.text, objection);
+
+                if mailing.filter.asks_for(cell.column, cell.text) {
+                    is_meant_for_cancelled |= objection == Objection::Void;
+                } else if advertising_counts || objection != Objection::NoAdvertising {
+                    objections.push((objection, cell.column, basis));
                 }
-                let Some(objection) = objection else {
-                    continue;
-                };
-                objections.push((objection, cell.column));
-                if meaning.basis(cell.text) == Basis::Fact {
-                    found.facts.insert((row.number, objection));
+            }
+            // A refund's notice goes to cancelled orders, whatever their second status says.
+            if is_meant_for_cancelled {
+                objections.retain(|(objection, ..)| *objection != Objection::Void);
+            }
+
+            // A condition that leaves a value out confirms that its row is not to be sent.
+            for (objection, column, basis) in &objections {
+                let is_confirmed = !objection.is_refusal()
+                    && mailing.filter.failing(&row).any(|one| one == *column);
+                if *basis == Basis::Fact || is_confirmed {
+                    found.facts.insert((row.number, *objection));
+                }
+            }
+
+            if let Some((objection, column, _)) = objections.into_iter().min() {
+                found.rows.insert(row.number, (objection, column));
+                if objection.is_refusal()
+                    && !composer.has_appointments()
+                    && let Some(key) = composer.key_of(&row)
+                {
+                    found.refusing.entry(key.number()).or_insert(row.number);
                 }
             }
 
@@ -82,15 +113,7 @@ impl Objections {
                         && meaning.withholds(row.text_in(index).unwrap_or_default())
                 })
             };
-            if let Some((objection, column)) = objections.into_iter().min() {
-                found.rows.insert(row.number, (objection, column));
-                if objection != Objection::Void
-                    && !composer.has_appointments()
-                    && let Some(key) = composer.key_of(&row)
-                {
-                    found.refusing.entry(key.number()).or_insert(row.number);
-                }
-            } else if mailing.filter.failing(&row).any(withholds) {
+            if mailing.filter.failing(&row).any(withholds) {
                 found.without_consent.insert(row.number);
             }
         }
@@ -111,6 +134,23 @@ impl Objections {
         [Objection::Refusal, Objection::NoAdvertising]
             .iter()
             .any(|objection| self.facts.contains(&(row, *objection)))
+    }
+
+    /// Whether any row plainly refuses all texts, or advertising.
+    pub(crate) fn has_plain_refusals(&self) -> bool {
+        self.facts
+            .iter()
+            .any(|(_, objection)| objection.is_refusal())
+    }
+
+    /// Whether nothing but a guess speaks against the row's message.
+    pub(crate) fn are_only_guesses(&self, row: u32) -> bool {
+        let mut facts = self
+            .facts
+            .range((row, Objection::Refusal)..=(row, Objection::NotToSend));
+        self.rows.contains_key(&row)
+            && facts.next().is_none()
+            && !self.without_consent.contains(&row)
     }
 
     /// Whether the row has an objection, or lacks the consent that a condition asks for.
@@ -136,6 +176,11 @@ impl Objections {
                 remark_code::MARKED_VOID,
                 "the cell says that the row is cancelled. Leave such rows out with a condition, or select this value if the message is meant for them. If the column means something else, ignore it",
                 "취소나 삭제라고 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 이런 행에 보내는 안내라면 이 값을 골라 주세요. 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
+            ),
+            Objection::NotToSend => remark!(
+                remark_code::MARKED_VOID,
+                "the cell says no to sending. Leave such rows out with a condition, or select this value if it means \"not sent yet\". If the column means something else, ignore it",
+                "발송하지 않는 행으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 아직 보내지 않았다는 뜻이라면 이 값을 골라 주세요. 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
             ),
         };
 

@@ -74,7 +74,7 @@ impl RowFilter {
     /// names this one.
     pub(super) fn asks_for_like(&self, column: u32, text: &str, meaning: &Meaning<'_>) -> bool {
         let objection = meaning
-            .objection(text)
+            .objection_to_anything(text)
             .filter(|one| *one != Objection::Void);
         objection.is_some()
             && self
@@ -84,7 +84,7 @@ impl RowFilter {
                     !unwanted.contains(&fold(text))
                         && wanted
                             .iter()
-                            .any(|value| meaning.objection(value) == objection)
+                            .any(|value| meaning.objection_to_anything(value) == objection)
                 })
     }
 
@@ -93,7 +93,7 @@ impl RowFilter {
         let Some(Values { wanted, unwanted }) = self.0.get(&column) else {
             return false;
         };
-        let refuses = |value: &String| meaning.objection(value).is_some();
+        let refuses = |value: &String| meaning.objection_to_anything(value).is_some();
 
         if wanted.is_empty() {
             let is_lacking = |value: &String| value.is_empty() && meaning.withholds(value);
@@ -211,6 +211,7 @@ impl RowFilter {
             .copied()
             .filter(is_unused)
             .filter(is_about_consent)
+            .filter(|column| !layout.meaning(*column, false).is_irrelevant)
             .collect()
     }
 }

@@ -6,6 +6,7 @@ use super::cell::{Content, has_words, is_date};
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::{Confidence, Region};
+use crate::spreadsheet::meaning::cell::{is_annotation, is_unreadable};
 use crate::spreadsheet::meaning::heading::Heading;
 use crate::spreadsheet::meaning::{Meaning, comparable};
 use crate::spreadsheet::table::{Row, Sheet, column_name};
@@ -165,13 +166,25 @@ impl<'a> Layout<'a> {
         self.columns.keys().copied().filter(is_candidate).collect()
     }
 
+    pub(super) fn has_unreadable_headings(&self) -> bool {
+        let mut titles = self.columns.values().filter_map(|column| column.title);
+        titles.any(is_unreadable)
+    }
+
     /// How the cells of a column are read, depending on whether the text quotes it.
     pub(super) fn meaning(&self, column: u32, is_quoted: bool) -> Meaning<'a> {
         let title = self.columns.get(&column).and_then(|column| column.title);
+        let is_total = |row: &Row<'_>| {
+            row.cells
+                .first()
+                .is_none_or(|cell| is_annotation(cell.text))
+        };
         let values = || {
             let rows = self.sheet.rows_from(self.heading_row + 1);
-            rows.chain(self.sheet.hidden_rows())
-                .filter_map(move |row| row.text_in(column))
+            rows.chain(self.sheet.hidden_rows()).filter_map(move |row| {
+                row.text_in(column)
+                    .or_else(|| (!is_total(&row)).then_some(""))
+            })
         };
         Meaning::of(title.unwrap_or_default(), values, is_quoted)
     }

@@ -172,8 +172,14 @@ impl<'a> Mailing<'a> {
     /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
     ///
     /// In a list that `is_running`, a new value must cost only its own row, or the update would cancel
-    /// nothing. So only a heading refuses such a file.
-    pub(crate) fn check_columns(&self, used: &[u32], is_running: bool) -> Result<(), Remark> {
+    /// nothing. So only a heading refuses such a file. A text that `is_plainly_reminder` needs no
+    /// consent to advertising.
+    pub(crate) fn check_columns(
+        &self,
+        used: &[u32],
+        is_running: bool,
+        is_plainly_reminder: bool,
+    ) -> Result<(), Remark> {
         if let Some(column) = used
             .iter()
             .find(|column| self.layout.ignored.contains(column))
@@ -186,11 +192,16 @@ impl<'a> Mailing<'a> {
             ));
         }
 
+        let needs_decision = |column: &u32| {
+            let is_needless =
+                is_plainly_reminder && self.meaning(*column, false).is_about_advertising;
+            !used.contains(column) && !is_needless
+        };
         let Some(column) = self
             .filter
             .unused_consent(&self.layout, !is_running)
             .into_iter()
-            .find(|column| !used.contains(column))
+            .find(needs_decision)
         else {
             return Ok(());
         };

@@ -24,7 +24,7 @@ use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::meaning::cell::is_annotation;
 use super::meaning::heading::Heading;
-use super::meaning::{Meaning, comparable};
+use super::meaning::{Meaning, Objection, comparable};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
 use crate::base::text::remark::{Remark, remark};
@@ -73,6 +73,14 @@ impl<'a> List<'a> {
             return Err(ListError::NoSuchSheet(name.to_owned()));
         }
 
+        // One of the other columns may say who consents.
+        if layouts
+            .iter()
+            .any(|layout| layout.columns.len() > 1 && layout.has_unreadable_headings())
+        {
+            return Err(ListError::UnknownEncoding);
+        }
+
         let filters = select::filters(&mut layouts, options)?;
         let selections = match select::select(&layouts, options) {
             // The numbers may be in the overlong rows, which are reported as entries.
@@ -100,11 +108,17 @@ impl<'a> List<'a> {
             })
             .collect();
         for sheet in &sheets {
-            if let Some(column) = sheet.column_with_refusals_and(Some(true)) {
+            let place = |column| {
                 let name = sheet.layout.describe(column);
-                return Err(ListError::BothAnswers(
-                    sheet.layout.locate(&format!("column {name}")),
-                ));
+                sheet.layout.locate(&format!("column {name}"))
+            };
+            if let Some(column) = sheet.column_with_refusals_and(Some(true)) {
+                return Err(ListError::BothAnswers(place(column)));
+            }
+            if options.conditions.is_empty()
+                && let Some(column) = sheet.column_where_all_consent()
+            {
+                return Err(ListError::AllConsent(place(column)));
             }
         }
 
@@ -173,31 +187,53 @@ struct SelectedSheet<'a> {
     options: &'a Options<'a>,
 }
 
-impl SelectedSheet<'_> {
-    /// A column in which some of the imported rows refuse messages, and others give this answer.
-    fn column_with_refusals_and(&self, other: Option<bool>) -> Option<u32> {
+impl<'a> SelectedSheet<'a> {
+    /// The columns that are neither read as recipients nor ignored.
+    fn other_columns(&self) -> impl Iterator<Item = (u32, Meaning<'a>)> {
         let layout = &self.layout;
-        let is_open = |column: &&u32| {
+        let is_other = |column: &&u32| {
             !layout.ignored.contains(column) && !self.selection.columns.contains(column)
         };
-        let mut columns = Vec::from_iter(
-            layout
-                .columns
-                .keys()
-                .filter(is_open)
-                .map(|column| (*column, layout.meaning(*column, false), [false; 2])),
-        );
+        let columns = layout.columns.keys().filter(is_other);
+        columns.map(|column| (*column, layout.meaning(*column, false)))
+    }
 
-        for row in layout.sheet.rows_from(layout.heading_row + 1) {
-            let has_recipient = self.selection.columns.iter().any(|column| {
+    fn imported_rows(&self) -> impl Iterator<Item = Row<'a>> {
+        let has_recipient = |row: &Row<'_>| {
+            self.selection.columns.iter().any(|column| {
                 row.text_in(*column).is_some_and(|text| {
                     self.selection.holds_ids || text.contains(|c: char| c.is_numeric() || c == '@')
                 })
-            });
-            if !has_recipient || self.filter.excludes(&row).is_some() {
-                continue;
-            }
+            })
+        };
+        let rows = self.layout.sheet.rows_from(self.layout.heading_row + 1);
+        rows.filter(move |row| has_recipient(row) && self.filter.excludes(row).is_none())
+    }
 
+    /// A column in which every imported row consents, provided that no other column refuses.
+    fn column_where_all_consent(&self) -> Option<u32> {
+        self.imported_rows().next()?;
+        let cells = |column: u32| {
+            self.imported_rows()
+                .map(move |row| row.text_in(column).unwrap_or_default())
+        };
+
+        let (consenting, _) = self
+            .other_columns()
+            .find(|(column, meaning)| cells(*column).all(|text| meaning.plainly_consents(text)))?;
+        let has_refusal = self.other_columns().any(|(column, meaning)| {
+            cells(column).any(|text| meaning.objection(text).is_some_and(Objection::is_refusal))
+        });
+        (!has_refusal).then_some(consenting)
+    }
+
+    /// A column in which some of the imported rows refuse messages, and others give this answer.
+    fn column_with_refusals_and(&self, other: Option<bool>) -> Option<u32> {
+        let columns = self.other_columns();
+        let mut columns =
+            Vec::from_iter(columns.map(|(column, meaning)| (column, meaning, [false; 2])));
+
+        for row in self.imported_rows() {
             for (column, meaning, seen) in &mut columns {
                 let text = row.text_in(*column).unwrap_or_default();
                 let answer = meaning.answer(text);

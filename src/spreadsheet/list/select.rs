@@ -5,6 +5,7 @@ use super::filter::{Condition, RowFilter};
 use super::layout::Layout;
 use crate::model::recipient::{Confidence, Region};
 use crate::spreadsheet::meaning::heading::Heading;
+use crate::spreadsheet::table::UNKNOWN_ENCODING;
 
 #[derive(Default)]
 pub(crate) struct Options<'a> {
@@ -42,6 +43,12 @@ pub(crate) enum ListError {
         "{0} has both customers who refuse messages and customers who do not. Select those who refuse with --where 'COLUMN=VALUE', or import every row with --ignore-column COLUMN"
     )]
     BothAnswers(String),
+    #[error(
+        "{0} says that every customer accepts messages, so this may be the wrong file. To block them all the same, add --ignore-column COLUMN"
+    )]
+    AllConsent(String),
+    #[error("{UNKNOWN_ENCODING}")]
+    UnknownEncoding,
 }
 
 #[derive(Default)]

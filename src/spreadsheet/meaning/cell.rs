@@ -35,6 +35,15 @@ pub(super) fn says_yes(text: &str) -> bool {
         )
 }
 
+/// Like [`says_no`], but not for a word that itself refuses, such as `거부`.
+pub(super) fn is_plain_no(text: &str) -> bool {
+    says_no(text)
+        && !is_match!(
+            "동의|거부|거절|차단|철회|해지|수신|금지|않|안받|opt|unsub|stop|dnc|donot|dont|never|consent|block|den|declin|refus|revok|withdr",
+            &comparable(text)
+        )
+}
+
 /// Whether a cell is a word or a sign for no.
 pub(super) fn says_no(text: &str) -> bool {
     text.chars().count() < 60
@@ -88,7 +97,33 @@ pub(crate) fn is_void(text: &str) -> bool {
         "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
         &comparable(text)
     );
-    if says_so { !is_negated() } else { has_reason() }
+    let is_cancelled = if says_so { !is_negated() } else { has_reason() };
+    is_cancelled && !is_about_another_time(text)
+}
+
+/// Whether a word for "cancelled" stands beside a word for the past, a count or a condition. After a
+/// dash or a colon, such a word belongs to the reason.
+fn is_about_another_time(text: &str) -> bool {
+    let has_such_word = is_match!(
+        concat!(
+            r"(?i)지난|저번|이전|예전|작년|과거|이력|(^|\s)전에|previous|former|in the past|history",
+            r"|last ?(time|visit|appointment|appt|booking|order|week|month|year)",
+            r"|(\d|[한두세네]|여러) ?(회|번|차례)($|[^차째호])|자주|상습|\b(\d+ ?x|x ?\d+|times|once|twice|often)\b",
+            r"|취소 ?(자리|시($|[^간각])|(건?[가이])? ?(나|되|하|생기|있으|뜨)면|(할|될|하는|되는)? ?경우)|\b(if|unless|in case)\b"
+        ),
+        text
+    );
+    has_such_word && !is_match!(r"(?i)^(취소|cancell?ed) ?[-:]", text)
+}
+
+/// Whether a cell names a relative. Beside one, `부` is the father and not a no.
+pub(super) fn is_relative(text: &str) -> bool {
+    is_match!("^(모|외?조[부모]|본인)$", text)
+}
+
+/// Whether a cell has lost more than an accent to another encoding.
+pub(crate) fn is_unreadable(text: &str) -> bool {
+    text.contains("\u{fffd}\u{fffd}")
 }
 
 /// Whether a cell is a word for "booked". It only decides what the page proposes.

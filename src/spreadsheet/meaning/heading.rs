@@ -94,6 +94,47 @@ pub(super) fn mentions_texts(title: &str) -> bool {
         )
 }
 
+/// Whether a heading names texts or advertising, or is only a word for consent. Consent to photos, or
+/// to advertising at night, says nothing certain about a message.
+pub(super) fn plainly_concerns_texts(title: &str) -> bool {
+    let text = comparable(title);
+    let is_bare = is_match!(
+        "^(consent(ed)?|opt(ed)?(in|out)|(un)?subscri(bed?|ption)|dn[cd]|stop|blocked|blacklist(ed)?|동의|거부|차단|철회|status|date|여부|유무|일[자시]?|yn)+$",
+        &text
+    );
+    (is_bare || mentions_texts(title)) && !is_match!("야간|심야|night", &text)
+}
+
+pub(super) fn names_only_email(title: &str) -> bool {
+    let text = comparable(title);
+    is_match!("email|메일", &text)
+        && !is_match!(
+            "[slm]ms|te?xt|phone|mobile|kakao|문자|톡|카카오|전화|휴대|핸드폰",
+            &text
+        )
+}
+
+/// Whether a heading only says "send". That may be about a parcel as well as a text.
+pub(super) fn only_says_send(title: &str) -> bool {
+    let text = comparable(title);
+    is_match!("발송|전송|send", &text)
+        && !is_match!("수신|가능|허용|희망|allow|want|ok", &text)
+        && !is_consent(title)
+}
+
+/// Whether a heading can only ask whether something has been sent.
+pub(super) fn records_sending(title: &str) -> bool {
+    is_match!(
+        "(sent|reminded|notified|texted|contacted|(발송|전송)(완료|됨|결과)(여부)?)(yn)?$",
+        &comparable(title)
+    ) && !is_consent(title)
+}
+
+/// Whether a heading asks either whether something has been sent, or whether it should be.
+pub(super) fn may_record_sending(title: &str) -> bool {
+    only_says_send(title) && is_match!("(발송|전송)(여부|유무|상태)", &comparable(title))
+}
+
 pub(super) fn is_about_advertising(title: &str) -> bool {
     let text = comparable(title);
     is_match!(
@@ -128,6 +169,18 @@ pub(crate) fn is_name(title: &str) -> bool {
         )
 }
 
+/// Whether a column plainly holds each row's status, and no notes about it.
+pub(super) fn is_status(title: &str) -> bool {
+    topic(title) == Topic::Status && !is_notes(&comparable(title))
+}
+
+fn is_notes(comparable_title: &str) -> bool {
+    is_match!(
+        "note|memo|comment|remark|비고|메모|특이|참고",
+        comparable_title
+    )
+}
+
 /// What a column with few values seems to be about. It decides how prominently a person is asked.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Topic {
@@ -145,7 +198,7 @@ pub(crate) fn topic(title: &str) -> Topic {
         &text
     ) {
         Topic::Status
-    } else if is_match!("note|memo|comment|remark|비고|메모|특이|참고", &text) {
+    } else if is_notes(&text) {
         Topic::Notes
     } else if is_match!(
         concat!(

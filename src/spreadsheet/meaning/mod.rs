@@ -7,7 +7,10 @@
 pub(crate) mod cell;
 pub(crate) mod heading;
 
-use self::cell::{is_bit, is_date, is_plain_yes, is_refusal, is_void, says_no, says_yes};
+use self::cell::{
+    is_bit, is_date, is_plain_no, is_plain_yes, is_refusal, is_relative, is_unreadable, is_void,
+    says_no, says_yes,
+};
 use self::heading::Heading;
 pub(crate) use self::heading::Topic;
 use crate::base::text::normalize;
@@ -29,6 +32,15 @@ pub(crate) enum Objection {
     NoAdvertising,
     /// The row no longer applies.
     Void,
+    /// A no under a heading that only says "send". It is not about the customer's other rows.
+    NotToSend,
+}
+
+impl Objection {
+    /// Whether it is the customer's wish, and so holds for every row with that number.
+    pub(crate) fn is_refusal(self) -> bool {
+        matches!(self, Self::Refusal | Self::NoAdvertising)
+    }
 }
 
 /// How the cells of one column are to be read.
@@ -41,8 +53,14 @@ pub(crate) struct Meaning<'a> {
     /// A yes refuses, as under `Opted out`.
     is_opposite: bool,
     pub(crate) is_about_advertising: bool,
-    /// It has no numbers but 0 and 1. Among other numbers, a 0 is a count.
+    /// It says nothing about a text: it is about e-mail, or records that nothing was sent yet.
+    pub(crate) is_irrelevant: bool,
+    /// A yes cancels, as under `Canceled`.
+    asks_whether_void: bool,
+    /// It has no numbers but 0 and 1. Among other numbers, these two are counts.
     is_binary: bool,
+    /// It says which relative has the number.
+    has_relatives: bool,
     /// An X marks a row, because the column has no O, and its heading is not Korean.
     is_marked_by_x: bool,
     /// The text quotes the column, so its cells may be sentences, or the news of a cancellation.
@@ -50,7 +68,7 @@ pub(crate) struct Meaning<'a> {
 }
 
 impl<'a> Meaning<'a> {
-    /// `values` returns all filled cells of the column. Only some headings need them.
+    /// `values` returns the column's cell in each row, even if it is empty. Only some headings need them.
     pub(crate) fn of<'v, Values: Iterator<Item = &'v str>>(
         title: &'a str,
         values: impl Fn() -> Values,
@@ -59,21 +77,32 @@ impl<'a> Meaning<'a> {
         let has_phones = Heading::of(title) == Some(Heading::Phone);
         let is_opposite = heading::is_opposite(title);
         let is_consent = !has_phones && heading::is_consent(title);
-        let is_unreadable = title.contains("\u{fffd}\u{fffd}");
-        let is_vague = is_unreadable
+        let is_vague = is_unreadable(title)
             || heading::is_about_texts(title)
             || is_opposite && (heading::mentions_texts(title) || heading::is_about_contact(title));
         let asks = is_consent || is_vague && !has_phones && !is_quoted;
 
         let is_other_number =
             |text: &str| text.contains(char::is_numeric) && text != title && !is_bit(text);
+        let asks_whether_void = heading::asks_whether_void(title);
+        // Where a no may also mean "do not send", an empty cell is a yes.
+        let has_sent_nothing = if heading::records_sending(title) {
+            values().all(|text| text.is_empty() || says_no(text))
+        } else {
+            heading::may_record_sending(title) && values().all(is_plain_no)
+        };
+
         Self {
             title,
             is_consent,
             asks,
             is_opposite,
             is_about_advertising: heading::is_about_advertising(title),
-            is_binary: asks && !values().any(is_other_number),
+            is_irrelevant: !has_phones && heading::names_only_email(title)
+                || has_sent_nothing && !values().any(is_refusal),
+            asks_whether_void,
+            is_binary: (asks || asks_whether_void) && !values().any(is_other_number),
+            has_relatives: asks && values().any(is_relative),
             is_marked_by_x: asks
                 && is_opposite
                 && title.is_ascii()
@@ -82,7 +111,16 @@ impl<'a> Meaning<'a> {
         }
     }
 
+    /// What the cell says against a text to its row.
     pub(crate) fn objection(&self, text: &str) -> Option<Objection> {
+        if self.is_irrelevant {
+            return None;
+        }
+        self.objection_to_anything(text)
+    }
+
+    /// Like [`Self::objection`], and also in a column that says nothing about a text.
+    pub(crate) fn objection_to_anything(&self, text: &str) -> Option<Objection> {
         let refuses = self.refuses(text);
         if !refuses && (self.is_quoted || !self.is_void(text)) {
             return None;
@@ -90,26 +128,44 @@ impl<'a> Meaning<'a> {
 
         if self.is_about_advertising || refuses && heading::is_about_advertising(text) {
             Some(Objection::NoAdvertising)
-        } else if refuses {
-            Some(Objection::Refusal)
-        } else {
+        } else if !refuses {
             Some(Objection::Void)
+        } else if is_plain_no(text) && heading::only_says_send(self.title) {
+            Some(Objection::NotToSend)
+        } else {
+            Some(Objection::Refusal)
         }
     }
 
     /// How certain this cell's objection is.
     pub(crate) fn basis(&self, text: &str) -> Basis {
-        let is_plain = if self.refuses(text) {
-            self.is_consent || is_refusal(text)
-        } else {
-            heading::topic(self.title) == Topic::Status
+        let is_plain = match self.objection(text) {
+            Some(Objection::Void) => heading::is_status(self.title),
+            Some(Objection::Refusal | Objection::NoAdvertising) => {
+                is_refusal(text)
+                    || self.refuses(text) && heading::plainly_concerns_texts(self.title)
+            }
+            Some(Objection::NotToSend) | None => false,
         };
         if is_plain { Basis::Fact } else { Basis::Guess }
     }
 
+    /// Whether the cell has a written yes under a heading of consent to texts or advertising.
+    pub(crate) fn plainly_consents(&self, text: &str) -> bool {
+        self.is_consent
+            && !self.is_opposite
+            && !self.is_irrelevant
+            && says_yes(text)
+            && heading::plainly_concerns_texts(self.title)
+    }
+
     /// Whether the cell says that its row no longer applies, even if the text quotes it.
     pub(crate) fn is_void(&self, text: &str) -> bool {
-        is_void(text) || is_plain_yes(text) && heading::asks_whether_void(self.title)
+        is_void(text) || self.asks_whether_void && is_plain_yes(text) && !self.is_count(text)
+    }
+
+    fn is_count(&self, text: &str) -> bool {
+        !self.is_binary && is_bit(text)
     }
 
     fn refuses(&self, text: &str) -> bool {
@@ -126,7 +182,8 @@ impl<'a> Meaning<'a> {
                 || self.is_marked_by_x && text.eq_ignore_ascii_case("x")
                 || self.is_consent && is_date(text)
         } else {
-            says_no(text) && (self.is_binary || !is_bit(text))
+            let is_father = self.has_relatives && text == "부";
+            says_no(text) && !self.is_count(text) && !is_father
         }
     }
 

@@ -16,6 +16,9 @@ use self::sheet::Usage;
 pub(crate) use self::sheet::{Cell, Flaw, Row, Sheet, column_name};
 use crate::base::text::limits;
 
+/// One damaged byte rules out CP949 for the whole file, so the unreadable row may be intact.
+pub(crate) const UNKNOWN_ENCODING: &str = "the file is neither UTF-8 nor intact CP949, so its headings are unreadable. Open it in a spreadsheet, and save it as xlsx or CSV (UTF-8)";
+
 const XLSX: &[u8] = b"PK\x03\x04";
 const XLS: &[u8] = b"\xd0\xcf\x11\xe0";
 

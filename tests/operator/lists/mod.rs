@@ -18,6 +18,7 @@ mod guesses;
 mod holds;
 mod households;
 mod lookups;
+mod meanings;
 mod mistakes;
 mod objections;
 mod options;

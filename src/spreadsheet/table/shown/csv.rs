@@ -4,24 +4,21 @@ use std::io;
 
 use crate::base::text::limits::invalid;
 use crate::base::text::pattern::is_match;
-use crate::spreadsheet::table::{Cell, Flaw, Sheet, delimited};
+use crate::spreadsheet::meaning::cell::is_unreadable;
+use crate::spreadsheet::table::{Cell, Flaw, Sheet, UNKNOWN_ENCODING, delimited};
 
 pub(super) fn read(bytes: &[u8]) -> io::Result<Sheet> {
     let mut sheet = delimited::read(bytes)?;
 
     // Without its heading, a column that marks rows as cancelled would be ignored. A heading that has
     // only lost an accent is still recognised.
-    let is_unreadable = |cell: &Cell<'_>| cell.text.contains("\u{fffd}\u{fffd}");
     let has_number = |cell: &Cell<'_>| is_match!(r"\d{3}[-. ]?\d{4}$", cell.text);
-    if let Some(top) = sheet
+    if sheet
         .rows()
         .take_while(|row| !row.cells.iter().any(has_number))
-        .find(|row| row.cells.iter().any(is_unreadable))
+        .any(|row| row.cells.iter().any(|cell| is_unreadable(cell.text)))
     {
-        return Err(invalid(format!(
-            "row {} has unreadable characters. Save the file as xlsx or CSV (UTF-8)",
-            top.number
-        )));
+        return Err(invalid(UNKNOWN_ENCODING));
     }
 
     sheet.find_flaws(|text| {

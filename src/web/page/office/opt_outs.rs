@@ -234,6 +234,21 @@ impl Visit<'_> {
                     "{name} 열에 수신을 거부한 고객과 거부하지 않은 고객이 함께 있습니다. 거부한 고객의 조건을 적어 주세요. 다른 뜻의 열이라면 무시할 열에 적습니다."
                 )
             }
+            ListError::AllConsent(place) => {
+                let name = place
+                    .replacen("sheet", "시트", 1)
+                    .replacen("column ", "", 1);
+                say!(
+                    self.words,
+                    "In {place}, every customer accepts messages, so this may be the wrong file. To block them all the same, enter that column as a column to ignore.",
+                    "{name} 열을 보면 모든 고객이 수신에 동의했습니다. 맞는 파일인지 확인해 주세요. 그래도 모두 차단하려면 그 열을 무시할 열에 적습니다."
+                )
+            }
+            ListError::UnknownEncoding => say!(
+                self.words,
+                "{error}",
+                "UTF-8도 아니고 온전한 CP949도 아닌 파일입니다. 엑셀에서 열어 xlsx나 CSV(UTF-8)로 저장해 주세요."
+            ),
             ListError::InvalidCondition(_) => {
                 say!(
                     self.words,
