@@ -79,7 +79,7 @@ token=$(fetch http://127.0.0.1:7781/send | sed -n 's/.*name="token" value="\([^"
 "$program" suppress add 010-2000-0007 010-2000-0019 >/dev/null
 preview() { # LANGUAGE BATCH HEADINGS NAME VISIT TEXT
   { echo "$3"; for n in $(seq 1 120) 42; do printf '%s%d,010-2000-%04d,%s\n' "$4" "$n" "$n" "$5"; done; } >list.csv
-  fetch "http://127.0.0.1:7781/send?lang=$1" -F "token=$token" -F file=@list.csv -F "batch=$2" -F "text=$6" -F destination=sms -F 'at=tomorrow 09:00' |
+  fetch "http://127.0.0.1:7781/send?lang=$1" -F "token=$token" -F file=@list.csv -F "batch=$2" -F "text=$6" -F class=notice -F destination=sms -F 'at=tomorrow 09:00' |
     sed 's,/style.css,style.css,' >preview.html
   browser --user-data-dir="$(profile "$1")" --window-size=1200,1000 --screenshot="$out/list-$1.png" "file://$work/preview.html"
 }

@@ -136,6 +136,7 @@ impl ListOptions {
             conditions,
             ignored,
             skip_invalid,
+            excluded_rows: _,
             filtered: _,
             has_varied: _,
         } = batch.written;

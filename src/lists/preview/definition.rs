@@ -14,6 +14,7 @@ use crate::lists::row::compose::Composer;
 use crate::lists::row::row_times::RowTimes;
 use crate::lists::stored::identity::Batch;
 use crate::model::message::Class;
+use crate::model::remark_code;
 use crate::spreadsheet::list::filter::Condition;
 use crate::store::outbox::batches::{Definition, Lead, Written};
 
@@ -102,6 +103,8 @@ pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
         }
     }
 
+    let excluded = plan.report.skipped.get(remark_code::EXCLUDED);
+    definition.written.excluded_rows = excluded.copied().unwrap_or(0);
     definition.written.has_varied =
         Some(!batch.is_new && !options.has_conditions_of(&batch.definition));
     definition
@@ -223,6 +226,7 @@ fn to_remember(
             .collect(),
         ignored: options.ignored.clone(),
         skip_invalid: options.skip_invalid,
+        excluded_rows: 0,
         has_varied: None,
     }
 }

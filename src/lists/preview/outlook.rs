@@ -18,7 +18,7 @@ use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
 use crate::policy::Policy;
-use crate::spreadsheet::meaning::Objection;
+use crate::spreadsheet::meaning::{Basis, Meaning, Objection};
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::outbox::batches::Definition;
@@ -31,10 +31,15 @@ const DELAY_MAX_MS: i64 = 7 * DAY_MS;
 
 pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, Refusal> {
     let first = plan.to_send().chain(plan.to_change()).next();
+    let (refused_texts, refused_advertising) = count_refusals(plan, operator);
 
     Ok(Outlook {
         is_advertising: plan.composer.is_advertising,
-        refused_advertising: count_refusals(plan, operator),
+        refused_advertising,
+        refused_texts,
+        has_refusals: plan.objections.has_plain_refusals(),
+        overruled_column: overruled_column(plan),
+        sends_ms: send_times_ms(plan),
         waits_until_ms: first.and_then(|row| common_wait_ms(plan, row)),
         ends_with_day: first.is_some_and(|row| ends_with_day(plan, row)),
         earlier: earlier_list(plan, operator)?,
@@ -44,45 +49,106 @@ pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, R
     })
 }
 
-fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> usize {
-    if plan.composer.reminds() && !plan.composer.is_advertising {
-        return 0;
+/// The columns with a condition or ignored, in which a refusal need not stop its row.
+struct Overruled<'a>(Vec<(u32, Meaning<'a>)>);
+
+impl<'a> Overruled<'a> {
+    fn new(plan: &Plan<'a>, columns: impl Iterator<Item = u32>) -> Self {
+        let mailing = &plan.composer.mailing;
+        Self(
+            columns
+                .map(|one| (one, mailing.meaning(one, false)))
+                .collect(),
+        )
+    }
+
+    /// The row's weightiest plain refusal, with its column.
+    fn refusal(&self, row: &Row<'_>) -> Option<(Objection, u32)> {
+        let refusals = self.0.iter().filter_map(|(column, meaning)| {
+            let text = row.text_in(*column)?;
+            let objection = meaning.objection(text)?;
+            let is_plain = objection.is_refusal() && meaning.basis(text) == Basis::Fact;
+            is_plain.then_some((objection, *column))
+        });
+        refusals.min()
+    }
+}
+
+/// An advertisement may select no plain refusal. It may ignore a column of them only while another
+/// one stays in use.
+fn overruled_column(plan: &Plan<'_>) -> Option<String> {
+    if !plan.composer.is_advertising {
+        return None;
     }
 
     let mailing = &plan.composer.mailing;
-    let overruled = mailing.ignored_columns().chain(mailing.filter.columns());
-    let overruled = Vec::from_iter(overruled.map(|one| (one, mailing.meaning(one, false))));
-    let says_so = |row: u32| {
-        overruled.iter().any(|(column, meaning)| {
-            let text = plan.row(row).text_in(*column);
-            let objection = text.and_then(|text| meaning.objection(text));
-            objection.is_some_and(|one| one != Objection::Void)
-        })
-    };
-    let rows = plan.to_send().map(|row| row.row);
-    let (refusing, others): (Vec<_>, Vec<_>) = rows.partition(|row| says_so(*row));
+    let mut columns = Vec::from_iter(mailing.filter.columns());
+    if !plan.objections.has_plain_refusals() {
+        columns.extend(mailing.ignored_columns());
+    }
+    let overruled = Overruled::new(plan, columns.into_iter());
+
+    let mut rows = plan.going_rows().into_iter();
+    let (_, column) = rows.find_map(|row| overruled.refusal(&plan.row(row)))?;
+    Some(mailing.name_of(column))
+}
+
+/// How many of the new messages go to customers who have refused all texts, and how many to those
+/// who have refused advertising.
+fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> (usize, usize) {
+    let mailing = &plan.composer.mailing;
+    let overruled = Overruled::new(
+        plan,
+        mailing.ignored_columns().chain(mailing.filter.columns()),
+    );
+
+    let (mut texts, mut advertising) = (0, 0);
+    let mut others = Vec::new();
+    for row in plan.to_send() {
+        match overruled.refusal(&plan.row(row.row)) {
+            Some((Objection::Refusal, _)) => texts += 1,
+            Some(_) => advertising += 1,
+            None => others.push(row.row),
+        }
+    }
     if plan.composer.is_advertising {
-        return refusing.len();
+        return (texts, advertising);
+    } else if plan.composer.reminds() {
+        return (texts, 0);
     }
 
     let as_advertising = |row: &u32| Message {
         class: Class::Advertising,
         ..plan.message(*row)
     };
-    let mut count = refusing.len();
     for rows in others.chunks(OPT_OUT_CHUNK) {
         let messages = Vec::from_iter(rows.iter().map(as_advertising));
         let verdicts = verdict::opted_out(operator, &Vec::from_iter(&messages));
-        count += verdicts.into_iter().filter(|refuses| *refuses).count();
+        advertising += verdicts.into_iter().filter(|refuses| *refuses).count();
     }
-    count
+    (texts, advertising)
+}
+
+fn send_times_ms(plan: &Plan<'_>) -> Option<(i64, i64)> {
+    let going = || {
+        let rows = plan.to_send().chain(plan.to_change());
+        rows.filter(|row| !row.is_opted_out && !plan.is_held_afterwards(row))
+    };
+    let first = going().min_by_key(|row| plan.due_ms(row))?;
+    let last = going().max_by_key(|row| plan.due_ms(row))?;
+
+    let time_ms = |row| wait_ms(plan, row).unwrap_or(plan.due_ms(row));
+    Some((time_ms(first), time_ms(last)))
 }
 
 fn common_wait_ms(plan: &Plan<'_>, row: &Checked) -> Option<i64> {
     if plan.composer.row_times.is_some() {
         return None;
     }
+    wait_ms(plan, row)
+}
 
+fn wait_ms(plan: &Plan<'_>, row: &Checked) -> Option<i64> {
     let mut input = plan.message(row.row);
     let outgoing = render::predict(plan.settings, &mut input).apply(input);
     Policy::new(plan.settings).opens_at(&outgoing, plan.due_ms(row))

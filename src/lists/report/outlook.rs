@@ -12,6 +12,15 @@ pub(crate) struct Outlook {
     /// How many of the new messages go to customers who have refused advertising, by the opt-outs or
     /// by a cell that the sender has overruled. Zero for reminders that are no advertising.
     pub(crate) refused_advertising: usize,
+    /// How many of the new messages go to customers whose overruled cell refuses all texts.
+    pub(crate) refused_texts: usize,
+    /// Some row gets no message because it plainly refuses.
+    pub(crate) has_refusals: bool,
+    /// A column whose plain refusals this advertisement would overrule, which the page does not allow.
+    #[serde(skip)]
+    pub(crate) overruled_column: Option<String>,
+    /// When the first and the last of the new and changed messages go. `None` if none of them does.
+    pub(crate) sends_ms: Option<(i64, i64)>,
     /// When the advertising hours begin, if the list has one send time, and that is outside them.
     pub(crate) waits_until_ms: Option<i64>,
     /// The messages expire at the end of their sending days.

@@ -17,8 +17,9 @@ use crate::lists::stored::statuses::SeenValues;
 use crate::model::lifecycle::Status;
 use crate::model::remark_code;
 use crate::model::reports::Delivery;
+use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::lists::batches::{MemberQuery, PREFIX};
+use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::store::outbox::OWN;
@@ -126,6 +127,12 @@ pub(crate) struct Progress {
     /// Like `reasons`, without unknown outcomes, holds and cancellations.
     #[serde(skip)]
     pub(crate) failures: BTreeMap<String, u32>,
+    /// How many rows the conditions of the last saved upload left out.
+    #[serde(skip)]
+    pub(crate) excluded: Option<Remark>,
+    /// The key of the queued message that is due first.
+    #[serde(skip)]
+    pub(crate) next_key: Option<String>,
 }
 
 /// A row of the sheet, with the state of its message.
@@ -194,8 +201,8 @@ impl ShowBatch {
         operator: &Operator,
         range: Range<u32>,
     ) -> Result<(Progress, Vec<BatchRow>), Refusal> {
-        let batch = self.find(operator)?;
-        let batch_key = &format!("{PREFIX}{}", batch.name);
+        let batch = self.definition(operator)?;
+        let batch_key = &batch.key();
 
         let query = MemberQuery {
             batch_key,
@@ -212,10 +219,14 @@ impl ShowBatch {
             }
         }
 
+        // A held message has no time at which it goes, so it counts only if all are held.
+        let is_queued = |known: &Known| known.status == Some(Status::Pending);
+        let queued = members.iter().filter(|(_, known)| is_queued(known));
+        let next = queued.min_by_key(|(_, known)| known.timing.not_before_ms);
         let due_times = || {
             members
                 .values()
-                .filter(|known| known.may_still_go())
+                .filter(|known| is_queued(known) || next.is_none() && known.may_still_go())
                 .map(|known| known.timing.not_before_ms)
         };
         let with_state = |(dedup_key, row): (String, SheetRow)| {
@@ -267,7 +278,9 @@ impl ShowBatch {
             failed: failed.len() as u32,
             former,
             failures: frequent_reasons(failed.into_iter().chain(unsent)),
-            batch,
+            excluded: excluded(&batch),
+            next_key: next.map(|(key, _)| format!("{batch_key}:{key}")),
+            batch: batch.into(),
             total: members.len() as u32,
             counts,
             states,
@@ -309,8 +322,22 @@ impl ShowBatch {
                 rows.push((row.clone(), remark));
             }
         })?;
+
+        rows.extend(excluded(&batch).map(|remark| (SheetRow::default(), remark)));
         Ok(rows)
     }
+}
+
+/// Such rows are only counted, because the list keeps nothing about a customer whom it does not select.
+fn excluded(batch: &Definition) -> Option<Remark> {
+    let count = batch.written.excluded_rows;
+    let rows = words::count(count, "row", "rows");
+    let remark = remark!(
+        remark_code::EXCLUDED,
+        "the ticks or conditions of the last upload left out {rows}",
+        "마지막으로 올린 파일에서 보낼 값이나 조건에 맞지 않는 {count}개 행을 제외했습니다"
+    );
+    (count > 0).then_some(remark)
 }
 
 fn has_ended_unsent(known: &Known) -> bool {

@@ -26,6 +26,7 @@ use crate::spreadsheet::meaning::{Meaning, Objection, Topic, fold};
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::sheet_rows;
 use crate::store::outbox::OWN;
+use crate::store::outbox::batches::Definition;
 
 const FIRST_ROWS: usize = 5;
 const SAMPLE_ROWS: usize = 200;
@@ -138,10 +139,9 @@ impl ListOptions {
 
             // A vague heading, such as `Newsletter`, is about consent once a row says no under it.
             let refuses = |value: &String| {
-                matches!(
-                    meaning.objection(value),
-                    Some(Objection::Refusal | Objection::NoAdvertising)
-                )
+                meaning
+                    .objection(value)
+                    .is_some_and(|one| one != Objection::Void)
             };
             let asks = about_texts.contains(index) || texts().any(|value| meaning.grants(value));
             let is_consent = consent.contains(index) || asks && texts().any(refuses);
@@ -163,7 +163,11 @@ impl ListOptions {
                 is_consent,
                 filled,
                 empty,
-                topic: mailing.topic(*index),
+                topic: if meaning.is_irrelevant {
+                    Topic::Detail
+                } else {
+                    mailing.topic(*index)
+                },
                 usual_value: usual_value(&meaning, &upcoming, *index),
             }
         };
@@ -208,6 +212,21 @@ impl Survey {
             .into_iter()
             .filter_map(|batch| Some((batch.name, batch.written.text?)));
         Ok(with_text.take(ADVERTISEMENTS_MAX).collect())
+    }
+
+    /// Whether earlier lists have had the form's template or text, and only as a notice.
+    pub(crate) fn was_notice(operator: &Operator, form: &ListOptions) -> Result<bool, Refusal> {
+        let has_same_text =
+            |batch: &Definition| match (&form.template, &form.text, &batch.written.text) {
+                (Some(_), ..) => batch.template == form.template,
+                (None, Some(own), Some(theirs)) => {
+                    own.split_whitespace().eq(theirs.split_whitespace())
+                }
+                _ => false,
+            };
+        let mut batches = identity::local_definitions(operator)?;
+        batches.retain(has_same_text);
+        Ok(!batches.is_empty() && batches.iter().all(|batch| !batch.is_advertising))
     }
 
     /// The current list that has most of the file's appointments, by number and time, if it has

@@ -95,6 +95,8 @@ pub(crate) struct Written {
     pub(crate) ignored: Vec<String>,
     /// Whether invalid rows were skipped. Only the page proposes this option again.
     pub(crate) skip_invalid: bool,
+    /// How many rows the conditions of the last saved upload left out.
+    pub(crate) excluded_rows: u32,
     /// Whether its uploads have had different conditions. Releases before 0.4.0 do not record it.
     pub(crate) has_varied: Option<bool>,
 }

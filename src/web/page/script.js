@@ -140,13 +140,21 @@ for (const regardless of document.querySelectorAll("fieldset [name=ignored]")) {
   });
 }
 
-// A list without appointments needs its class. The server asks too, and knows the same two signs of advertising.
+// A list needs its class. The server asks too, and knows the same two signs of advertising.
 const classes = find("#class");
 if (classes) {
   const advertising = classes.querySelector("[value=advertising]");
-  const requireClass = () => { advertising.required = !find("#day").value || !find("[name=before]").value; };
-  requireClass();
-  classes.form.addEventListener("change", requireClass);
+  advertising.required = true;
+
+  // An earlier notice stays one only until its text is rewritten.
+  const notice = classes.querySelector("[value=notice]");
+  let isInherited = "wasNotice" in classes.dataset && !advertising.checked;
+  if (isInherited) notice.checked = true;
+  classes.addEventListener("click", ({ target }) => { if (target.name === "class") isInherited = false; });
+  for (const field of document.querySelectorAll("[name=text], [name=template]")) {
+    field.addEventListener("input", () => { if (isInherited) notice.checked = false; });
+  }
+
   find("[name=text]").addEventListener("input", ({ target }) => {
     const text = target.value.replace(/\s/g, "");
     const { mark, advertised } = classes.dataset;

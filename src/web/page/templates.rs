@@ -57,6 +57,8 @@ fn add_templates(all: &mut Environment<'static>) {
         ("lists/batches.html", include_str!("lists/batches.html")),
         ("lists/class.html", include_str!("lists/class.html")),
         ("lists/gist.html", include_str!("lists/gist.html")),
+        ("lists/key.html", include_str!("lists/key.html")),
+        ("lists/opt_out.html", include_str!("lists/opt_out.html")),
         ("lists/which.html", include_str!("lists/which.html")),
         ("lists/call.html", include_str!("lists/call.html")),
         ("lists/line.html", include_str!("lists/line.html")),

@@ -269,6 +269,7 @@ fn a_week_of_appointments_changes_and_each_patient_gets_one_current_reminder() {
     go(&browser, "main .main", &[]);
     name_list(&browser, "예약 12/27");
     browser.write("[name=text]", "#{이름}님, #{예약일} #{시간} 예약입니다.");
+    browser.click("[value=notice]");
     browser.click("#more summary");
     browser.click("[name=key_column] [value='예약번호']");
     picture(&browser, "2-form");

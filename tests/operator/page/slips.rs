@@ -399,12 +399,12 @@ fn the_previews_back_keeps_the_choice_about_the_other_lists() {
         browser.is("document.querySelector('[name=cancel_related]').checked")
     };
     preview_update(&page, &browser);
-    assert!(is_ticked_after_back());
-
-    browser.click("[name=cancel_related]");
-    assert!(!is_ticked_after_back());
     assert!(!is_ticked_after_back());
 
     browser.click("[name=cancel_related]");
     assert!(is_ticked_after_back());
+    assert!(is_ticked_after_back());
+
+    browser.click("[name=cancel_related]");
+    assert!(!is_ticked_after_back());
 }

@@ -100,6 +100,7 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     );
     browser.click("[data-inserts]");
     browser.write("[name=text]", "님, 내일 #{시간} 진료 예약이 있습니다.");
+    browser.click("[value=notice]");
     browser.click("[name=skip_invalid]");
     picture(browser, "week-2-columns");
     go(

@@ -1,5 +1,6 @@
-//! Whether a list is a notice or advertising. Without appointments, a person must choose: a discount
-//! that goes as a notice reaches the customers who have refused advertising.
+//! Whether a list is a notice or advertising. A person must choose, unless the text is marked or an
+//! earlier list has had it: a discount that goes as a notice reaches the customers who have refused
+//! advertising.
 
 use minijinja::context;
 use minijinja::value::Value;
@@ -40,7 +41,9 @@ impl Visit<'_> {
 
         let earlier = Survey::advertisements(self.operator)?;
         let texts = Vec::from_iter(earlier.iter().map(|(_, text)| without_spaces(text)));
-        Ok(context! { chosen, is_fixed, mark => MARK, texts => texts.join(" ") })
+        // The script selects such a notice, because only it can undo that when the text is rewritten.
+        let was_notice = Survey::was_notice(self.operator, form)?;
+        Ok(context! { chosen, is_fixed, was_notice, mark => MARK, texts => texts.join(" ") })
     }
 
     /// Whether the class needs no choice, because the text is marked or was advertising before.

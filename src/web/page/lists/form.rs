@@ -66,11 +66,13 @@ impl Visit<'_> {
             rows => self.row_remarks(&problems),
             objecting => Serde(remedies::objecting_columns(&survey, &problems)),
             has_wrong_day => problems.iter().any(|one| one.remark.code == remark_code::WRONG_DAY),
+            has_refusals => problems.iter().any(|one| remedies::is_refusal(&one.remark)),
+            needs_key => form.before.is_none() && problems.iter().any(|one| one.remark.code == "COLLISION"),
             keys => form.key_columns.clone(),
             is_known => known.is_some(),
             class => self.class_question(form, known.as_ref())?,
             new_list => self.is_new_list(known.is_some()),
-            keeps_related => self.keeps_related(),
+            cancels_related => self.cancels_related(),
             ..findings
         };
         Ok(self.render("lists/send.html", values))
@@ -157,9 +159,11 @@ impl Visit<'_> {
         !is_known || self.field("new_list").is_some() && self.chosen_start().is_none()
     }
 
-    /// Whether a person has unticked the preview's box that cancels the other lists' reminders.
-    pub(super) fn keeps_related(&self) -> bool {
-        self.field("related_was_offered").is_some() && self.field("cancel_related").is_none()
+    /// Whether a person has ticked the preview's box that cancels the other lists' reminders.
+    pub(super) fn cancels_related(&self) -> bool {
+        self.field("cancel_related")
+            .or(self.field("related_was_ticked"))
+            .is_some()
     }
 
     /// What the second screen or the preview has posted.

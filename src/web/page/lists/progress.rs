@@ -6,14 +6,18 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use super::remedies::is_refusal;
 use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
+use crate::model::wait::WaitReason;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::queries::list_origin::is_kept_by_job;
-use crate::operations::{Action, Change, Filter, Kind, Refusal};
+use crate::operations::messages::queries::queue::Summary;
+use crate::operations::{Action, Change, Filter, Kind, Queue, Refusal};
 use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::store::inbox::results::lost_fallback;
+use crate::web::page::words::full_stop;
 use crate::web::page::{Visit, redirect, url_encode};
 use crate::wording::notes::LIST_ON_HOLD;
 
@@ -216,6 +220,10 @@ impl Visit<'_> {
             rows => Vec::from_iter(rows.iter().map(|row| self.batch_row(row))),
             query => format!("batch={}", url_encode(&progress.batch.name)),
             stopped => self.words.all_stopped(&self.overview),
+            why_waiting => self.why_waiting(progress.next_key.as_deref())?,
+            is_due => progress.due_ms.is_some_and(|(first_ms, _)| first_ms <= self.words.now_ms),
+            excluded => progress.excluded.as_ref().map(|remark| self.remark(remark)),
+            has_refusals => progress.left_out.iter().any(|one| is_refusal(&one.remark)),
             failed => progress.failed,
             former => Serde(&progress.former),
             probably_lost,
@@ -227,6 +235,33 @@ impl Visit<'_> {
             unchanged => self.field("unchanged").is_some(),
         };
         Ok(self.render("lists/batch.html", values))
+    }
+
+    /// What the list's next message waits for, if that is more than its time or its turn.
+    fn why_waiting(&self, key: Option<&str>) -> Result<Option<String>, Refusal> {
+        let Some(key) = key else {
+            return Ok(None);
+        };
+        let filter = Filter {
+            key: Some(format!("{key}*")),
+            states: vec![Status::Pending],
+            ..Filter::default()
+        };
+        let page = self.run(&Queue {
+            filter,
+            ..Queue::default()
+        })?;
+
+        let has_obstacle = |message: &&Summary| {
+            use WaitReason::*;
+            message.hours_ms.is_some()
+                || matches!(
+                    message.waits_for,
+                    Some(SendingHours | Clock | Paused | Destination)
+                )
+        };
+        let message = page.messages.iter().find(has_obstacle);
+        Ok(message.map(|message| full_stop(&self.words.waits(message, &self.overview))))
     }
 
     /// For a download: the rows that have no message, each with the reason. Empty unless the

@@ -5,7 +5,7 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::form::Statuses;
-use crate::lists::{ListError, ListOptions, RowRemark};
+use crate::lists::{ListError, ListOptions, RowRemark, Survey};
 use crate::model::remark_code;
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
@@ -71,22 +71,24 @@ impl Visit<'_> {
             return self.columns_form(&form, file, None, context! {});
         };
 
-        let lacks_class = !form.advertising && self.field("class").is_none();
-        let ask_for_class = || {
+        let has_class = form.advertising || self.field("class").is_some();
+        if !has_class && !Survey::was_notice(self.operator, &form)? {
             let error = self.words.say(
                 "Choose whether this is advertising or a notice.",
                 "광고인지 안내인지 선택해 주세요.",
             );
-            self.form_with_error(&form, file, Kind::BadData, context! { error })
-        };
-        if lacks_class && form.before.is_none() {
-            return ask_for_class();
+            return self.form_with_error(&form, file, Kind::BadData, context! { error });
         }
 
-        // A text that does not tell of the appointments may be a discount to their customers.
+        // A confirmation comes from a preview that has passed this check.
         let report = upload(&form)?;
-        if lacks_class && confirmation.is_none() && report.outlook.refused_advertising > 0 {
-            return ask_for_class();
+        if let (Some(column), None) = (&report.outlook.overruled_column, confirmation) {
+            let error = say!(
+                self.words,
+                "{column} says that some of these customers have refused, so they cannot get advertising. Tick only the values that give consent, and do not send regardless of this column.",
+                "‘{column}’ 열에 수신 거부로 적힌 고객에게는 광고를 보낼 수 없습니다. 동의한 값만 고르고, ‘이 열과 상관없이 보내기’는 해제해 주세요."
+            );
+            return self.form_with_error(&form, file, Kind::BadData, context! { error });
         }
         if report.is_stopped_by_rows() {
             let problems = Some((report.invalid, report.problems));

@@ -95,6 +95,13 @@ impl Visit<'_> {
         if is_new {
             keep_what_fits(&mut form, &survey);
         }
+        // A notice may go to customers without consent, and the new list may be advertising.
+        if is_new && !form.advertising {
+            for column in survey.columns.iter().filter(|column| column.is_consent) {
+                form.conditions
+                    .retain(|text| !statuses::is_about(text, &column.name));
+            }
+        }
         if is_first || !form.at_columns.is_empty() {
             propose_times(&mut form, &survey);
         }

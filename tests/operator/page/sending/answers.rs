@@ -12,7 +12,7 @@ use crate::page::desk::HOUR;
 const NONE: [&str; 0] = [];
 
 #[test]
-fn a_list_without_appointments_needs_its_class() {
+fn a_new_list_needs_its_class() {
     let page = shop();
     let (world, browser) = (&page.world, owner(&page));
 
@@ -32,11 +32,15 @@ fn a_list_without_appointments_needs_its_class() {
     assert_eq!(preview.gist(), "3 messages · Now · Advertising");
     assert_eq!(preview.press("edit").values("class"), ["advertising"]);
 
-    // A reminder needs no choice, unless it has no appointment after all.
-    let form = upload(&browser, &visits(world)).set("text", "Soon");
-    assert!(form.next().gist().ends_with("10:00 · Notice"));
-    let form = form.set("at_columns", "");
-    form.next().says("Choose whether this is advertising");
+    // A column of dates does not make a discount a reminder.
+    let form = upload(&browser, &visits(world)).set("text", "20% off on #{Visit}");
+    let form = form.next().says("Choose whether this is advertising");
+    assert!(
+        form.click("notice")
+            .next()
+            .gist()
+            .ends_with("10:00 · Notice")
+    );
 }
 
 #[test]
@@ -145,7 +149,7 @@ fn the_page_asks_whether_a_known_sheet_is_an_update() {
 fn times_are_inherited_only_with_appointments() {
     let page = shop();
     let (world, browser) = (&page.world, owner(&page));
-    let form = upload(&browser, &visits(world)).set("text", "Soon");
+    let form = upload(&browser, &visits(world)).write("Soon", "notice");
     let form = form.set("before", "2d").set("time_of_day", "09:30");
     form.next().press("confirm");
 
@@ -231,7 +235,9 @@ fn dates_of_expiry_are_not_proposed_as_appointments() {
         assert_eq!(form.values("at_columns"), [proposed, ""]);
     }
     let form = upload(&browser, &visits(&page.world).replace("Visit", "Expires"));
-    let form = form.set("at_columns", "Expires").set("text", "Use it soon");
+    let form = form
+        .set("at_columns", "Expires")
+        .write("Use it soon", "notice");
     form.next().says("Schedule 3 messages?");
 }
 
@@ -274,7 +280,7 @@ fn a_file_that_is_far_too_large_gets_a_page_in_the_users_language() {
 }
 
 #[test]
-fn a_text_that_does_not_tell_of_the_appointments_needs_its_class_if_somebody_has_refused() {
+fn a_text_that_does_not_tell_of_the_appointments_counts_those_who_have_refused() {
     let page = shop();
     let (world, browser) = (&page.world, owner(&page));
     refuse_advertising(world, "010-2000-0001");
@@ -284,6 +290,6 @@ fn a_text_that_does_not_tell_of_the_appointments_needs_its_class_if_somebody_has
     let gist = asked.click("notice").next().gist();
     assert!(gist.contains("Includes 1 who refused"), "{gist}");
 
-    let reminder = form.set("text", "See you tomorrow").next();
+    let reminder = form.write("See you tomorrow", "notice").next();
     assert!(reminder.gist().ends_with("10:00 · Notice"));
 }

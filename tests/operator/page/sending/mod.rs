@@ -1,11 +1,13 @@
 //! An owner in a hurry sends to a list. What the preview says is what happens.
 
 mod answers;
+mod classes;
 mod phone;
 mod previews;
 mod results;
 mod rules;
 mod screen;
+mod times;
 mod workbook;
 
 use self::screen::Screen;
@@ -91,7 +93,8 @@ fn visits(world: &World) -> String {
 /// Schedules the reminders of [`visits`] as the list `members`.
 fn remind(page: &Page, browser: &Browser<'_>) {
     let form = upload_new(browser, &visits(&page.world));
-    form.set("text", "See you, #{Name}").next().press("confirm");
+    let form = form.write("See you, #{Name}", "notice");
+    form.next().press("confirm");
     wait_for(&page.world, "PENDING", "1 2 3");
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{CONSENTS, queued, refuse_advertising, shop, wait_for};
+use super::{CONSENTS, day, owner, queued, refuse_advertising, remind, shop, visits, wait_for};
 use crate::page::Page;
 use crate::page::browser::Browser;
 use crate::page::lists::{go, picture};
@@ -90,6 +90,25 @@ fn the_form_keeps_its_answers_consistent() {
     browser.write("[name=file]", &file.display().to_string());
     let message = browser.ask("document.querySelector('[name=file]').validationMessage");
     assert_eq!(message, "The file is larger than 10 MiB. Split it.");
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn an_earlier_notice_is_preselected_until_its_text_is_rewritten() {
+    let page = shop();
+    remind(&page, &owner(&page));
+    let (world, browser) = (&page.world, phone(&page));
+    let next_week = visits(world).replace(&day(world, 5), &day(world, 12));
+
+    choose(&page, &browser, "/send", &next_week);
+    assert_eq!(checked(&browser), json!(["notice"]));
+    browser.write("[name=text]", ", 20% off");
+    assert_eq!(checked(&browser), json!([]));
+    assert!(browser.is("!document.querySelector('.mailing').checkValidity()"));
+
+    browser.click("[value=notice]");
+    browser.write("[name=text]", "!");
+    assert_eq!(checked(&browser), json!(["notice"]));
 }
 
 #[test]

@@ -69,7 +69,7 @@ fn a_hidden_row_keeps_its_reminder_unless_it_says_cancelled() {
     remind(&page, &browser);
     let at = format!("{} 14:00", super::day(world, 5));
     let sheet = format!(
-        "Name,Phone,Visit,Note\nAnn,010-2000-0001,{at}\n~Bob,010-2000-0002,{at}\n~Cho,010-2000-0003,{at},Cancelled\n"
+        "Name,Phone,Visit,Status\nAnn,010-2000-0001,{at}\n~Bob,010-2000-0002,{at}\n~Cho,010-2000-0003,{at},Cancelled\n"
     );
 
     let first = Screen::open(&browser, "/send?batch=members");

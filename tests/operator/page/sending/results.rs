@@ -62,7 +62,10 @@ fn the_file_has_an_upcoming_appointment_that_was_too_late_to_remind() {
     let late = format!("Dan,010-2000-0004,{today} 18:00\nEve,010-2000-0005,{past} 18:00\n");
     let form = upload(&browser, &(visits(world) + &late));
 
-    let list = form.set("text", "See you tomorrow").next().press("confirm");
+    let list = form
+        .write("See you tomorrow", "notice")
+        .next()
+        .press("confirm");
 
     list.says("1 row has no message.");
     let file = browser.get("/download?batch=members");

@@ -27,13 +27,13 @@ fn a_no_under_a_vague_heading_is_asked_about_and_not_sent() {
         form.next().says("Fix 1 row.").lacks("--");
 
         let regardless = form.clone().click("ignored").next();
-        regardless.says("The file says that 1 of these customers has refused");
+        regardless.says("they cannot get advertising");
         let preview = form.click(&format!("{heading}=Yes")).next();
         assert_eq!(preview.gist(), "2 messages · Now · Advertising");
     }
 
     let reminders = with_column(&visits(world), "Offers", "Yes", "No");
-    let form = upload(&browser, &reminders).set("text", "Soon");
+    let form = upload(&browser, &reminders).write("Soon", "notice");
     form.next().says("Schedule 3 messages?");
 
     let form = upload(&browser, &CONSENTS.replace("0003,Y", "0003,No"));
@@ -65,7 +65,7 @@ fn a_cancelled_row_goes_only_if_its_value_is_asked_for() {
     let page = shop();
     let (world, browser) = (&page.world, owner(&page));
     let csv = with_column(&visits(world), "Status", "Booked", "Cancelled");
-    let form = upload(&browser, &csv).set("text", "Soon");
+    let form = upload(&browser, &csv).write("Soon", "notice");
     form.next().says("Answer yes or no below");
 
     let asked_for = form.clone().click("Status=Cancelled").next();
@@ -93,7 +93,7 @@ fn a_number_with_both_answers_is_left_out_unless_it_has_appointments() {
             .contains("Ann: Row 3 has the same number")
     );
 
-    let form = upload(&browser, &shared(&visits(world))).set("text", "Soon, #{Name}");
+    let form = upload(&browser, &shared(&visits(world))).write("Soon, #{Name}", "notice");
     let preview = form.click("Consent=Y").next().says("Schedule 2 messages?");
     let unsent = preview.under(NO_MESSAGE);
     assert!(
@@ -228,7 +228,7 @@ fn a_second_lists_reminder_of_a_deleted_booking_is_cancelled_or_held() {
         let bob = format!("Bob,010-2000-0002,{} 14:00\n", day(world, 5));
         let preview = upload_again(&browser, &visits(world).replace(&bob, "")).next();
         let mut preview = preview.says("Unless it is cancelled, it waits on hold");
-        if keeps {
+        if !keeps {
             preview = preview.click("cancel_related");
         }
         preview.press("confirm");
@@ -248,7 +248,7 @@ fn tomorrow_sets_a_deadline_that_the_form_can_lift() {
     let preview = refused.set("expires", "none").next();
     preview.says("Schedule 3 messages?").lacks("Deadline");
 
-    let form = upload(&browser, &visits(world)).set("text", "See you tomorrow");
+    let form = upload(&browser, &visits(world)).write("See you tomorrow", "notice");
     let preview = form.next().says("End of the planned day");
     assert_eq!(preview.press("edit").values("expires"), [""]);
     let stopped = form.set("before", "2d").next().says("Fix 3 rows.");
