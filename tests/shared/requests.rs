@@ -53,7 +53,7 @@ fn a_resume_on_all_servers_does_not_overtake_a_backlog_of_cancellations() {
     succeeds(world, &["release", "cancelled", "wanted"]);
 
     let backlog = "INSERT INTO onceward.outbox_request (dedup_key, action)
-                   SELECT n::text, 'cancel' FROM generate_series(1, 3000) AS n;";
+                   SELECT n::text, 'cancel' FROM generate_series(1, 12000) AS n;";
     commit(&server, &[backlog.to_owned(), cancel("cancelled")]);
     desk.command(&["resume", "--all-servers"])
         .exited_with_one_of(&[0, 75]);

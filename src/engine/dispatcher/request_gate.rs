@@ -170,12 +170,6 @@ impl RequestGate {
             if sources.iter().all(|source| self.progress(source).is_some()) {
                 return;
             }
-
-            // A simulation runs everything on one thread, which must not block.
-            #[cfg(debug_assertions)]
-            if clock::simulated::wait() {
-                continue;
-            }
             std::thread::sleep(Duration::from_millis(1));
         }
     }

@@ -88,7 +88,7 @@ fn a_template_is_compared_by_its_text_and_the_id_still_sends_after_a_question() 
     );
     assert!(!question(&alone, "en").contains("this text twice"));
 
-    let all = browser.press("/list?state=FAILED", "Send all again");
+    let all = browser.press("/list?show=FAILED", "Send all again");
     assert_has(
         &all,
         &[
