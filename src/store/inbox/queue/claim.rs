@@ -191,11 +191,12 @@ impl Turn<'_> {
         Ok(lost)
     }
 
-    /// Expires PENDING messages that are past their deadline.
+    /// Expires PENDING messages that are past their deadline. Left to itself, SQLite would read every
+    /// PENDING message through `inbox_due`.
     pub fn expire(&self, limit: u32) -> rusqlite::Result<usize> {
         let ids = self
             .prepare_cached(
-                "SELECT id FROM inbox WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2",
+                "SELECT id FROM inbox INDEXED BY inbox_deadline WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2",
             )?
             .query_map(params![self.now_ms, limit], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
