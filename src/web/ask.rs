@@ -13,6 +13,7 @@ use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::actions::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
 use crate::operations::messages::intake::enqueue::PreviewEnqueue;
+use crate::operations::messages::intake::other_sources::FindInOtherSources;
 use crate::operations::messages::queries::look::LookAtNames;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
@@ -50,7 +51,7 @@ requests! {
     BeginContact FollowContact
     GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSource RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
-    Migrate MigrationScript PreviewEnqueue ImportOptOuts
+    Migrate MigrationScript PreviewEnqueue FindInOtherSources ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers FollowSource
     ApplicationFiles CheckSourceName

@@ -124,8 +124,9 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 29] = [
+const COMMANDS_ALONE: [&str; 30] = [
     "forget_refusals",
+    "find_in_other_sources",
     "opt_out_job",
     "why_stopped",
     "note_unused",

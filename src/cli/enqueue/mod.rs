@@ -2,6 +2,7 @@
 
 mod batch;
 mod file;
+mod other_sources;
 mod wait;
 
 use std::ffi::OsString;
@@ -84,9 +85,9 @@ pub(super) struct Args {
     /// Wait until each message is finished or needs attention; exit 1 if any was not sent
     #[arg(long, conflicts_with = "job")]
     wait: bool,
-    /// Do not ask. This command has no questions
-    #[arg(long = "yes", requires = "key")]
-    _yes: bool,
+    /// Do not ask if another source has the same key
+    #[arg(long, requires = "key")]
+    yes: bool,
     /// Print the result for each message as JSON lines
     #[arg(long)]
     json: bool,
@@ -156,8 +157,10 @@ fn enqueue(
         }
         result?;
     } else if let Some(key) = args.key.clone() {
+        let yes = args.yes || dry_run;
         let message = from_flags(context, args)
             .inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, Some(&key))))?;
+        other_sources::confirm(context, &key, yes)?;
 
         let due = match message.not_before_ms {
             Some(ms) if !dry_run => Some(due(context, &message, ms)),

@@ -3,10 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
+use onceward_wal::DatabaseFile;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags, TransactionBehavior};
 
-use super::{DbError, guard, other, side_files};
+use super::{DbError, guard, is_busy, other, side_files};
+use crate::base::clock;
 
 /// How long to wait for another connection's lock.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,6 +53,31 @@ pub(crate) fn check_file(path: &Path) -> Result<(), DbError> {
 
 pub(crate) fn is_writable(path: &Path) -> bool {
     rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok()
+}
+
+/// Whether another program keeps readers out of the file for the whole `timeout`. False after any
+/// other error, which [`open`] reports.
+pub(crate) fn stays_locked(path: &Path, timeout: Duration) -> bool {
+    if guard::check(path).is_err() {
+        return false;
+    }
+    let Ok(connection) = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY) else {
+        return false;
+    };
+    let Ok(file) = DatabaseFile::of(&connection) else {
+        return false;
+    };
+
+    // No statement runs, so no side file is created.
+    let deadline = clock::mono() + timeout;
+    while file.lock_shared().is_err_and(|error| is_busy(&error)) {
+        if clock::mono() >= deadline {
+            return true;
+        }
+        onceward_wal::sleep_ms(2);
+    }
+    let _ = file.unlock();
+    false
 }
 
 /// Opens an existing file.

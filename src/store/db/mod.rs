@@ -42,7 +42,7 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode};
 
 pub(crate) use self::connection::open_for_shell;
-pub(crate) use self::connection::{BUSY_TIMEOUT, check_file};
+pub(crate) use self::connection::{BUSY_TIMEOUT, check_file, stays_locked};
 pub(crate) use self::connection::{
     FORMER_PAGE_BYTES, INBOX_PAGE_BYTES, OUTBOX_PAGE_BYTES, create_with_pages, is_writable,
 };

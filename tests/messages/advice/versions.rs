@@ -241,6 +241,13 @@ fn a_terminal_is_asked_about_a_careless_correction() {
         on_terminal(world, "onceward release --replace sale --yes", "n").code,
         0
     );
+
+    let by_hand = "onceward enqueue --key sale --kind OTHER --to 01040000001 --text Corrected";
+    let queued = || world.rows("outbox", "SELECT count(*) FROM outbox");
+    assert_eq!(on_terminal(world, by_hand, "n").code, 1);
+    assert_eq!(queued(), "0");
+    assert_eq!(on_terminal(world, &format!("{by_hand} --yes"), "n").code, 0);
+    assert_eq!(queued(), "1");
 }
 
 #[test]
