@@ -102,6 +102,10 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "Open its list, and continue sending or cancel the rest.",
             "명단을 열어 이어서 보내거나 남은 발송을 취소해 주세요.",
         ),
+        (Held, Some(DayPassed)) => (
+            "Send it only if its text is still true. Otherwise cancel it, and send a new message.",
+            "내용이 지금도 맞을 때만 보내 주세요. 아니면 취소한 뒤 새 메시지를 보내 주세요.",
+        ),
         (Held, Some(OtherRegion)) => (
             "Send it only if the number is Korean. Otherwise cancel it, and send a new message.",
             "한국 번호일 때만 보내 주세요. 아니면 취소한 뒤 새 메시지를 보내 주세요.",

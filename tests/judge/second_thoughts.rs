@@ -9,10 +9,7 @@ use crate::support::{SOON, World, reason, wait};
 const OLD: &str = "01020001000";
 const NEW: &str = "01020001001";
 
-#[test]
-#[ignore = "a long scenario"]
-fn the_holds_of_second_thoughts_survive_a_restore_and_its_release() {
-    let world = World::new();
+fn follow(world: &World) -> Connection {
     let path = world.path("shop.db");
     let shop = Connection::open(&path).unwrap();
     shop.busy_timeout(SOON).unwrap();
@@ -22,6 +19,14 @@ fn the_holds_of_second_thoughts_survive_a_restore_and_its_release() {
         0,
         &["source", "add", "shop", path.to_str().unwrap(), "--follow"],
     );
+    shop
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn the_holds_of_second_thoughts_survive_a_restore_and_its_release() {
+    let world = World::new();
+    let shop = follow(&world);
     let agent = world.start();
 
     let log = |id: &str, key: &str, to: &str, age_ms: i64, in_ms: i64| {
@@ -69,4 +74,58 @@ fn the_holds_of_second_thoughts_survive_a_restore_and_its_release() {
     let ids = ["second", "original", "deleted", "pruned"];
     assert_eq!(ids.map(|id| world.requests(id)), [0, 0, 1, 1]);
     assert_eq!(world.vendor.ledger().totals().accepted, 4);
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_dead_disk_and_a_long_outage_send_no_twin_no_old_number_and_no_stale_tomorrow() {
+    let world = World::with("payload = 'neutral'\nbody = '{\"text\": {{ text }}}'");
+    let shop = follow(&world);
+    let agent = world.start();
+    let log = |id: &str, key: &str, to: &str, text: &str, in_ms: i64| {
+        let sql = "INSERT INTO onceward_log (message_id, dedup_key, kind, recipient, payload, created_at_ms, not_before_ms)
+                   VALUES (?1, ?2, 'K', ?3, json_object('text', ?4), ?5, ?5 + ?6)";
+        shop.execute(sql, (id, key, to, text, world.now_ms(), in_ms))
+            .unwrap();
+    };
+
+    let recipient = format!("'{OLD}'");
+    let columns = [
+        ("recipient", &recipient[..]),
+        ("payload", r#"'{"text":"Ready"}'"#),
+    ];
+    world.ends(&world.insert_with("twice", &columns), "SENT", 1);
+    world.faults(&["id=failed,status=400"]);
+    log("failed", "wrong", OLD, "Paid", 0);
+    wait("it is rejected", || world.status("failed") == "FAILED");
+    log("erased", "wrong", "01020001002", "Paid", 0);
+    wait("its correction is held", || world.count("HELD") == 1);
+    world.exits(0, &["erase", "--to", "01020001002", "--yes"]);
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+
+    log("twin", "twice", OLD, "Ready now", 0);
+    log("original", "moved", OLD, "At nine", 3_600_000);
+    log("correction", "moved", NEW, "At nine", 3_600_000);
+    log("stale", "stale", NEW, "See you tomorrow", 3_600_000);
+    log("timeless", "timeless", NEW, "See you on Friday", 3_600_000);
+    wait("three are held", || world.count("HELD") == 3);
+
+    agent.kill();
+    world.lose_disk();
+    world.skip(Duration::from_secs(26 * 3_600));
+    world.exits(0, &["restore", &backup]);
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    let said = world.exits(0, &["release", "--restored", "--yes"]);
+    assert!(said.contains("stale (DAY_PASSED)"), "{said}");
+    let resend = world.command(&["resend", "--all", "--state", "FAILED", "--yes"]);
+    resend.exited_with_one_of(&[0, 1]);
+
+    world.ends("timeless", "SENT", 1);
+    assert!(reason(&world, "twin").contains("OTHER_SOURCE"));
+    assert!(reason(&world, "original").contains("NUMBER_CORRECTED"));
+    let copies = "SELECT count(*) FROM inbox WHERE role = 'COPY'";
+    assert_eq!(world.rows("inbox", copies), "0");
+    assert_eq!(world.vendor.ledger().totals().accepted, 2);
 }

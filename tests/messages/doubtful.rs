@@ -1,5 +1,7 @@
 //! What the agent can know to be wrong does not go by default, and the correct use beside it does.
 
+use std::time::{Duration, Instant};
+
 use rusqlite::Connection;
 
 use crate::support::{SOON, World, reason, wait};
@@ -132,27 +134,197 @@ fn another_text_or_spelling_or_keep_first_holds_no_original() {
 fn an_original_that_returns_to_the_queue_after_its_correction_is_held() {
     let world = World::new();
     world.faults(&["first=1,status=500"]);
-    let _agent = world.start();
+    let agent = world.start();
     let original = insert(&world, "a", OLD, "{}", &[]);
     wait("it is unknown", || world.status(&original) == "ERROR");
     insert(&world, "a", NEW, "{}", &[]);
 
-    world.exits(0, &["settle", &original, "--not-sent", "--note", "asked"]);
-    wait("it is held", || world.status(&original) == "HELD");
-    assert!(reason(&world, &original).starts_with("NUMBER_CORRECTED: "));
+    let said = world.exits(0, &["settle", &original, "--not-sent", "--note", "asked"]);
+    assert!(
+        said.contains(&format!("{original} (NUMBER_CORRECTED)")),
+        "{said}"
+    );
+    assert!(!said.contains("1 message will be sent"), "{said}");
+    assert_eq!(world.status(&original), "HELD");
+    world.hurry("the alert", || agent.log().contains("NUMBER_CORRECTED"));
 
     world.exits(0, &["release", &original]);
     wait("it goes", || world.status(&original) == "SENT");
 }
 
 #[test]
-fn a_resend_sends_an_event_from_only_one_source() {
+fn only_a_decision_on_its_correction_lets_a_failed_or_unknown_original_go_again() {
     let world = World::new();
-    let path = world.path("shop.db");
+    let _agent = world.start();
+    let mut originals = Vec::new();
+    for (fault, status) in [("status=400", "FAILED"), ("status=500", "ERROR")] {
+        world.faults(&[fault]);
+        for is_decided in [false, true] {
+            let key = format!("{status}-{is_decided}");
+            let original = insert(&world, &key, OLD, "{}", &[]);
+            wait(status, || world.status(&original) == status);
+
+            let correction = insert(&world, &key, NEW, "{}", &[]);
+            if is_decided {
+                let said = world.exits(0, &["cancel", &correction]);
+                assert!(!said.contains("leave the hold"), "{said}");
+            }
+            originals.push(original);
+        }
+    }
+    world.exits(0, &["erase", "--to", NEW, "--yes"]);
+    world.faults(&[]);
+
+    let said = world.exits(0, &["resend", "--all", "--state", "FAILED", "--yes"]);
+    assert!(said.contains("1 message was skipped"), "{said}");
+    assert!(said.contains(&originals[0]), "{said}");
+    for unknown in &originals[2..] {
+        world.exits(0, &["settle", unknown, "--not-sent", "--note", "asked"]);
+    }
+    wait("the decided ones go", || world.count("SENT") == 2);
+    assert_eq!(world.status(&originals[2]), "HELD");
+
+    world.exits(0, &["resend", &originals[0]]);
+    wait("its ID sends it", || world.count("SENT") == 3);
+}
+
+/// Adds a source with an outbox in the application's own file.
+fn add_source(world: &World, name: &str) -> Connection {
+    let path = world.path(&format!("{name}.db"));
     let shop = Connection::open(&path).unwrap();
     shop.busy_timeout(SOON).unwrap();
     shop.execute_batch("CREATE TABLE sale (id)").unwrap();
-    world.exits(0, &["source", "add", "shop", path.to_str().unwrap()]);
+    world.exits(0, &["source", "add", name, path.to_str().unwrap()]);
+    shop
+}
+
+#[test]
+fn a_correction_that_both_sources_have_made_goes_once() {
+    let world = paused("");
+    let shop = add_source(&world, "shop");
+    let _agent = world.start();
+    for key in ["both", "one"] {
+        corrected(&world, key);
+    }
+    for (to, held) in [(OLD, 5), (NEW, 6)] {
+        let sql = "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('both', 'K', ?1, '{}') ON CONFLICT DO NOTHING";
+        shop.execute(sql, [to]).unwrap();
+        wait("it is held", || world.count("HELD") == held);
+    }
+
+    let said = world.exits(0, &["release", "--all", "--replace", "--yes"]);
+    assert!(said.contains("2 messages are released"), "{said}");
+    assert!(said.contains("(OTHER_SOURCE)"), "{said}");
+    world.exits(0, &["resume"]);
+    wait("two go", || world.count("SENT") == 2);
+
+    let second = world.rows(
+        "inbox",
+        "SELECT message_id FROM inbox WHERE status = 'HELD'",
+    );
+    world.exits(0, &["release", &second]);
+    wait("its ID sends it", || world.count("SENT") == 3);
+}
+
+#[test]
+fn an_unknown_message_goes_again_while_its_twin_is_on_hold() {
+    let world = World::new();
+    let shop = add_source(&world, "shop");
+    world.faults(&["first=1,status=500"]);
+    let _agent = world.start();
+    let first = insert(&world, "a", OLD, "{}", &[]);
+    wait("it is unknown", || world.status(&first) == "ERROR");
+    let sql = "INSERT INTO outbox (message_id, dedup_key, kind, recipient, payload) VALUES ('second', 'a', 'K', ?1, '{}')";
+    shop.execute(sql, [OLD]).unwrap();
+    wait("its twin is held", || world.status("second") == "HELD");
+
+    world.exits(0, &["settle", &first, "--not-sent", "--note", "asked"]);
+    wait("it goes", || world.status(&first) == "SENT");
+    assert_eq!(world.status("second"), "HELD");
+}
+
+#[test]
+fn adopt_holds_a_twin_whichever_source_it_reads_first() {
+    for (table, outbox) in [("a", "b"), ("b", "a")] {
+        let world = World::new();
+        let path = world.path("table.db");
+        let log = Connection::open(&path).unwrap();
+        log.busy_timeout(SOON).unwrap();
+        log.execute_batch(include_str!("../../schema.follow.sql"))
+            .unwrap();
+        let follow = ["source", "add", table, path.to_str().unwrap(), "--follow"];
+        let shop = if table < outbox {
+            world.exits(0, &follow);
+            add_source(&world, outbox)
+        } else {
+            let shop = add_source(&world, outbox);
+            world.exits(0, &follow);
+            shop
+        };
+        let agent = world.start();
+        let backup = world.path("backup").display().to_string();
+        world.exits(0, &["backup", &backup]);
+
+        let values = "(message_id, dedup_key, kind, recipient, payload) VALUES (?1, ?2, 'K', '01020000001', '{}')";
+        shop.execute(&format!("INSERT INTO outbox {values}"), ["first", "a"])
+            .unwrap();
+        wait("the first is sent", || {
+            let status = shop.query_row("SELECT status FROM outbox", [], |row| row.get(0));
+            status == Ok("SENT".to_owned())
+        });
+        agent.kill();
+        for row in [["twin", "a"], ["other", "b"]] {
+            log.execute(&format!("INSERT INTO onceward_log {values}"), row)
+                .unwrap();
+        }
+
+        world.lose_disk();
+        world.exits(0, &["restore", &backup]);
+        let _agent = world.start();
+        world.exits(0, &["adopt", "--yes"]);
+        world.exits(0, &["release", "--restored", "--yes"]);
+        world.ends("other", "SENT", 1);
+        assert!(reason(&world, "twin").starts_with("OTHER_SOURCE: "));
+    }
+}
+
+#[test]
+fn enqueue_names_the_other_sources_with_its_key_and_waits_for_no_locked_one() {
+    // So many that their timeouts cannot be mistaken for a busy machine.
+    const LOCKED: u32 = 6;
+    let world = World::new();
+    let add = |name: &str, key: &str| {
+        let shop = add_source(&world, name);
+        let sql =
+            "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (?1, 'K', ?2, '{}')";
+        shop.execute(sql, [key, OLD]).unwrap();
+        shop
+    };
+    let locked =
+        Vec::from_iter((0..LOCKED).map(|at| add(&format!("locked{at}"), &format!("sale{at}"))));
+    let _waiting = add("waiting", "sale0");
+    for shop in &locked {
+        shop.execute_batch("BEGIN EXCLUSIVE").unwrap();
+    }
+
+    let enqueue = |key| {
+        let message = ["--key", key, "--kind", "X", "--to", OLD, "--payload", "{}"];
+        world.exits(0, &[&["enqueue"], &message[..]].concat())
+    };
+    let begun = Instant::now();
+    let said = enqueue("sale0");
+    assert!(begun.elapsed() < Duration::from_secs(5) * LOCKED);
+    assert!(
+        said.contains("2 other sources: locked0 (PENDING), waiting (PENDING)"),
+        "{said}"
+    );
+    assert!(!enqueue("sale*").contains("other source"));
+}
+
+#[test]
+fn a_resend_sends_an_event_from_only_one_source() {
+    let world = World::new();
+    let shop = add_source(&world, "shop");
     world.faults(&["status=400"]);
     let _agent = world.start();
 
@@ -171,17 +343,14 @@ fn a_resend_sends_an_event_from_only_one_source() {
 #[test]
 fn a_message_that_another_source_has_is_held() {
     let world = paused("");
-    let path = world.path("shop.db");
-    let shop = Connection::open(&path).unwrap();
-    shop.busy_timeout(SOON).unwrap();
-    shop.execute_batch("CREATE TABLE sale (id)").unwrap();
-    world.exits(0, &["source", "add", "shop", path.to_str().unwrap()]);
+    let shop = add_source(&world, "shop");
     let _agent = world.start();
 
     let cases = [
         ("same", "+821020000001", r#"{ "a": 1 }"#, "HELD"),
         ("number", NEW, r#"{"a":1}"#, "PENDING"),
         ("text", OLD, r#"{"a":2}"#, "PENDING"),
+        ("kind", OLD, r#"{"a":2}"#, "HELD"),
         ("cancelled", OLD, r#"{"a":1}"#, "PENDING"),
     ];
     for (key, to, payload, status) in cases {
@@ -191,7 +360,7 @@ fn a_message_that_another_source_has_is_held() {
         }
 
         let id = format!("shop-{key}");
-        let sql = "INSERT INTO outbox (message_id, dedup_key, kind, recipient, payload) VALUES (?1, ?2, 'SHOP', ?3, ?4)";
+        let sql = "INSERT INTO outbox (message_id, dedup_key, kind, recipient, payload) VALUES (?1, ?2, iif(?2 = 'kind', 'K', 'SHOP'), ?3, ?4)";
         shop.execute(sql, [&id, key, to, payload]).unwrap();
         wait("it is ingested", || !world.status(&id).is_empty());
         assert_eq!(world.status(&id), status, "{key}");

@@ -64,3 +64,46 @@ fn a_test_that_is_not_yet_ingested_is_held_too() {
     world.ends(&world.insert("order"), "SENT", 1);
     world.ends(&test, "HELD", 0);
 }
+
+#[test]
+fn a_test_that_failed_at_the_mock_is_held_once() {
+    let (world, address) = (World::new(), ports::reserve());
+    let live = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let before = live.replace(&world.vendor.address().to_string(), &address.to_string());
+    world.write("onceward.toml", &before);
+    let listen = [
+        "sandbox",
+        "--listen",
+        &address.to_string(),
+        "--fault",
+        "status=400",
+    ];
+    let _sandbox = world.spawn(world.program(&listen));
+    wait("the mock is recognised", || {
+        world.command(&["status"]).unwrapped().contains("test mode")
+    });
+    let agent = world.start();
+    let test = world.insert("test");
+    wait("the mock rejects it", || world.status(&test) == "FAILED");
+
+    // The destination gets another name later.
+    world.write("onceward.toml", &live);
+    world.exits(0, &["reload"]);
+    world.write("onceward.toml", &live.replace("'gateway'", "'vendor'"));
+    world.exits(0, &["reload"]);
+
+    let said = world.exits(0, &["resend", &test]);
+    let copy = world.rows(
+        "inbox",
+        "SELECT message_id FROM inbox WHERE status = 'HELD'",
+    );
+    assert!(said.contains(&format!("{copy} (MOCK_VENDOR)")), "{said}");
+    world.hurry("the alert", || agent.log().contains("MOCK_VENDOR"));
+
+    // What the real vendor has rejected is no test.
+    world.faults(&["first=1,status=400"]);
+    world.exits(0, &["release", &copy]);
+    wait("it is rejected", || world.status(&copy) == "FAILED");
+    world.exits(0, &["resend", &copy]);
+    wait("its copy goes", || world.count("SENT") == 1);
+}

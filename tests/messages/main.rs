@@ -16,6 +16,7 @@ mod inputs;
 mod jobs;
 mod keep_first;
 mod keys;
+mod late_words;
 mod limits;
 mod memory;
 mod opt_outs;

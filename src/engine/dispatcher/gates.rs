@@ -37,7 +37,7 @@ use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against
 /// the limits, so it must stay last.
-const GATES: [Gate; 16] = [
+const GATES: [Gate; 17] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
@@ -53,6 +53,7 @@ const GATES: [Gate; 16] = [
     age_is_known,
     its_job_has_run,
     its_list_is_not_on_hold,
+    its_day_has_not_passed,
     within_limits,
 ];
 
@@ -347,9 +348,11 @@ fn not_read_as_korean(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    let waiting = &candidate.waiting;
+    let Waiting { id, message, .. } = &candidate.waiting;
     let settings = planner.rules.policy.settings();
-    let is_held = planner.turn.hold_if_read_as_korean(waiting, settings)?;
+    let is_held = planner
+        .turn
+        .hold_if_read_as_korean(*id, message, settings)?;
     Ok(Decision::recorded_if(is_held))
 }
 
@@ -501,6 +504,21 @@ fn its_list_is_not_on_hold(
     let Waiting { id, message, .. } = &candidate.waiting;
     let is_held = planner.turn.hold_with_its_list(*id, message)?;
     Ok(Decision::recorded_if(is_held))
+}
+
+/// Holds a late message whose text says "tomorrow".
+fn its_day_has_not_passed(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    let Waiting { id, message, .. } = &candidate.waiting;
+    let settings = planner.rules.policy.settings();
+    if !planner.turn.has_day_passed(*id, message, settings)? {
+        return Ok(Decision::Pass);
+    }
+
+    planner.turn.hold_for_passed_day(*id)?;
+    Ok(Decision::Recorded)
 }
 
 /// Counts the message against `[limits]`, and holds it if it exceeds one.

@@ -89,12 +89,14 @@ codes! {
     NewJob = "NEW_JOB",
     /// A correction with the message's key has another number.
     NumberCorrected = "NUMBER_CORRECTED",
-    /// Another source has a message with the same key, number and text.
+    /// Another source has a message with the same key and number, and the same kind or text.
     OtherSource = "OTHER_SOURCE",
     /// The message was queued for the mock vendor, and its destination is no longer that mock.
     MockVendor = "MOCK_VENDOR",
     /// The number was read as Korean, and `[agent] region` is now another country.
     OtherRegion = "OTHER_REGION",
+    /// The text has a word such as "tomorrow", and the day on which it was due has ended.
+    DayPassed = "DAY_PASSED",
     /// No route matches the message's kind.
     NoRoute = "NO_ROUTE",
     /// The destination is not in the settings.

@@ -22,7 +22,7 @@ enum SetBy {
     Person,
     /// `adopt`, a merge, or a failover of a shared outbox.
     Recovery,
-    /// The relay or a job, when this message or a related one arrives or changes.
+    /// The relay, a job or `adopt`, when this message or a related one arrives or changes.
     Ingest,
     /// A list's upload.
     List,
@@ -30,6 +30,8 @@ enum SetBy {
     Settings,
     /// The making of a copy.
     Resend,
+    /// The return of a message to the queue, by `settle --not-sent`, a lookup or a release.
+    Return,
     /// A gate of the claim.
     Gate,
 }
@@ -62,8 +64,9 @@ struct HoldRule {
 
 impl HoldRule {
     fn new(set_by: &[SetBy], in_bulk: InBulk, alerts: Alerts) -> Self {
-        // A gate can hold a message in the very turn in which a person releases it.
-        debug_assert!(alerts == Alerts::Always || !set_by.contains(&SetBy::Gate));
+        // These can hold a message in the very turn in which a person sends it.
+        let may_surprise = set_by.contains(&SetBy::Return) || set_by.contains(&SetBy::Gate);
+        debug_assert!(alerts == Alerts::Always || !may_surprise);
         Self { in_bulk, alerts }
     }
 }
@@ -84,13 +87,14 @@ impl ReasonCode {
             Hold              => hold(&[Person],                   Lifted,      UnlessCaused),
             RowChanged        => hold(&[Ingest, Recovery],         Lifted,      UnlessCaused),
             RowInvalid        => hold(&[List],                     Lifted,      UnlessCaused),
-            ListHold          => hold(&[List, Gate],               Lifted,      Always),
+            ListHold          => hold(&[List, Return, Gate],       Lifted,      Always),
             NewJob            => hold(&[Ingest],                   Lifted,      UnlessCaused),
             OtherContent      => hold(&[Ingest],                   Lifted,      UnlessCaused),
-            OtherSource       => hold(&[Ingest, Resend],           Lifted,      UnlessCaused),
-            MockVendor        => hold(&[Settings, Ingest],         Lifted,      UnlessCaused),
-            NumberCorrected   => hold(&[Ingest, Gate],             Kept,        Always),
-            OtherRegion       => hold(&[Resend, Gate],             Kept,        Always),
+            OtherSource       => hold(&[Ingest, Resend, Return],   Lifted,      Always),
+            MockVendor        => hold(&[Settings, Ingest, Resend, Return], Lifted, Always),
+            NumberCorrected   => hold(&[Ingest, Return, Gate],     Kept,        Always),
+            OtherRegion       => hold(&[Resend, Return, Gate],     Kept,        Always),
+            DayPassed         => hold(&[Return, Gate],             Lifted,      Always),
             LimitSameText     => hold(&[Gate],                     Lifted,      Always),
             LimitPerRecipient => hold(&[Gate],                     Lifted,      Always),
             LimitTotal        => hold(&[Gate],                     Lifted,      Always),

@@ -67,6 +67,10 @@ pub struct Changed {
     /// `changed`.
     #[serde(default)]
     pub still_held: u32,
+    /// The messages that the agent has held instead of queueing them, each with its holds. `text`
+    /// names them.
+    #[serde(skip)]
+    pub newly_held: Vec<String>,
     /// Number of released messages that reuse the key of another message. Only the page shows it.
     #[serde(skip)]
     pub conflicts: u32,
@@ -345,7 +349,7 @@ impl Changes<'_> {
 
         for (one, outcome) in moves.iter().zip(outcomes) {
             let id = one.change.message_id.as_str();
-            if matches!(outcome, Written::Done) {
+            if matches!(outcome, Written::Done | Written::Held(_)) {
                 done.replaced += one.replaces;
                 let before = Holds::parse(Some(&one.holds));
                 let after = Holds::parse(one.change.reason.as_deref());
@@ -360,6 +364,10 @@ impl Changes<'_> {
             match outcome {
                 Written::Done if one.is_partial => done.still_held += 1,
                 Written::Done => done.changed += 1,
+                Written::Held(record) => {
+                    done.still_held += 1;
+                    done.note_hold(&record);
+                }
                 Written::RetriesStopped => {
                     done.retries_stopped += 1;
                     done.refuse(id, RETRIES_STOPPED.into());
@@ -408,6 +416,8 @@ struct Planned {
 
 enum Written {
     Done,
+    /// The change was made, but the agent has held the message instead of queueing it.
+    Held(Box<Record>),
     /// The message was in doubt, and became ERROR instead.
     RetriesStopped,
     /// The message has changed since the plan.
@@ -444,6 +454,13 @@ impl Planned {
             return Ok(Written::Outdated);
         }
 
+        // Whoever settles a message, or lifts a restore's hold from many, has not read its text.
+        let is_settled = record.status == Status::Error;
+        let is_restored = record.holds().iter().any(|hold| hold.code.implies_doubt());
+        let has_day_passed = change.to == Status::Pending
+            && (is_settled || is_restored && versions.is_for_selection())
+            && turn.has_day_passed(record.id, &record.outgoing(), policy.settings())?;
+
         if turn.change(change, by)? {
             if is_replacement {
                 turn.retire_versions(&OtherVersions::of(turn, &record)?, &change.message_id, by)?;
@@ -462,7 +479,22 @@ impl Planned {
             }
 
             render_again(turn, change, policy.settings())?;
-            return Ok(Written::Done);
+            if change.to != Status::Pending {
+                return Ok(Written::Done);
+            }
+
+            // A gate would do the same, but only after the response.
+            if has_day_passed {
+                turn.hold_for_passed_day(record.id)?;
+            }
+            if is_settled {
+                turn.hold_with_its_list(record.id, &record.message)?;
+                turn.hold_if_read_as_korean(record.id, &record.outgoing(), policy.settings())?;
+            }
+            return Ok(match inbox::records(turn, &[change.id])?.pop() {
+                Some(now) if now.status == Status::Held => Written::Held(Box::new(now)),
+                _ => Written::Done,
+            });
         }
 
         if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
@@ -505,6 +537,17 @@ impl Changed {
         )
     }
 
+    /// Makes the summary name the holds of a message that was expected to go. A restore's hold has its
+    /// own sentence.
+    pub(super) fn note_hold(&mut self, record: &Record) {
+        let holds = record.holds().only(|code| !code.implies_doubt());
+        let codes = Vec::from_iter(holds.iter().map(|hold| hold.code.as_str()));
+        if !codes.is_empty() {
+            let id = &record.message.message_id;
+            self.newly_held.push(format!("{id} ({})", codes.join(", ")));
+        }
+    }
+
     /// Counts a message that stays unchanged.
     pub(super) fn refuse(&mut self, name: &str, why: String) {
         self.refuse_with(name, Refusal::new(Kind::No, why));
@@ -541,6 +584,12 @@ impl Changed {
             }
         };
 
+        if !self.newly_held.is_empty() {
+            let count = words::count(self.newly_held.len() as u32, "message", "messages");
+            let named = words::first_few(std::mem::take(&mut self.newly_held));
+            let held = format!(" The agent has put {count} on hold: {named}.");
+            self.text.insert_str(0, &held);
+        }
         if self.retries_stopped > 0 {
             let stopped = format!(" {} became ERROR instead.", self.retries_stopped);
             self.text.insert_str(0, &stopped);

@@ -23,7 +23,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
-use crate::store::inbox::actions::event_group::is_superseded;
+use crate::store::inbox::actions::event_group::{self, is_superseded};
 use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{
@@ -519,6 +519,9 @@ impl Run<'_> {
         let destination = rerouted_to.unwrap_or_else(|| message.destination.to_string());
         self.changed.changed += 1;
         self.copied.push(record.id);
+        if let Some(copy) = event_group::copy_of(&*self.operator.read()?, record)? {
+            self.changed.note_hold(&copy);
+        }
         *self.kinds.entry(message.kind.clone()).or_default() += 1;
         *self.destinations.entry(destination).or_default() += 1;
 

@@ -194,10 +194,8 @@ impl Settle {
             );
         }
         if changed.still_held > 0 {
-            changed.text += &format!(
-                " {} on hold again, as before the reassignment: see `onceward queue --state HELD`.",
-                words::count(changed.still_held, "message is", "messages are")
-            );
+            changed.text +=
+                " The outcome is recorded, but only `onceward release` sends a held message.";
         }
         Ok(changed)
     }

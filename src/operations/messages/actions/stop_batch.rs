@@ -102,7 +102,7 @@ impl Stop {
             message: message.clone(),
             initial: InitialStatus::Wait,
         };
-        let message_id = turn.ingest(OWN, &arrival, None)?;
+        let message_id = turn.admit(OWN, &arrival, None, false)?;
         let id = inbox::named(turn, message_id.as_str(), None)?
             .pop()
             .ok_or(rusqlite::Error::QueryReturnedNoRows)?;

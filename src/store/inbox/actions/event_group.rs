@@ -14,7 +14,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::doubt::trace;
-use crate::store::inbox::{Fact, Record, is_retained, known_key, records};
+use crate::store::inbox::{Fact, Record, is_retained, known_key, named, records};
 
 /// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in
 /// stored reports, and at the vendor.
@@ -181,6 +181,12 @@ pub(crate) fn is_resent(inbox: &Connection, id: &str) -> rusqlite::Result<bool> 
     inbox.prepare_cached(&sql)?.exists([id])
 }
 
+/// The copy that `resend` has made of this message.
+pub(crate) fn copy_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<Record>> {
+    let id = copy_id(&record.message.message_id);
+    Ok(records(inbox, &named(inbox, id.as_str(), Some(&record.source))?)?.pop())
+}
+
 /// The event's key conflicts that are newer than this message or, if it is a copy, newer than the
 /// message that it was first copied from.
 pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::Result<Vec<Record>> {
@@ -278,7 +284,7 @@ impl Lineage {
     }
 
     /// The oldest that is retained.
-    pub(super) fn first(&self) -> &Record {
+    pub(in crate::store::inbox) fn first(&self) -> &Record {
         &self.records[0]
     }
 

@@ -69,7 +69,7 @@ impl Turn<'_> {
         if *to == Status::Pending && from != to {
             self.overrule_doubt(*id, &change.message_id, by)?;
             if let Some(record) = &before {
-                self.add_holds(*id, &record.dormant_holds())?;
+                self.hold_on_return(record)?;
                 if by.did == Did::Release.as_str() {
                     self.pass_list_hold(&record.message.dedup_key, change.message_id.as_str())?;
                 }

@@ -268,7 +268,7 @@ impl Turn<'_> {
             )?;
         }
 
-        self.hold_copy_if_read_as_korean(parent, &copy)?;
+        self.hold_copy(parent, &copy)?;
 
         // The opt-outs of a former destination apply to the copy too, and so does the producer's
         // choice.

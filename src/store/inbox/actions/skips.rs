@@ -7,6 +7,7 @@
 //! | Its job no longer prints it | | yes | |
 //! | A bulk cancellation has matched it after its request | yes | | |
 //! | Its list is on hold | yes | | |
+//! | A correction had another number, and nobody has decided on it | yes | | |
 //! | The vendor has called its number invalid | yes | | |
 //! | Its destination has `bulk_resend = false` | yes | | |
 //! | It would have expired by now, had it waited | yes | | |
@@ -51,6 +52,7 @@ pub(crate) enum Bulk {
 /// Why a bulk action leaves a message unchanged.
 pub(crate) enum Skip {
     NewerVersion(MessageId),
+    NumberCorrected,
     FirstRunCancelled,
     NoLongerPrinted,
     MatchedCancellation,
@@ -88,6 +90,10 @@ impl Bulk {
         }
         if let Some(newer) = self.newer_version(inbox, record, settings)? {
             return Ok(Some(Skip::NewerVersion(newer)));
+        }
+        let id = record.message.message_id.as_str();
+        if is_resend && Fact::NumberCorrected.is_true_of(inbox, id)? {
+            return Ok(Some(Skip::NumberCorrected));
         }
         if let Some(original) = versions::cancelled_original(inbox, record)?
             && is_of_first_run(inbox, &original)?
@@ -246,6 +252,7 @@ impl fmt::Display for Skip {
                     reason::detail(why)
                 );
             }
+            Self::NumberCorrected => "a correction with its key had another number",
             Self::FirstRunCancelled => "its original was cancelled with its job's first run",
             Self::NoLongerPrinted => "its job now prints another version of this key",
             Self::MatchedCancellation => "it has matched a bulk cancellation",

@@ -48,7 +48,7 @@ crate::base::named::named_enum! {
         Printed = "PRINTED",
         /// A job that had printed this key conflict has since printed its key with other content.
         NoLongerPrinted = "NO_LONGER_PRINTED",
-        /// A correction with another number has arrived while it could not be held.
+        /// A correction with another number has arrived while it could not be held, and nobody has decided on it.
         NumberCorrected = "NUMBER_CORRECTED",
         /// Its send time was changed. Only its history shows that: see `queue/schedule.rs`.
         Rescheduled = "RESCHEDULED",

@@ -3,6 +3,9 @@
 //! When a key conflict with another number arrives, the waiting versions of its key are held with
 //! `NUMBER_CORRECTED`. A correction that is inserted again is a duplicate, and holds nothing.
 //!
+//! A version that a vendor has had cannot be held, so it gets [`Fact::NumberCorrected`] instead. It is held
+//! if it returns to the queue, and a bulk resend skips it.
+//!
 //! # Invariant
 //!
 //! **Only a decision on a named message lifts this hold.** A person releases the held message, or
@@ -26,7 +29,7 @@ impl Record {
     }
 }
 
-/// The messages that lose this hold by a decision on these corrections, which are inbox rows. The
+/// The messages that lose this hold, or that fact, by a decision on these corrections, which are inbox rows. The
 /// result is the same before and after that decision.
 pub(crate) fn freed_by(inbox: &Connection, decided: &[i64]) -> Result<Vec<Record>> {
     let mut events = BTreeMap::<_, Vec<Record>>::new();
@@ -44,7 +47,9 @@ pub(crate) fn freed_by(inbox: &Connection, decided: &[i64]) -> Result<Vec<Record
 
         for held in &members {
             let differs = |other: &Record| other.number() != held.number();
-            if held.holds().has(ReasonCode::NumberCorrected)
+            let is_questioned = held.holds().has(ReasonCode::NumberCorrected)
+                || Fact::NumberCorrected.is_true_of(inbox, held.message.message_id.as_str())?;
+            if is_questioned
                 && corrections.iter().any(differs)
                 && !members
                     .iter()
@@ -59,10 +64,8 @@ pub(crate) fn freed_by(inbox: &Connection, decided: &[i64]) -> Result<Vec<Record
 
 /// Whether a message that is [`freed_by`] a decision returns to the queue.
 pub(crate) fn has_no_other_hold(record: &Record) -> bool {
-    record
-        .holds()
-        .without(ReasonCode::NumberCorrected)
-        .is_empty()
+    let others = record.holds().without(ReasonCode::NumberCorrected);
+    record.status == Status::Held && others.is_empty()
 }
 
 fn reason() -> String {
@@ -94,19 +97,8 @@ impl Turn<'_> {
             return Ok(false);
         }
         self.retract(Fact::NumberCorrected, message_id.as_str())?;
-
-        let Some(record) = records(self, &[id])?.pop() else {
-            return Ok(false);
-        };
-        let key = Lineage::of(self, &record)?.event_key().to_owned();
-        let members = event_group::members(self, &record.source, &key)?;
-        let is_questioned = members
-            .iter()
-            .any(|one| one.is_held_conflict() && one.number() != record.number());
-        if is_questioned {
-            self.hold(&[id], &reason())?;
-        }
-        Ok(is_questioned)
+        self.hold(&[id], &reason())?;
+        Ok(true)
     }
 
     fn hold_for(&self, correction: &Record) -> Result<()> {
@@ -126,7 +118,11 @@ impl Turn<'_> {
         });
 
         for version in &versions {
-            if matches!(version.status, Status::Sending | Status::Error) {
+            let has_request = matches!(
+                version.status,
+                Status::Sending | Status::Error | Status::Failed | Status::Sent
+            );
+            if has_request && !version.is_delivered() {
                 self.establish(
                     Fact::NumberCorrected,
                     version.message.message_id.as_str(),
@@ -144,7 +140,10 @@ impl Turn<'_> {
     pub(crate) fn free_corrected(&self, decided: &[i64], by: &By) -> Result<Vec<Record>> {
         let freed = freed_by(self, decided)?;
         for record in &freed {
-            self.lift_hold(record, ReasonCode::NumberCorrected, by)?;
+            self.retract(Fact::NumberCorrected, record.message.message_id.as_str())?;
+            if record.holds().has(ReasonCode::NumberCorrected) {
+                self.lift_hold(record, ReasonCode::NumberCorrected, by)?;
+            }
         }
         Ok(freed)
     }

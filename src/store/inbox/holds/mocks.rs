@@ -1,5 +1,6 @@
-//! Holds the messages that waited for the mock vendor, once their destination is a real one. They are
-//! probably tests, with invented numbers.
+//! Holds the messages that were meant for the mock vendor, once their destination is a real one. They
+//! are probably tests, with invented numbers. One that has failed there, or has an unknown outcome, is held
+//! when it would be sent again.
 //!
 //! Away from its default address, the mock is recognised only while it runs. So an address stays a
 //! mock's once it was seen to be, and a former address is examined again, in case the mock has
@@ -15,7 +16,7 @@ use crate::config::Settings;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{Holds, ReasonCode};
 use crate::net::sandbox_mark;
-use crate::store::inbox::{Meta, Turn, named, set_meta};
+use crate::store::inbox::{Meta, Record, Turn, named, set_meta};
 
 /// For how long after going live a message that is ingested can be such a test. Later, an old time
 /// more likely comes from a wrong clock or an import. A scheduled message has no such limit, because
@@ -98,10 +99,8 @@ impl Turn<'_> {
         message: &Message,
         id: &MessageId,
     ) -> Result<()> {
-        let mut former = self.former_mocks.borrow_mut();
-        let former = match &mut *former {
-            Some(former) => former,
-            unread => unread.insert(Meta::MockUntil.all(self)?),
+        let Some(until_ms) = self.mock_until_ms(message)? else {
+            return Ok(());
         };
 
         let is_scheduled = message.not_before_ms > message.created_at_ms;
@@ -110,17 +109,37 @@ impl Turn<'_> {
         } else {
             INGEST_MAX_MS
         };
-        let was_for_mock = former.iter().any(|(name, until)| {
-            let until_ms = until.parse().unwrap_or(0);
-            name == message.destination.as_str()
-                && message.created_at_ms < until_ms
-                && (0..limit_ms).contains(&(self.now_ms - until_ms))
-        });
-        if was_for_mock {
+        if message.created_at_ms < until_ms && (0..limit_ms).contains(&(self.now_ms - until_ms)) {
             for row in named(self, id.as_str(), Some(source))? {
                 self.add_holds(row, &Holds::parse(Some(&reason())))?;
             }
         }
         Ok(())
+    }
+
+    /// Holds the message `id`, which is `tried` or its copy, if the last request went to the mock. A
+    /// message that was released and then tried at the real vendor is no test.
+    pub(super) fn hold_if_tried_at_mock(&self, tried: &Record, id: i64) -> Result<()> {
+        // A request that a crash has cut off has no record.
+        let tried_ms = tried.asked_at_ms.unwrap_or(tried.message.created_at_ms);
+        let until_ms = self.mock_until_ms(&tried.message)?;
+        if until_ms.is_some_and(|until_ms| tried_ms < until_ms) {
+            self.add_holds(id, &Holds::parse(Some(&reason())))?;
+        }
+        Ok(())
+    }
+
+    /// When the message's destination stopped being the mock, if it ever was.
+    fn mock_until_ms(&self, message: &Message) -> Result<Option<i64>> {
+        let mut former = self.former_mocks.borrow_mut();
+        let former = match &mut *former {
+            Some(former) => former,
+            unread => unread.insert(Meta::MockUntil.all(self)?),
+        };
+
+        let found = former
+            .iter()
+            .find(|(name, _)| name == message.destination.as_str());
+        Ok(found.and_then(|(_, until)| until.parse().ok()))
     }
 }

@@ -9,8 +9,18 @@
 //!    has time to decide. `src/engine/dispatcher/gates.rs` says when that must be the claim.
 //! 3. A stop follows its message. Decide what the rule does with a bulk release, a resend,
 //!    `settle --not-sent`, a correction, a list's update, a failover, and `adopt` after a dead disk.
+//!    `tests/messages/walk/` tries each of them, and fails until the hold has its row there.
+//!
+//! The rules meet a message at these points, beside the gates:
+//!
+//! | A message | Calls |
+//! |---|---|
+//! | Arrives from a producer, also during `adopt` | [`Turn::admit`] |
+//! | Is made as a copy | [`Turn::hold_copy`] |
+//! | Returns to the queue | [`Turn::hold_on_return`] |
 
 pub(crate) mod corrected_number;
+mod day_passed;
 pub(super) mod mocks;
 mod other_region;
 pub(super) mod other_sources;
@@ -18,11 +28,13 @@ pub(crate) mod whole_list;
 
 use rusqlite::{Connection, params};
 
+use self::other_sources::Twins;
 use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{Record, Turn, records};
+use crate::store::inbox::{Record, Turn, named, records};
 
 impl Record {
     /// Why a HELD or PARKED message waits. Empty for any other.
@@ -115,6 +127,34 @@ impl Turn<'_> {
             if holds.iter().any(|reason| reason.code.implies_doubt()) {
                 self.add_doubt(*id, Cause::Unrecorded)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Gives a new copy the holds that its parent would have if it still waited.
+    pub(in crate::store::inbox) fn hold_copy(
+        &self,
+        parent: &Record,
+        copy: &MessageId,
+    ) -> rusqlite::Result<()> {
+        for id in named(self, copy.as_str(), None)? {
+            self.hold_if_tried_at_mock(parent, id)?;
+        }
+        self.hold_copy_if_read_as_korean(parent, copy)
+    }
+
+    /// Holds a message that has just become PENDING for what it could not be held for as it was
+    /// `before`.
+    pub(in crate::store::inbox) fn hold_on_return(&self, before: &Record) -> rusqlite::Result<()> {
+        let id = before.id;
+        if before.is_held_conflict() {
+            self.hold_if_twin(before, Twins::All)?;
+        }
+        if before.status == Status::Error {
+            self.add_holds(id, &before.dormant_holds())?;
+            self.apply_late_correction(id, &before.message.message_id)?;
+            self.hold_if_tried_at_mock(before, id)?;
+            self.hold_if_twin(before, Twins::Later)?;
         }
         Ok(())
     }

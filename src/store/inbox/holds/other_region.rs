@@ -11,12 +11,12 @@ use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::content;
 use crate::model::lifecycle::Status;
-use crate::model::message::MessageId;
+use crate::model::message::{Message, MessageId};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
 use crate::policy::route::MANUAL_KIND;
 use crate::store::inbox::lists::batches;
-use crate::store::inbox::{Fact, Record, Turn, Waiting, inspection, named, records};
+use crate::store::inbox::{Fact, Record, Turn, inspection, named, records};
 
 impl Record {
     /// Whether its claim will hold the message.
@@ -62,16 +62,17 @@ impl Record {
 }
 
 impl Turn<'_> {
-    /// Holds a due message, unless it was held for this before. Returns whether it did.
+    /// Holds a queued message, unless it was held for this before. Returns whether it did.
     pub(crate) fn hold_if_read_as_korean(
         &self,
-        waiting: &Waiting,
+        row: i64,
+        message: &Message,
         settings: &Settings,
     ) -> Result<bool> {
-        if self.region == Region::KOREA || waiting.message.recipient.starts_with('+') {
+        if self.region == Region::KOREA || message.recipient.starts_with('+') {
             return Ok(false);
         }
-        let Some(record) = records(self, &[waiting.id])?.pop() else {
+        let Some(record) = records(self, &[row])?.pop() else {
             return Ok(false);
         };
 
@@ -85,7 +86,7 @@ impl Turn<'_> {
 
     /// Holds a new copy, whose recipient no longer shows how its parent's was read. The copy of a
     /// message that was released from this hold is not held.
-    pub(in crate::store::inbox) fn hold_copy_if_read_as_korean(
+    pub(super) fn hold_copy_if_read_as_korean(
         &self,
         parent: &Record,
         copy: &MessageId,

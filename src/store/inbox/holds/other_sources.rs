@@ -1,17 +1,19 @@
 //! Holds a message that another source has delivered already.
 //!
 //! Keys are unique only within a source, because two applications can use the same key for different
-//! events. With the same number and text too, it is most likely one event that was entered twice.
+//! events. With the same number too, and the same kind or text, it is most likely one event that was entered
+//! twice, or corrected in the wrong source. Such messages are *twins*.
 
 use std::cell::RefCell;
 
 use rusqlite::{Connection, Result};
 
 use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::event_group::{self, Lineage};
 use crate::store::inbox::actions::versions::Standing;
 use crate::store::inbox::{Record, Turn, has_key, known_key, named, records};
 
@@ -60,33 +62,88 @@ fn read_sources(inbox: &Connection) -> Result<Vec<String>> {
         .collect()
 }
 
+/// Which messages of the other sources count.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Twins {
+    All,
+    /// Only those that were ingested after this one, which has already passed the earlier ones.
+    Later,
+}
+
 impl Turn<'_> {
-    /// Holds the new message `id` if another source has the same one, unless that has ended and
-    /// certainly did not go.
+    /// Holds the new message `id` if it has a twin. `key` is that of its event.
     pub(in crate::store::inbox) fn hold_if_in_other_source(
         &self,
         source: &str,
         key: &str,
         id: &MessageId,
     ) -> Result<()> {
-        for other in self.sources.others_with(self, source, key)? {
-            let Some(new) = records(self, &named(self, id.as_str(), Some(source))?)?.pop() else {
-                return Ok(());
-            };
+        if self.sources.others_with(self, source, key)?.is_empty() {
+            return Ok(());
+        }
+        match records(self, &named(self, id.as_str(), Some(source))?)?.pop() {
+            Some(new) => self.hold_if_twin(&new, Twins::All),
+            None => Ok(()),
+        }
+    }
 
-            // The customer may have it as a correction, or as a resent copy.
-            for first in event_group::members(self, &other, key)? {
-                if is_same(self, &first, &new)? && Standing::of(self, &first)? != Standing::Failed {
-                    let reason = ReasonCode::OtherSource.with(format_args!(
-                        "{} of the source {other} has the same key, number and text",
-                        first.message.message_id
-                    ));
-                    return self.add_holds(new.id, &Holds::parse(Some(&reason)));
-                }
+    /// Holds the waiting twins of a message that `adopt` has recovered from its outbox. They may have been
+    /// adopted first, although they came later.
+    pub(in crate::store::inbox) fn hold_twins_of(&self, recovered: &Record) -> Result<()> {
+        if matches!(
+            recovered.status,
+            Status::Failed | Status::Cancelled | Status::Expired | Status::Skipped
+        ) {
+            return Ok(());
+        }
+
+        for twin in self.in_other_sources(recovered)? {
+            if twin.status.is_waiting() && !twin.is_held_conflict() {
+                self.hold_if_twin(&twin, Twins::Later)?;
             }
         }
         Ok(())
     }
+
+    pub(super) fn hold_if_twin(&self, record: &Record, twins: Twins) -> Result<()> {
+        for twin in self.in_other_sources(record)? {
+            let counts = twins == Twins::All || twin.id > record.id;
+            if counts && is_same(self, &twin, record)? && may_reach_customer(self, &twin)? {
+                let reason = ReasonCode::OtherSource.with(format_args!(
+                    "{} of the source {} has the same key and number",
+                    twin.message.message_id, twin.source
+                ));
+                return self.add_holds(record.id, &Holds::parse(Some(&reason)));
+            }
+        }
+        Ok(())
+    }
+
+    /// The messages with this one's key in the other sources. The customer may have the event as a
+    /// correction, or as a resent copy.
+    fn in_other_sources(&self, record: &Record) -> Result<Vec<Record>> {
+        let lineage = Lineage::of(self, record)?;
+        let key = lineage.event_key();
+
+        let mut found = Vec::new();
+        for other in self.sources.others_with(self, &record.source, key)? {
+            found.extend(event_group::members(self, &other, key)?);
+        }
+        Ok(found)
+    }
+}
+
+/// Of two twins, one must be free to go. So a message does not count if it has this hold itself, or is
+/// a correction that meets this rule at its release.
+fn may_reach_customer(inbox: &Connection, twin: &Record) -> Result<bool> {
+    if twin.holds().has(ReasonCode::OtherSource) {
+        return Ok(false);
+    }
+    Ok(match Standing::of(inbox, twin)? {
+        Standing::Failed => false,
+        Standing::OnHold => !twin.is_held_conflict(),
+        Standing::Queued | Standing::Sent | Standing::MayHaveArrived => true,
+    })
 }
 
 fn is_same(inbox: &Connection, first: &Record, new: &Record) -> Result<bool> {
@@ -104,6 +161,7 @@ fn is_same(inbox: &Connection, first: &Record, new: &Record) -> Result<bool> {
         fingerprint::canonical(&one.payload) == fingerprint::canonical(&other.payload)
     };
     Ok(first.number() == new.number()
-        && (has_same_text(&first.message, &new.message)
+        && (first.message.kind == new.message.kind
+            || has_same_text(&first.message, &new.message)
             || has_same_text(&first.outgoing(), &new.outgoing())))
 }

@@ -76,7 +76,7 @@ impl Turn<'_> {
             message: message.clone(),
             initial: InitialStatus::Wait,
         };
-        self.ingest(OWN, &arrival, None)?;
+        self.admit(OWN, &arrival, None, false)?;
         self.doubt_if_restored(self.last_row()?)?;
         Ok(())
     }

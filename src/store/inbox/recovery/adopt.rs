@@ -137,9 +137,18 @@ impl Turn<'_> {
         } else {
             None
         };
+        let is_ingested = !matches!(
+            row.state,
+            RowState::Open {
+                is_ingested: false,
+                ..
+            }
+        );
         let message_id = match first {
             Some(message_id) => message_id,
-            None => self.ingest(source, &arrival, None)?,
+            // Such a row has its holds in its reason.
+            None if is_ingested => self.ingest(source, &arrival, None)?,
+            None => self.admit(source, &arrival, None, row.keeps_first)?,
         };
         let Some(record) = records(self, &named(self, message_id.as_str(), None)?)?.pop() else {
             return Ok(None);
@@ -148,13 +157,6 @@ impl Turn<'_> {
         // Import the row's changes, and hold the message or put it in doubt.
         let id = record.id;
         let is_new = record.id > last_known;
-        let is_ingested = !matches!(
-            row.state,
-            RowState::Open {
-                is_ingested: false,
-                ..
-            }
-        );
         let has_news = is_ingested && self.adopt_changes(&record, row, is_new)?;
         let is_current = knowledge.is_current && !is_new && !has_news && record.doubt.is_none();
         match &row.state {
@@ -192,6 +194,10 @@ impl Turn<'_> {
                 }
                 self.adopt_erasure(id, &row.message, by)?;
             }
+        }
+
+        if is_new && is_ingested {
+            self.hold_twins_of(&record)?;
         }
 
         // Decide whether the row needs the message's id. A result that is not final can still turn

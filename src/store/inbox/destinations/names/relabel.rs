@@ -168,7 +168,12 @@ impl Turn<'_> {
             set_meta(self, Meta::AccountOf.of(from), "")?;
         }
 
-        for key in [Meta::LastPause, Meta::AccountSince, Meta::AccountOf] {
+        for key in [
+            Meta::LastPause,
+            Meta::AccountSince,
+            Meta::AccountOf,
+            Meta::MockUntil,
+        ] {
             self.execute(
                 "UPDATE OR REPLACE meta SET key = ?2 WHERE key = ?1",
                 [key.of(from), key.of(to)],

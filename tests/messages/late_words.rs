@@ -1,0 +1,96 @@
+//! A scheduled "see you tomorrow" that is late by a day waits for a person.
+
+use std::time::Duration;
+
+use crate::support::{World, reason, wait};
+
+const HOUR_MS: i64 = 3_600_000;
+const TOMORROW: &str = r#"'{"text":"See you tomorrow"}'"#;
+const SETTINGS: &str = "payload = 'neutral'\nbody = '{\"text\": {{ text }}}'
+    [[destination]]\nname = 'raw'\ntype = 'http'\nurl = 'http://VENDOR/raw'";
+
+/// A world at 17:00.
+fn afternoon() -> World {
+    let world = World::with(SETTINGS);
+    world.set_time_of_day(17);
+    world
+}
+
+fn schedule(world: &World, key: &str, in_minutes: i64, more: &[(&str, &str)]) -> String {
+    let time = (world.now_ms() + in_minutes * 60_000).to_string();
+    let columns = [("not_before_ms", time.as_str()), ("payload", TOMORROW)];
+    world.insert_with(key, &[&columns, more].concat())
+}
+
+fn skip_minutes(world: &World, minutes: u64) {
+    world.skip(Duration::from_secs(minutes * 60));
+}
+
+#[test]
+fn only_a_text_whose_day_has_ended_an_hour_late_is_held() {
+    let world = afternoon();
+    world.exits(0, &["pause"]);
+    let agent = world.start();
+    let deadline = (world.now_ms() + 48 * HOUR_MS).to_string();
+    let korean = r#"'{"text":"모레 뵙겠습니다"}'"#;
+    let late = [
+        schedule(&world, "english", 60, &[]),
+        schedule(&world, "korean", 60, &[("payload", korean)]),
+    ];
+    let released = schedule(&world, "released", 60, &[]);
+    let released_early = schedule(&world, "released early", 60, &[]);
+    let rescheduled = schedule(&world, "rescheduled", 60, &[]);
+    let spared = [
+        schedule(
+            &world,
+            "today",
+            60,
+            &[("payload", r#"'{"text":"Enjoy today"}'"#)],
+        ),
+        schedule(&world, "deadline", 60, &[("expires_at_ms", &deadline)]),
+        schedule(&world, "raw", 60, &[("destination", "'raw'")]),
+        schedule(&world, "under an hour", 410, &[]),
+        world.insert_with("unscheduled", &[("payload", TOMORROW)]),
+    ];
+    wait("they wait", || world.count("PENDING") == 10);
+    world.exits(0, &["hold", &released, &released_early]);
+    world.exits(0, &["release", &released_early]);
+
+    // It is 00:20.
+    skip_minutes(&world, 440);
+    world.exits(0, &["release", &released]);
+    world.exits(0, &["reschedule", &rescheduled, "--at", "1m"]);
+    skip_minutes(&world, 2);
+    world.exits(0, &["resume"]);
+
+    for id in spared.iter().chain([&released, &rescheduled]) {
+        world.ends(id, "SENT", 1);
+    }
+    for id in late.iter().chain([&released_early]) {
+        world.ends(id, "HELD", 0);
+        assert!(reason(&world, id).starts_with("DAY_PASSED: "));
+    }
+    world.hurry("the alert", || agent.log().contains("DAY_PASSED"));
+    world.exits(0, &["release", &late[0]]);
+    world.ends(&late[0], "SENT", 1);
+}
+
+#[test]
+fn it_goes_late_on_its_own_day_but_not_after_the_quiet_hours() {
+    for (quiet_hours, status) in [("[]", "SENT"), ("['21:00', '08:00']", "HELD")] {
+        let world = afternoon();
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+        let agent = format!("[agent]\nquiet_hours = {quiet_hours}");
+        world.write("onceward.toml", &settings.replace("[agent]", &agent));
+        let id = schedule(&world, "visit", 60, &[]);
+
+        // The server is off until 22:00.
+        skip_minutes(&world, 300);
+        let _agent = world.start();
+        wait("it is judged", || {
+            world.status(&id) == "SENT" || reason(&world, &id).starts_with("QUIET_HOURS")
+        });
+        skip_minutes(&world, 601);
+        world.ends(&id, status, u32::from(status == "SENT"));
+    }
+}
