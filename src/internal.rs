@@ -57,6 +57,12 @@ pub mod model {
     };
     pub use crate::model::problem::ProblemKind;
     pub use crate::model::wait::WaitReason;
+
+    /// The reason codes that make a message HELD.
+    pub fn hold_codes() -> Vec<&'static str> {
+        let all = crate::model::reason::ReasonCode::ALL.iter();
+        Vec::from_iter(all.filter(|code| code.is_hold()).map(|code| code.as_str()))
+    }
 }
 
 pub mod net {

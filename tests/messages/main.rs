@@ -24,3 +24,4 @@ mod overtaken;
 mod reasons;
 mod requests;
 mod same_text;
+mod walk;
