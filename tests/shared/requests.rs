@@ -46,21 +46,27 @@ fn a_resume_on_all_servers_does_not_overtake_a_backlog_of_cancellations() {
     let (world, desk) = (&worlds[0], &worlds[1]);
     let _agent = world.start();
     succeeds(world, &["pause", "--all-servers"]);
-    commit(&server, &[book("cancelled", 0), book("wanted", 0)]);
-    wait("both are claimed", || {
-        world.command(&["hold", "cancelled", "wanted"]).code == 0
+    commit(
+        &server,
+        &["other", "cancelled", "wanted"].map(|key| book(key, 0)),
+    );
+    wait("all are claimed", || {
+        world
+            .command(&["hold", "other", "cancelled", "wanted"])
+            .code
+            == 0
     });
-    succeeds(world, &["release", "cancelled", "wanted"]);
+    succeeds(world, &["release", "other", "cancelled", "wanted"]);
 
     let backlog = "INSERT INTO onceward.outbox_request (dedup_key, action)
-                   SELECT n::text, 'cancel' FROM generate_series(1, 12000) AS n;";
+                   SELECT 'other', 'cancel' FROM generate_series(1, 3000);";
     commit(&server, &[backlog.to_owned(), cancel("cancelled")]);
     desk.command(&["resume", "--all-servers"])
         .exited_with_one_of(&[0, 75]);
-    wait("both have ended", || {
-        server.count("SENT") + server.count("CANCELLED") == 2
+    wait("all have ended", || {
+        server.count("SENT") + server.count("CANCELLED") == 3
     });
-    assert_eq!(server.count("CANCELLED"), 1);
+    assert_eq!(server.count("CANCELLED"), 2);
 }
 
 #[test]
