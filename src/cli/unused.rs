@@ -27,6 +27,10 @@ impl<'a> Unused<'a> {
         }
     }
 
+    pub(super) fn is_unattended(&self) -> bool {
+        self.context.is_some()
+    }
+
     pub(super) fn add(&mut self, input: UnusedInput) {
         self.has_any = true;
         self.inputs.push(input);

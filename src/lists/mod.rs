@@ -1,6 +1,15 @@
 //! Sends one message to each row of a spreadsheet. The same file, or a corrected one, can be
 //! uploaded any number of times under the same name, and no row is sent twice.
 //!
+//! # The three rules
+//!
+//! 1. **A guess may refuse an upload or a row, or hold a message with an alert.** It never cancels,
+//!    and its advice loses nobody.
+//! 2. **Only a fact cancels or leaves out:** a person's decision, a condition, a status or consent
+//!    that plainly says so, or an equal number and text.
+//! 3. **If a customer gets nothing because of the agent, a person sees that,** in the preview or
+//!    else as an alert.
+//!
 //! # The stages of an upload
 //!
 //! Each stage imports only from those before it, which `tests/repository/layers.rs` checks. A new rule

@@ -37,8 +37,10 @@ pub(crate) const TYPED_LINE_BREAK: &str = "TYPED_LINE_BREAK";
 pub(crate) const REFUSES: &str = "REFUSES";
 /// A cell says that its row is cancelled.
 pub(crate) const MARKED_VOID: &str = "MARKED_VOID";
-/// A condition selects by consent to advertising, but the list is not advertising.
+/// The list is not advertising, but selects by consent to it, or repeats an advertisement.
 pub(crate) const NOT_ADVERTISING: &str = "NOT_ADVERTISING";
+/// An upload lacks a condition that its list has had.
+pub(crate) const LOSES_CONDITION: &str = "LOSES_CONDITION";
 /// Without an update, a row speaks against its waiting message.
 pub(crate) const CONTRADICTED: &str = "CONTRADICTED";
 /// The same in a shared outbox, where a list cannot be updated.

@@ -21,6 +21,14 @@ pub(crate) const OPT_OUTS: &str = "opt-outs";
 /// The field of an entry about a word in a job's column of consent.
 pub(crate) const CONSENT: &str = "Consent";
 
+/// The field and the causes of an entry about the rows that a list has left out.
+pub(crate) const ROWS: &str = "some rows";
+pub(crate) const LEFT_TO_OTHER_LIST: &str = "were left out because another list has their text for the same number and day, so to send both, use one list with a key column, or other words";
+pub(crate) const UNCOVERED: &str =
+    "were left to another list that has since cancelled their messages, so upload this list again";
+pub(crate) const NEEDS_UPDATE: &str =
+    "were cancelled by an earlier update, and return only with another update";
+
 /// The cause of the one entry that all empty request bodies share.
 pub(crate) const EMPTY_BODY: &str = "the request's body is empty";
 

@@ -27,6 +27,13 @@ fn upload(world: &World, batch: &str, flags: &[&str]) {
     });
 }
 
+fn is_refused_as_a_notice(world: &World, batch: &str) {
+    let file = world.path("members.csv").display().to_string();
+    let send = ["send", &file, "--batch", batch, "--text=20% off"];
+    let said = world.exits(65, &[&send[..], &["--skip-invalid", "--yes"]].concat());
+    assert!(said.contains("--advertising"), "{said}");
+}
+
 #[test]
 fn nobody_who_has_refused_gets_a_discount_and_nobody_gets_it_twice() {
     let world = World::with(SETTINGS);
@@ -45,15 +52,16 @@ fn nobody_who_has_refused_gets_a_discount_and_nobody_gets_it_twice() {
     wait("the copy is sent", || world.count("SENT") == 3);
     world.exits(0, &["backup", &backup]);
 
-    // Each of these lacks the mark of advertising.
     world.exits(0, &["erase", "--to=01020000005", "--yes"]);
-    upload(&world, "to-be-sure", &[]);
+    is_refused_as_a_notice(&world, "to-be-sure");
+    upload(&world, "to-be-sure", &["--advertising"]);
     agent.kill();
 
     world.exits(0, &["restore", &backup]);
     world.exits(0, &["adopt", "--yes"]);
     let agent = world.start();
-    upload(&world, "after-the-restore", &[]);
+    is_refused_as_a_notice(&world, "after-the-restore");
+    upload(&world, "after-the-restore", &["--advertising"]);
     agent.stop();
 
     for days in [1, 5, 40] {

@@ -18,6 +18,7 @@ mod cancelling_job;
 mod careless;
 mod clients;
 mod credit;
+mod daily_sheets;
 mod discount;
 mod gateway;
 mod late_clerk;

@@ -103,7 +103,10 @@ fn upload(
 ) -> Result<(), Refusal> {
     let mut list = PreviewList {
         file,
-        options: args.options.clone(),
+        options: ListOptions {
+            is_unattended: unused.is_unattended(),
+            ..args.options.clone()
+        },
     };
     let zone = &context.settings.agent.timezone;
 

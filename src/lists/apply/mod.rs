@@ -5,11 +5,13 @@
 //! because the rows that were queued are known by their keys.
 
 mod causes;
+mod other_lists;
 mod sheet_rows;
 mod update;
 
 use std::time::{Duration, Instant};
 
+use self::other_lists::{report_unseen, tie_to_other_lists};
 use self::sheet_rows::{
     store_dropped_appointments, store_left_out, store_marks, store_repeats, store_sheet_rows,
     store_statuses,
@@ -46,6 +48,7 @@ pub(super) fn queue(
     batch: &Batch,
     who: &str,
 ) -> Result<u32, ListError> {
+    report_unseen(plan, operator, who)?;
     if !plan.report.has_work() {
         return Ok(0);
     }
@@ -70,6 +73,7 @@ pub(super) fn queue(
 
     let mut write = || -> Result<u32, ListError> {
         hold_contradicted(plan, operator, who)?;
+        tie_to_other_lists(plan, operator, who)?;
         store_dropped_appointments(plan, operator)?;
         store_repeats(plan, operator)?;
         store_marks(plan, operator)?;

@@ -41,7 +41,9 @@ impl From<ListError> for Refusal {
 /// A remark's text, followed by the command-line options that resolve it.
 pub(crate) fn explain(remark: &Remark) -> String {
     let options = match remark.code.as_str() {
-        "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
+        "CONSENT_COLUMN" | remark_code::LOSES_CONDITION => {
+            " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)"
+        }
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
         remark_code::REFUSES => {

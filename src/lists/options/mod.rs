@@ -4,6 +4,7 @@
 //! are saved only if the update is confirmed, and the deadline is in the future and after the send
 //! time.
 
+mod conditions;
 pub(super) mod error;
 pub(super) mod key;
 pub(super) mod schedule;
@@ -15,7 +16,6 @@ use serde::{Deserialize, Serialize};
 use self::key::BatchName;
 use self::schedule::{NO_DEADLINE, SENDING_DAY};
 use crate::base::text::time;
-use crate::spreadsheet::list::filter::Condition;
 use crate::spreadsheet::list::mailing::{Choices, Mailing};
 use crate::spreadsheet::table::exact::Format;
 use crate::store::inbox::lists::batches::PREFIX;
@@ -75,7 +75,11 @@ pub(crate) struct ListOptions {
     #[arg(skip)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_job: bool,
-    /// The format of that output, if the job has declared it.
+    /// No person sees the preview, as in a script or through the API.
+    #[arg(skip)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_unattended: bool,
+    /// The format of a job's output, if the job has declared it.
     #[arg(skip)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) format: Option<Format>,
@@ -185,26 +189,13 @@ impl ListOptions {
     }
 
     /// These options, with the omitted time options inherited from the batch: a forgotten option
-    /// must not send next week's reminders today. An update also inherits the batch's conditions,
-    /// if the file has their columns and they are not ignored.
+    /// must not send next week's reminders today. An update may also inherit its conditions.
     pub(super) fn continuing(&self, batch: &Definition, mailing: &Mailing<'_>) -> Self {
         let mut options = self.clone();
 
-        let has_column = |text: &String| {
-            let column = Condition::parse(text)
-                .and_then(|condition| mailing.column(condition.column))
-                .ok();
-            column.is_some()
-                && self
-                    .ignored
-                    .iter()
-                    .all(|name| mailing.column(name).ok() != column)
-        };
-        if self.update
-            && self.conditions.is_empty()
-            && !self.has_picked_values
-            && batch.own_conditions().iter().all(has_column)
-        {
+        let has_column = |name: &String| mailing.column(name).is_ok();
+        options.ignored.retain(has_column);
+        if self.inherits_conditions(batch, mailing) {
             options.conditions = batch.own_conditions().to_vec();
         }
 

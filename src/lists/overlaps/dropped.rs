@@ -1,27 +1,28 @@
-//! Finds what other batches have for the appointments that an update *drops*, that is, removes or
-//! moves:
+//! Finds the *related* reminders, which other batches still have for the appointments that an
+//! update *drops*, that is, removes or moves. Each is held once, until an update of its own batch
+//! has its row. `--cancel-related` cancels it instead.
 //!
-//! - A *related* reminder still waits in the other batch. It is held once, until an update of its
-//!   own batch has its row. `--cancel-related` cancels it instead.
-//! - An *uncovered* appointment was left out by the other batch because this one had its reminder.
-//!   After the update, neither has one.
+//! A row that this batch only leaves out still *stands* for the others: a list of the unconfirmed
+//! excludes a patient who confirms, and her appointment is as before.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
-use super::{ANY_NAME, Claim, Other, Slots, load_claims};
+use super::{ANY_NAME, Claim, Other, Slots};
 use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
+use crate::lists::plan::reading::Skip;
 use crate::lists::report::RelatedReminder;
 use crate::lists::row::person::Person;
-use crate::lists::stored::members::Known;
 use crate::model::content::Number;
 use crate::model::lifecycle::Status;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
+use crate::spreadsheet::list::filter::{Condition, RowFilter};
+use crate::spreadsheet::meaning::Objection;
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::store::outbox::sqlite::batches;
 
@@ -118,6 +119,7 @@ pub(super) fn find_related(
         }
     }
 
+    let mut standing = None;
     for (key, known) in &other.members {
         if !known.may_still_go() {
             continue;
@@ -140,6 +142,10 @@ pub(super) fn find_related(
             || name.is_none() && quotes_none(plan, &text, slots.rows(own, at, ANY_NAME));
         let is_related = gone.have(own, at, name) && (!slots.have(own, at, name) || is_anothers());
         if !is_related {
+            continue;
+        }
+        let standing = standing.get_or_insert_with(|| standing_slots(plan, other, slots));
+        if standing.have(own, at, name) {
             continue;
         }
 
@@ -178,36 +184,44 @@ fn quotes_none(plan: &Plan<'_>, text: &str, mut rows: impl Iterator<Item = u32>)
         && values.iter().all(|value| !text.contains(value.as_str()))
 }
 
-/// Counts the dropped appointments that the other batch has left to this one.
-pub(super) fn count_uncovered(
-    plan: &Plan<'_>,
-    operator: &Operator,
-    other: &Other<'_>,
-    dropped: &Dropped,
-) -> Result<u32, Refusal> {
-    let claims = load_claims(operator, &other.calendar.batch.key(), &other.members)?;
-    let current = claims
-        .iter()
-        .filter(|(_, claim)| claim.is_current)
-        .map(|(key, claim)| (key.number(), claim.at, claim.person.name, 0));
-    let current = Slots(current.collect());
+/// The appointments that the file has without a valid row, and that stand for the other batch:
+/// they are not struck through, do not plainly say cancelled or refuse all texts, and meet that
+/// batch's own conditions.
+pub(super) fn standing_slots(plan: &Plan<'_>, other: &Other<'_>, slots: &Slots) -> Slots {
+    let composer = plan.composer;
+    let mailing = &composer.mailing;
 
-    let mut outbox = OwnOutbox::open(operator)?;
-    let mut count = 0;
-    for at in BTreeSet::from_iter(claims.values().map(|claim| claim.at)) {
-        let is_waiting =
-            |one: &&Booking| plan.members.get(&one.key).is_some_and(Known::is_changeable);
-        for Booking { key, person, .. } in dropped.get(&at).into_iter().flatten().filter(is_waiting)
+    let mut filter = RowFilter::default();
+    for text in other.calendar.batch.own_conditions() {
+        if let Ok(condition) = Condition::parse(text)
+            && let Ok(column) = mailing.column_titled(condition.column)
         {
-            let dedup_key = plan.composer.dedup_key(*key);
-            if let Some((number, _)) = read_message(plan, &mut outbox, &dedup_key)?
-                && current.have(other.key_of(&number), at, person.name)
-            {
-                count += 1;
-            }
+            filter.add(column, &condition);
         }
     }
-    Ok(count)
+
+    let valid_rows = BTreeSet::from_iter(slots.0.iter().map(|(.., row)| *row));
+    let objections = &plan.objections;
+    let mut standing = Slots::default();
+    for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
+        if valid_rows.contains(&row.number) {
+            continue;
+        }
+
+        let refuses_texts = objections.plainly_refuses(row.number)
+            && objections.of(row.number) == Some(Objection::Refusal);
+        let is_gone = refuses_texts
+            || objections.plainly_says_cancelled(row.number)
+            || filter.excludes(&row).is_some()
+            || matches!(plan.skip_of(&row), Some(Skip::Struck | Skip::Continued));
+        if !is_gone
+            && let Some((key, (_, own))) = composer.key_of(&row).zip(composer.appointment(&row))
+        {
+            let name = composer.person(&row).name;
+            standing.0.insert((key.number(), own.at, name, row.number));
+        }
+    }
+    standing
 }
 
 /// The number and the payload of a message in `outbox.db`.

@@ -271,8 +271,8 @@ pub(super) fn leave_out_duplicates(plan: &mut Plan<'_>, duplicates: &BTreeMap<u3
         } else {
             let remark = remark!(
                 remark_code::IN_OTHER_BATCH,
-                "the list {batch} already had this message for this number. If it was rejected, resend it there. To send another, start a new list with other words",
-                "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 발송에 실패했다면 그 명단에서 다시 보내 주세요. 또 보내려면 내용을 바꾸어 새 명단으로 보내 주세요"
+                "the list {batch} already had this message for this number. If it was rejected, resend it there. To send both, use one list with a key column, or other words",
+                "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 발송에 실패했다면 그 명단에서 다시 보내 주세요. 둘 다 보내려면 구분 열이 있는 명단 하나로 보내거나 내용을 바꿔 주세요"
             );
             plan.keep_left_out(&plan.row(*row), remark.clone(), None);
             remark

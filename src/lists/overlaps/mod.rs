@@ -7,10 +7,14 @@
 //! - `duplicates.rs` leaves out the rows whose reminder another batch has.
 //! - `repeats.rs` does the same by text and day, unless both batches have appointments.
 //! - `dropped.rs` finds what other batches have for the appointments that an update drops.
+//! - `holds.rs` holds their messages against which any upload plainly speaks.
+//! - `reliance.rs` tracks the waiting messages to which rows are left.
 //! - `warnings.rs` reports the overlaps, and changes nothing.
 
 mod dropped;
 mod duplicates;
+mod holds;
+mod reliance;
 mod repeats;
 pub(super) mod warnings;
 
@@ -20,9 +24,11 @@ use std::ops::RangeInclusive;
 use jiff::civil::DateTime;
 use ring::hmac;
 
-use self::dropped::{count_uncovered, dropped_appointments, find_related};
+use self::dropped::{dropped_appointments, find_related};
 use self::duplicates::{find_overlap, leave_out_duplicates};
-use self::repeats::find_repeats;
+use self::holds::{Statements, find_holds, newly_moved_rows};
+use self::reliance::{count_uncovered, relied_on, rely_on};
+use self::repeats::{find_repeats, require_same_class};
 use self::warnings::is_worth_a_warning;
 use crate::lists::options::error::ListError;
 use crate::lists::options::key::RowKey;
@@ -31,11 +37,13 @@ use crate::lists::plan::{Checked, Plan};
 use crate::lists::row::person::Person;
 use crate::lists::stored::calendar::Calendar;
 use crate::lists::stored::identity;
-use crate::lists::stored::members::{self, Marks, Members};
+use crate::lists::stored::members::{self, Known, Marks, Members};
 use crate::lists::stored::repeats::Repeats;
 use crate::model::content::Number;
+use crate::model::mark;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::sheet_rows;
+use crate::store::inbox::lists::ties::{Tie, TieKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 
@@ -93,6 +101,23 @@ impl Other<'_> {
     fn key_of(&self, number: &Number) -> RowKey {
         RowKey::new(&self.secret, number.e164(), &[])
     }
+
+    fn is_advertisement(&self, known: &Known) -> bool {
+        self.calendar.batch.is_advertising || known.is_marked
+    }
+
+    /// A tie of the uploaded batch to one of this batch's messages.
+    fn tie(&self, plan: &Plan<'_>, key: RowKey, kind: TieKind) -> Tie {
+        let known = &self.members[&key];
+        let send_time_ms = known.timing.not_before_ms.max(plan.now_ms);
+        Tie {
+            dedup_key: format!("{}:{key}", self.calendar.batch.key()),
+            kind,
+            list: plan.calendar.batch.id(),
+            is_of_reminder: known.appointment.is_some(),
+            time: known.appointment.map_or(send_time_ms, mark::time),
+        }
+    }
 }
 
 /// Rows by phone number, appointment and name. The last element is the row number.
@@ -112,12 +137,15 @@ impl Slots {
             .map(|(.., row)| *row)
     }
 
-    /// Whether a row has this number, time and name. An unknown name is equal to any.
-    fn have(&self, key: RowKey, at: DateTime, name: Option<u64>) -> bool {
+    /// A row with this number, time and name. An unknown name is equal to any.
+    fn find(&self, key: RowKey, at: DateTime, name: Option<u64>) -> Option<u32> {
         self.rows(key, at, names_matching(name))
             .chain(self.rows(key, at, None..=None))
             .next()
-            .is_some()
+    }
+
+    fn have(&self, key: RowKey, at: DateTime, name: Option<u64>) -> bool {
+        self.find(key, at, name).is_some()
     }
 }
 
@@ -137,42 +165,58 @@ pub(super) fn compare_with_other_batches(
     let claims = load_claims(operator, &plan.composer.blank.dedup_key, plan.members)?;
     let slots = slots(plan);
     let dropped = dropped_appointments(plan, &claims, &slots);
-    if dropped.is_empty() && plan.to_send().chain(plan.to_change()).next().is_none() {
+    let statements = Statements::read(plan);
+    let has_rows = plan.to_send().chain(plan.to_change()).next().is_some();
+    let needs_messages = has_rows || !dropped.is_empty() || !statements.is_empty();
+    if !needs_messages && plan.stopped().next().is_none() {
         return Ok(());
+    }
+
+    let batches = identity::latest_definitions(operator)?;
+    if !needs_messages {
+        return Ok(count_uncovered(plan, operator, &batches)?);
     }
 
     let has_appointments = plan.composer.has_appointments();
     let mut duplicates = BTreeMap::new();
     let mut repeats = Repeats::read(operator, &plan.composer.blank.dedup_key)?;
     let mut names = BTreeMap::new();
-    for batch in identity::latest_definitions(operator)? {
+    for batch in &batches {
         names.insert(plan.composer.digest(&batch.name), batch.name.clone());
-        if !is_recent(plan, operator, &batch) || batch.key() == plan.composer.blank.dedup_key {
+        if !is_recent(plan, operator, batch) || batch.key() == plan.composer.blank.dedup_key {
             continue;
         }
 
         let wording = &plan.composer.wording;
         let (members, marks) =
-            members::load_to_compare(operator, &batch, wording, has_appointments)?;
+            members::load_to_compare(operator, batch, wording, has_appointments)?;
         let other = Other {
             members,
             marks,
             secret: batch.digest_key(),
             calendar: Calendar {
-                batch: &batch,
+                batch,
                 ..plan.calendar
             },
         };
 
-        let mut overlap = if has_appointments && batch.written.before.is_some() {
+        require_same_class(plan, &other)?;
+        let overlap = if has_appointments && batch.written.before.is_some() {
             find_overlap(plan, &other, &slots, &claims, &mut duplicates)
         } else {
-            find_repeats(plan, &other, &mut repeats, &mut duplicates)
+            let relied_on = relied_on(plan, operator, batch)?;
+            find_repeats(plan, &other, &relied_on, &mut repeats, &mut duplicates)
                 .map_err(ListError::Conflict)?
         };
+        if overlap.left_out > 0 {
+            rely_on(plan, &other, &duplicates);
+        }
         if !dropped.is_empty() && batch.source == OWN {
             find_related(plan, operator, &other, &dropped, &slots, &claims)?;
-            overlap.uncovered = count_uncovered(plan, operator, &other, &dropped)?;
+        }
+        if !plan.report.is_stopped_by_rows() {
+            let moved_rows = newly_moved_rows(plan, &overlap, &claims);
+            find_holds(plan, operator, &other, &statements, &slots, &moved_rows)?;
         }
         if is_worth_a_warning(plan, &other, &overlap) {
             plan.report.overlaps.push(overlap);
@@ -187,6 +231,7 @@ pub(super) fn compare_with_other_batches(
     }
 
     plan.claims.repeats = repeats;
+    count_uncovered(plan, operator, &batches)?;
     leave_out_duplicates(plan, &duplicates);
     compare_claims(plan, claims);
     Ok(())
@@ -194,11 +239,13 @@ pub(super) fn compare_with_other_batches(
 
 /// Counts the file's claims that are not stored yet, and finds the stored ones that are gone.
 fn compare_claims(plan: &mut Plan<'_>, claims: BTreeMap<RowKey, Claim>) {
-    let unnoted = plan
-        .claims
-        .in_file
-        .iter()
-        .filter(|row| !is_claimed(&claims, row) && plan.calendar.batch.revision > 0);
+    // A person's copy of a sheet starts no batch. A script's does, to be named if the messages on
+    // which it relies are cancelled.
+    let is_unseen = plan.options.is_unattended || plan.options.is_job;
+    let is_stored =
+        plan.calendar.batch.revision > 0 || is_unseen && !plan.claims.relied_on.is_empty();
+    let in_file = plan.claims.in_file.iter();
+    let unnoted = in_file.filter(|row| is_stored && !is_claimed(&claims, row));
     let repeats = BTreeSet::from_iter(plan.claims.repeats.new.iter().map(|(key, ..)| key));
     plan.report.new_duplicates = (unnoted.count() + repeats.len()) as u32;
 

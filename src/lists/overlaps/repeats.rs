@@ -3,8 +3,8 @@
 //!
 //! A row is left out if the other batch has a message with its number, wording and sending day,
 //! which may have gone, still waits, can be resent, was cancelled for this customer, or was skipped
-//! for an opt-out. If that message still waits and the row is no appointment, the upload is refused instead: the
-//! sender may mean to replace it.
+//! for an opt-out. If over half of the rows wait there, and are no appointments, the upload is
+//! refused instead: the sender may mean to replace that batch.
 //!
 //! # Invariants
 //!
@@ -20,19 +20,45 @@ use jiff::civil::Date;
 use super::Other;
 use super::duplicates::{is_live, makes_a_copy_needless};
 use crate::base::text::remark::{Remark, remark};
+use crate::lists::options::key::RowKey;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
 use crate::lists::stored::repeats::Repeats;
+use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
 use crate::policy::Policy;
 
+/// Refuses a new batch that would send another's advertisement as a notice, past the opt-outs.
+pub(super) fn require_same_class(plan: &Plan<'_>, other: &Other<'_>) -> Result<(), Remark> {
+    if plan.calendar.batch.revision > 0 {
+        return Ok(());
+    }
+
+    let messages = other.members.values();
+    let advertised = messages.filter(|known| other.is_advertisement(known) && is_live(known));
+    let advertised = BTreeSet::from_iter(advertised.filter_map(Known::wording));
+    let is_unmarked =
+        |row: &&Checked| row.class != Class::Advertising && advertised.contains(&row.wording);
+    let Some(Checked { row, .. }) = plan.to_send().find(is_unmarked) else {
+        return Ok(());
+    };
+
+    let batch = &other.calendar.batch.name;
+    Err(remark!(
+        remark_code::NOT_ADVERTISING,
+        "the list {batch} has the text of row {row} as advertising, and this list is not advertising. A notice needs other words. Otherwise send it as advertising",
+        "{row}행의 내용은 ‘{batch}’ 명단에서 광고로 보낸 내용인데 이번에는 광고로 표시하지 않았습니다. 안내라면 내용을 바꾸고, 광고라면 광고로 보내 주세요"
+    ))
+}
+
 /// Compares the rows to queue or change with another batch. Adds each repeat to `duplicates`,
-/// with that batch's name.
+/// with that batch's name. `relied_on` are its messages to which earlier uploads have left rows.
 pub(super) fn find_repeats(
     plan: &Plan<'_>,
     other: &Other<'_>,
+    relied_on: &BTreeSet<RowKey>,
     repeats: &mut Repeats,
     duplicates: &mut BTreeMap<u32, String>,
 ) -> Result<Overlap, Remark> {
@@ -46,6 +72,17 @@ pub(super) fn find_repeats(
 
     // One row must not keep an update or a job from cancelling other messages.
     let is_running = !plan.members.is_empty() && (plan.update.is_some() || plan.options.is_job);
+    let mut waiting_rows = Vec::new();
+
+    // Whoever cancels a message on which this batch relies is told to upload this one again. A
+    // job's next run is no such decision.
+    let is_given_back = |key: &RowKey, known: &Known| {
+        relied_on.contains(key)
+            && known.status == Some(Status::Cancelled)
+            && known.content.is_some()
+            && !known.was_requested
+            && !plan.options.is_job
+    };
 
     let texts = BTreeSet::from_iter(other.members.values().filter_map(Known::wording));
     let mut rows = Vec::from_iter(plan.to_send().chain(plan.to_change()));
@@ -60,16 +97,32 @@ pub(super) fn find_repeats(
 
         // One number can have a whole list, so its messages are grouped once.
         let mut by_wording = BTreeMap::<_, Vec<_>>::new();
-        for (_, known) in household {
+        let mut unsent = BTreeSet::new();
+        let mut standing = BTreeSet::new();
+        for (key, known) in household {
+            if is_given_back(key, known) {
+                unsent.insert(known.wording());
+                continue;
+            }
+
             by_wording.entry(known.wording()).or_default().push(known);
+            if makes_a_copy_needless(known) {
+                standing.insert(known.wording());
+            } else {
+                unsent.insert(known.wording());
+            }
         }
-        let mut messages = by_wording.values().flatten();
-        let frees_rows = !by_wording.is_empty() && !messages.any(|one| makes_a_copy_needless(one));
 
         let mut verdicts = BTreeMap::new();
         for row in rows {
-            if frees_rows {
-                repeats.stored.remove(&(row.key, list));
+            // The message to which the row was left may have been reworded or wiped since.
+            let wording = Some(row.wording);
+            let is_freed = standing.is_empty() && !unsent.is_empty()
+                || unsent.contains(&wording)
+                    && !standing.contains(&wording)
+                    && !standing.contains(&None);
+            if is_freed {
+                repeats.has_freed |= repeats.stored.remove(&(row.key, list));
             }
             let is_queued = plan.members.get(&row.key).is_some_and(Known::may_still_go);
             if !is_queued && repeats.stored.contains(&(row.key, list)) {
@@ -88,10 +141,10 @@ pub(super) fn find_repeats(
                     .max()
             });
 
+            if verdict == Some(Match::Waits) && row.appointment.is_none() {
+                waiting_rows.push(row.row);
+            }
             match verdict {
-                Some(Match::Waits) if row.appointment.is_none() && !is_running => {
-                    return Err(still_waits(&batch.name, row.row));
-                }
                 Some(Match::Waits | Match::Repeats) => {
                     overlap.left_out += 1;
                     duplicates
@@ -108,6 +161,11 @@ pub(super) fn find_repeats(
         }
     }
 
+    if !is_running && 2 * waiting_rows.len() > plan.in_file.len() {
+        waiting_rows.sort_unstable();
+        return Err(still_waits(&batch.name, waiting_rows[0]));
+    }
+
     overlap.rows.sort_unstable();
     overlap.cancelled_rows.sort_unstable();
     Ok(overlap)
@@ -116,8 +174,8 @@ pub(super) fn find_repeats(
 fn still_waits(batch: &str, row: u32) -> Remark {
     remark!(
         remark_code::WAITS_IN_OTHER_BATCH,
-        "the list {batch} is still waiting to send this text to the same numbers on the same day, such as that of row {row}. Update that list instead, or cancel it first",
-        "‘{batch}’ 명단에 같은 날 같은 번호({row}행 등)로 보낼 같은 내용이 아직 대기 중입니다. 그 명단을 다시 올려 고치거나, 그 명단을 먼저 취소해 주세요"
+        "the list {batch} is still waiting to send this text to most of these numbers on the same day, such as that of row {row}. Upload this file under that name, which adds its other rows. Only if it replaces that whole list, update that list instead, or cancel it first",
+        "‘{batch}’ 명단에 이 번호 대부분({row}행 등)으로 같은 날 보낼 같은 내용이 아직 대기 중입니다. 이 파일을 그 이름으로 올리면 나머지 행만 추가됩니다. 그 명단 전체를 이 파일로 바꾸려는 경우에만 바뀐 내용을 반영하거나 그 명단을 먼저 취소해 주세요"
     )
 }
 
@@ -186,7 +244,7 @@ impl<'a> SendingDays<'a> {
         let batch = other.calendar.batch;
         let not_before_ms = known.timing.not_before_ms;
         if known.may_still_go() {
-            return self.of_waiting(not_before_ms, batch.is_advertising || known.is_marked);
+            return self.of_waiting(not_before_ms, other.is_advertisement(known));
         }
 
         let time_ms = match known.changed_at_ms {
@@ -211,7 +269,7 @@ impl<'a> SendingDays<'a> {
         let has_same_day = ours.start() <= theirs.end() && theirs.start() <= ours.end();
         // Without its class, the same advertisement would pass the opt-out on any day.
         let evades_opt_out = known.was_skipped_for_opt_out()
-            && (other.calendar.batch.is_advertising || known.is_marked)
+            && other.is_advertisement(known)
             && row.class != Class::Advertising;
 
         if has_same_day && known.may_still_go() {

@@ -11,6 +11,7 @@ use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::report::Overlap;
 use crate::model::remark_code;
+use crate::store::inbox::lists::ties::TieKind;
 
 /// The upcoming appointments that another batch has for one number, by name.
 pub(super) type Visits = BTreeMap<Option<u64>, BTreeSet<DateTime>>;
@@ -31,7 +32,7 @@ pub(super) fn has_visit_elsewhere(
 }
 
 pub(super) fn is_worth_a_warning(plan: &Plan<'_>, other: &Other<'_>, overlap: &Overlap) -> bool {
-    overlap.left_out + overlap.uncovered > 0
+    overlap.left_out > 0
         || !overlap.rows.is_empty()
         || !overlap.cancelled_rows.is_empty()
         || !overlap.moved_rows.is_empty() && may_be_a_copy(plan, other, overlap)
@@ -58,7 +59,17 @@ fn may_be_a_copy(plan: &Plan<'_>, other: &Other<'_>, overlap: &Overlap) -> bool 
 }
 
 pub(crate) fn overlap_warnings(plan: &Plan<'_>) -> Vec<Remark> {
+    let mut held = BTreeMap::<_, BTreeSet<u32>>::new();
+    for hold in &plan.claims.holds {
+        let rows = held.entry((&hold.batch, hold.tie.kind)).or_default();
+        rows.insert(hold.row);
+    }
+
     let mut all = Vec::new();
+    for ((batch, kind), rows) in &held {
+        let rows = Vec::from_iter(rows.iter().copied());
+        all.extend(plan.about_rows(&rows, &why_held(batch, *kind)));
+    }
     for overlap in &plan.report.overlaps {
         let Overlap {
             batch,
@@ -94,15 +105,39 @@ pub(crate) fn overlap_warnings(plan: &Plan<'_>) -> Vec<Remark> {
             "these rows will be sent, although the list {batch} reminds their customers of another time. One of the sheets may be out of date",
             "‘{batch}’ 명단에는 다른 시각으로 예약된 고객입니다. 두 알림이 모두 발송되니 어느 쪽이 맞는지 확인해 주세요"
         );
-        all.extend(plan.about_rows(&overlap.moved_rows, &remark));
+        let mut moved_rows = overlap.moved_rows.clone();
+        if let Some(rows) = held.get(&(batch, TieKind::Moved)) {
+            moved_rows.retain(|row| !rows.contains(row));
+        }
+        all.extend(plan.about_rows(&moved_rows, &remark));
 
         if *uncovered > 0 {
             all.push(remark!(
                 "LEFT_TO_THIS_BATCH",
-                "this update removes appointments that the list {batch} also has, but without reminders: {uncovered}. If they still stand, upload {batch} again",
-                "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
+                "this update removes rows that the list {batch} has left to this one, and has no messages for: {uncovered}. If they should still get one, upload {batch} again",
+                "여기서 빠지는 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 메시지가 없습니다. 그래도 보내야 한다면 그 명단을 다시 올려 주세요"
             ));
         }
     }
     all
+}
+
+fn why_held(batch: &str, kind: TieKind) -> Remark {
+    match kind {
+        TieKind::Refused => remark!(
+            "HOLDS_OTHER_BATCH",
+            "advertisements that wait in the list {batch} are put on hold, because these rows refuse them",
+            "수신을 거부한 고객이어서 ‘{batch}’ 명단에서 대기 중인 광고를 확인 대기로 돌립니다"
+        ),
+        TieKind::Moved => remark!(
+            "HOLDS_OTHER_BATCH",
+            "reminders that wait in the list {batch} are put on hold, because these rows have their customers at another time. Release those of a second visit",
+            "예약 시각이 달라 ‘{batch}’ 명단의 예전 알림을 확인 대기로 돌립니다. 예약이 둘이라면 그 알림도 보내 주세요"
+        ),
+        TieKind::Cancelled | TieKind::ReliedOn => remark!(
+            "HOLDS_OTHER_BATCH",
+            "reminders that wait in the list {batch} are put on hold, because these rows say that they are cancelled",
+            "취소된 예약이어서 ‘{batch}’ 명단에서 대기 중인 알림을 확인 대기로 돌립니다"
+        ),
+    }
 }

@@ -4,6 +4,7 @@ use super::Checked;
 use crate::lists::options::key::RowKey;
 use crate::lists::stored::repeats::Repeats;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
+use crate::store::inbox::lists::ties::Tie;
 
 /// The changes that an upload makes to its batch's claims.
 #[derive(Default)]
@@ -17,4 +18,19 @@ pub(crate) struct Claims {
     pub(crate) dropped: Vec<(RowKey, SheetRow, i64)>,
     /// The rows without appointments that are left to another batch.
     pub(crate) repeats: Repeats,
+    /// The waiting messages of other batches to which rows are left.
+    pub(crate) relied_on: Vec<Tie>,
+    /// The keys of the batches that must be uploaded again, because this update cancels messages
+    /// on which they rely.
+    pub(crate) uncovered: Vec<String>,
+    /// In the order of their batches.
+    pub(crate) holds: Vec<HoldElsewhere>,
+}
+
+/// A waiting message of another batch, against which a row of the file speaks.
+pub(crate) struct HoldElsewhere {
+    pub(crate) batch: String,
+    pub(crate) source: String,
+    pub(crate) tie: Tie,
+    pub(crate) row: u32,
 }

@@ -27,7 +27,7 @@
 
 pub(super) mod appointments;
 mod bookings;
-mod claims;
+pub(super) mod claims;
 mod contradictions;
 mod corrections;
 mod doubts;

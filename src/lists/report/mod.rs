@@ -92,8 +92,8 @@ pub(crate) struct ListReport {
     #[serde(default)]
     pub(crate) too_late: u32,
     pub(crate) invalid: u32,
-    /// Without an update: waiting messages that are put on hold, because their rows contradict
-    /// them.
+    /// Waiting messages that are put on hold, because rows contradict them: this list's without
+    /// an update, and those of other lists that are not in `related`.
     #[serde(default)]
     pub(crate) contradicted: u32,
     /// Only in an update.
@@ -173,8 +173,8 @@ pub(crate) struct Overlap {
     pub(crate) moved_rows: Vec<u32>,
     /// It has reminders of some of these appointments on the same days, so this may be its sheet.
     pub(crate) is_twin: bool,
-    /// Appointments that an update removes, and that it has left out because this list had their
-    /// reminders.
+    /// Messages that an update removes or moves, and whose rows it has left out because this list
+    /// had them.
     pub(crate) uncovered: u32,
 }
 

@@ -91,13 +91,17 @@ impl ListOptions {
         // Read the file, and complete the options from the batch.
         let agent = &operator.settings.agent;
         let sheets = self.sheets(file, agent.region)?;
-        let mut mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
         let batch = Batch::open(operator, self)?;
+        let given = self.without_dropped_columns(&batch.definition);
+        let mut mailing = Mailing::new(&sheets, &given.choices(), agent.region)?;
         let options = &self.continuing(&batch.definition, &mailing);
-        if options.conditions != self.conditions {
+        if options.conditions != given.conditions {
             erased_conditions::require_intact(&options.conditions)?;
+        }
+        if options.conditions != given.conditions || options.ignored != given.ignored {
             mailing = Mailing::new(&sheets, &options.choices(), agent.region)?;
         }
+        self.require_conditions(&batch.definition, &mailing)?;
 
         let times = match confirmation {
             Some(code) => confirmation::times(code),

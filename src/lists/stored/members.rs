@@ -35,7 +35,7 @@ pub(crate) struct Known {
     pub(crate) content: Option<u64>,
     /// See [`Self::wording`].
     wording: u64,
-    /// Its text makes it advertising. Only set with `wording`, and for one that waits or was skipped.
+    /// Its text makes it advertising. Only set with `wording`.
     pub(crate) is_marked: bool,
     pub(crate) timing: Timing,
     /// Its reason, kept only if it has not arrived and will not go by itself.
@@ -216,7 +216,7 @@ fn load_members(
     // The copies, by row and generation. As in `members`, a store that is read later wins.
     let mut copies = BTreeMap::new();
     let mut delivered = BTreeSet::new();
-    let mut last = (None, 0);
+    let mut last = (None, 0, false);
 
     let mut add = |member: Member| {
         let original_key = list_row_key(&member.key);
@@ -231,19 +231,14 @@ fn load_members(
         }
         let mut known = Known::of(&member, list_hold.as_ref());
         if let Some((wording, payload)) = wording.zip(member.payload.as_deref()) {
-            known.is_marked =
-                (known.may_still_go() || known.was_skipped_for_opt_out()) && is_marked(payload);
             // Most lists have one text, and most messages are in two stores.
-            let earlier = members.get(&row).map(|one| (one.content, one.wording));
-            known.wording = match [Some(last), earlier]
+            let texts = |one: &Known| (one.content, one.wording, one.is_marked);
+            last = [Some(last), members.get(&row).map(texts)]
                 .into_iter()
                 .flatten()
-                .find(|(content, _)| *content == known.content)
-            {
-                Some((_, hash)) => hash,
-                None => wording.of(payload),
-            };
-            last = (known.content, known.wording);
+                .find(|(content, ..)| *content == known.content)
+                .unwrap_or_else(|| (known.content, wording.of(payload), is_marked(payload)));
+            (_, known.wording, known.is_marked) = last;
         }
         if generation == 0 {
             members.insert(row, known);

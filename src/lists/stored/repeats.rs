@@ -14,6 +14,8 @@ pub(crate) struct Repeats {
     pub(crate) stored: BTreeSet<(RowKey, Digest)>,
     /// Those that this upload adds, with their send times.
     pub(crate) new: Vec<(RowKey, Digest, i64)>,
+    /// This upload frees one.
+    pub(crate) has_freed: bool,
 }
 
 impl Repeats {

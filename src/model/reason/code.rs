@@ -255,10 +255,12 @@ codes! {
     /// The message's row was changed or deleted while the schema had drifted, or in a followed
     /// table.
     RowChanged = "ROW_CHANGED",
-    /// A list update skipped an invalid row, which may belong to this message.
+    /// An upload has a row that may speak against this message.
     RowInvalid = "ROW_INVALID",
     /// The message's whole list is on hold.
     ListHold = "LIST_HOLD",
+    /// Another list says that the recipient refuses advertising.
+    RefusedInList = "REFUSED_IN_LIST",
     /// Rows of a followed table were deleted before they were read, or are older than the retained
     /// keys.
     RowsMissed = "ROWS_MISSED",

@@ -86,7 +86,8 @@ impl ReasonCode {
             // See also `Holds::OF_AGENT`.
             Hold              => hold(&[Person],                   Lifted,      UnlessCaused),
             RowChanged        => hold(&[Ingest, Recovery],         Lifted,      UnlessCaused),
-            RowInvalid        => hold(&[List],                     Lifted,      UnlessCaused),
+            RowInvalid        => hold(&[List],                     Lifted,      Always),
+            RefusedInList     => hold(&[List],                     Kept,        Always),
             ListHold          => hold(&[List, Return, Gate],       Lifted,      Always),
             NewJob            => hold(&[Ingest],                   Lifted,      UnlessCaused),
             OtherContent      => hold(&[Ingest],                   Lifted,      UnlessCaused),

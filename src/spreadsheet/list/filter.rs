@@ -49,7 +49,7 @@ impl<'a> Condition<'a> {
 }
 
 impl RowFilter {
-    pub(super) fn add(&mut self, column: u32, condition: &Condition<'_>) {
+    pub(crate) fn add(&mut self, column: u32, condition: &Condition<'_>) {
         let values = self.0.entry(column).or_default();
         let value = fold(condition.value);
         if condition.is_wanted {

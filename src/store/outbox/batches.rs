@@ -10,9 +10,11 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::{OWN, sqlite};
+use crate::model::mark::{self, Digest};
 use crate::store::db::{self, Use};
 use crate::store::inbox;
 use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::lists::ties::{self, TieKind};
 
 /// The settings of a batch, from its first upload or its last update. A definition has no personal
 /// data, and is never deleted.
@@ -110,6 +112,11 @@ impl Definition {
         hmac::Key::new(hmac::HMAC_SHA256, self.secret.as_bytes())
     }
 
+    /// Stands for the batch in a tie.
+    pub(crate) fn id(&self) -> Digest {
+        mark::name_digest(&self.digest_key(), &self.name)
+    }
+
     pub(crate) fn key_columns(&self) -> Vec<String> {
         self.key_column
             .iter()
@@ -163,6 +170,31 @@ impl Definition {
             .filter_map(|json| serde_json::from_str(json).ok())
             .collect()
     }
+}
+
+/// The names of the batches that would send rows if they were uploaded again, once the messages
+/// whose keys begin with `prefixes` are cancelled. A cancellation for one customer also keeps that
+/// customer's reminder, and a job's row, from being sent.
+pub(crate) fn relying_on<'a>(
+    inbox: &Connection,
+    prefixes: impl IntoIterator<Item = &'a str>,
+    is_bulk: bool,
+) -> rusqlite::Result<BTreeSet<String>> {
+    let mut ids = BTreeSet::new();
+    for prefix in prefixes.into_iter().filter(|key| key.starts_with(PREFIX)) {
+        for tie in ties::with_prefix(inbox, prefix, TieKind::ReliedOn)? {
+            if is_bulk || !tie.is_of_reminder {
+                ids.insert(tie.list);
+            }
+        }
+    }
+    if ids.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+
+    let mut all = Definition::parse_all(&inbox::lists::batches::definitions(inbox)?);
+    all.retain(|batch| ids.contains(&batch.id()) && (is_bulk || !batch.is_from_job));
+    Ok(all.into_iter().map(|batch| batch.name).collect())
 }
 
 /// The batch definitions to store in the shared outbox `source`: those of its own batches, which it

@@ -111,7 +111,10 @@ fn upload_route() -> Route {
 }
 
 fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
-    let mut options = ListOptions::default();
+    let mut options = ListOptions {
+        is_unattended: true,
+        ..ListOptions::default()
+    };
     let mut confirmation = None;
     for (name, value) in call.head.parameters() {
         let text = Some(value.to_string());

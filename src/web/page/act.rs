@@ -119,6 +119,7 @@ impl Visit<'_> {
             may_repeat => one.in_doubt && sends,
             is_corrected => path == "/resend" && self.is_corrected(&one.message_id)?,
             others => self.other_reminders(one)?,
+            relying => self.warn_of_lists_relying_on_message()?,
             conflict, id, path, fate, to, what, reason, then, back
         };
         if path == "/now" && one.appointment().is_some() {

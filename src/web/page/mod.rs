@@ -42,6 +42,7 @@ mod other_site;
 mod problems;
 mod reasons;
 mod refusals;
+mod relying;
 mod reschedule;
 mod resend;
 mod search;

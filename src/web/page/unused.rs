@@ -6,7 +6,7 @@ use minijinja::{Value, context};
 use super::Visit;
 use super::words::{Words, say};
 use crate::base::text::pattern::captures;
-use crate::model::unused::{EMPTY_BODY, UnusedInput};
+use crate::model::unused::{EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, UNCOVERED, UnusedInput};
 use crate::operations::Refusal;
 use crate::store::inbox::lists::batches;
 
@@ -99,6 +99,15 @@ fn korean_cause(input: &UnusedInput) -> String {
     }
     if input.cause == EMPTY_BODY {
         return "요청 내용이 비어 있습니다".into();
+    }
+    if input.cause == LEFT_TO_OTHER_LIST {
+        return "다른 명단에 같은 날 같은 번호로 가는 같은 내용이 있어 일부 행을 보내지 않았습니다. 둘 다 보내려면 구분 열이 있는 명단 하나로 보내거나 내용을 바꿔 주세요".into();
+    }
+    if input.cause == UNCOVERED {
+        return "일부 행의 메시지를 대신 보내기로 한 명단에서 그 메시지가 취소되었습니다. 이 명단을 다시 올려 주세요".into();
+    }
+    if input.cause == NEEDS_UPDATE {
+        return "전에 명단에서 빼서 취소한 행이 있습니다. 다시 보내려면 ‘바뀐 내용 반영’을 선택해 올려 주세요".into();
     }
     if input.cause.starts_with("differs") {
         return "먼저 접수된 메시지와 다른 값은 반영하지 않았습니다".into();

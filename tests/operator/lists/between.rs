@@ -69,15 +69,19 @@ fn an_advertisement_that_was_skipped_for_an_opt_out_does_not_go_as_a_notice() {
             .send("first", SALE, "--advertising");
         desk.has("first", "SKIPPED SENT");
 
-        let report = desk.send("again", SALE, "");
-        assert_eq!(unsent(&report), "2 IN_OTHER_BATCH, 3 IN_OTHER_BATCH");
+        says(&desk.run("again", SALE, ""), 65, "with --advertising");
+        let report = desk.send("again", SALE, "--advertising");
+        assert_eq!(unsent(&report), "3 IN_OTHER_BATCH");
+        desk.has("again", "SKIPPED");
 
         desk.world.skip(7 * 24 * HOUR);
-        assert_eq!(
-            unsent(&desk.send("next-week", SALE, "")),
-            "2 IN_OTHER_BATCH"
-        );
+        says(&desk.run("next-week", SALE, ""), 65, "with --advertising");
         assert_eq!(desk.send("closed", "We are closed", "")["queued"], 2);
+
+        // A list that is not new is not refused.
+        desk.write(&patients(3..4)).send("running", "Hello", "");
+        let report = desk.write(&patients(1..2)).send("running", SALE, "");
+        assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
     });
 }
 
@@ -91,7 +95,7 @@ fn an_upload_is_refused_while_the_same_message_waits_in_another_list() {
 
         let refused = desk.run("second", SALE, "");
         says(&refused, 1, "the list first is still waiting");
-        says(&refused, 1, "Update that list instead, or cancel it");
+        says(&refused, 1, "Upload this file under that name");
 
         // One customer was cancelled alone, and the other with the list.
         desk.world
@@ -234,8 +238,8 @@ fn a_text_that_is_advertising_only_by_its_mark_does_not_go_as_a_notice_either() 
     desk.write(&patients(1..3)).send("first", "(광고) Sale", "");
     desk.has("first", "SKIPPED SENT");
 
-    let report = desk.send("second", "Sale", "--at=tomorrow 10:00");
-    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
+    let second = desk.run("second", "Sale", "--at=tomorrow 10:00");
+    says(&second, 65, "with --advertising");
 }
 
 #[test]

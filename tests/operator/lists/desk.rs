@@ -27,6 +27,26 @@ impl Desk {
         Self { world, is_job }
     }
 
+    /// Adds a hook for [`Self::alerts`]. Call this before the agent starts.
+    pub(super) fn listen(&self) {
+        let path = self.world.path("alerts");
+        let hook = format!(
+            "[alert]\ndisk_free = '0'\ncommand = ['/bin/sh', '-c', 'cat >> {}']\n[[template]]",
+            path.display()
+        );
+        super::edit_settings(&self.world, "[[template]]", &hook);
+    }
+
+    pub(super) fn alerts(&self) -> String {
+        std::fs::read_to_string(self.world.path("alerts")).unwrap_or_default()
+    }
+
+    /// The keys of the unused input.
+    pub(super) fn unused(&self) -> String {
+        let sql = "SELECT dedup_key FROM unused_input ORDER BY 1";
+        self.world.rows("inbox", sql).replace('\n', " ")
+    }
+
     pub(super) fn write(&self, csv: &str) -> &Self {
         self.world.write("list", csv);
         self

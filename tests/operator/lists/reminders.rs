@@ -636,7 +636,7 @@ fn another_lead_time_keeps_the_time_of_day_and_an_hour_before_dawn_gets_a_warnin
 }
 
 #[test]
-fn a_forgotten_condition_gets_a_warning() {
+fn a_forgotten_condition_is_refused_and_a_dropped_one_gets_a_warning() {
     let world = clinic("");
     let csv = sheet(&world, &[(1, 3), (2, 3)]).replacen(",ok", ",no", 1);
     says(
@@ -648,10 +648,9 @@ fn a_forgotten_condition_gets_a_warning() {
         0,
         "1 new",
     );
-    assert_eq!(
-        codes(&json(&upload(&world, &csv, &["--json"]))["warnings"]),
-        ["STATUS_CHANGED", "CONDITION_MISSING"]
-    );
+    says(&upload(&world, &csv, &["--json"]), 65, "--ignore-column");
+    let dropped = upload(&world, &csv, &["--ignore-column=Status", "--json"]);
+    assert!(codes(&json(&dropped)["warnings"]).contains(&"CONDITION_MISSING".to_owned()));
 }
 
 #[test]

@@ -255,7 +255,7 @@ fn hold_and_cancel_cover_rows_that_are_still_in_the_outbox() {
 }
 
 #[track_caller]
-fn api(world: &World, route: &str, body: &str, status: u16) -> serde_json::Value {
+pub(super) fn api(world: &World, route: &str, body: &str, status: u16) -> serde_json::Value {
     let mut stream = UnixStream::connect(world.path("socket")).expect("the agent listens");
     let length = body.len();
     write!(

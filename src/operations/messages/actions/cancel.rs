@@ -4,7 +4,7 @@
 //! its name stands for. A held key conflict is left alone unless it is the target itself, because
 //! it may be a correction.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use rusqlite::Connection;
 
@@ -12,6 +12,7 @@ use super::apply::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
 use super::change::Action;
 use super::denial::unfitting;
 use super::lift::Causes;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode, markers};
 use crate::operations::text::words;
@@ -19,6 +20,7 @@ use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
 use crate::store::inbox::{self, By, Filter, Record, Turn};
+use crate::store::outbox::batches::relying_on;
 
 /// One `cancel` command, and the counts for its summary.
 pub(super) struct Canceller<'a> {
@@ -41,6 +43,8 @@ pub(super) struct Canceller<'a> {
     pub(super) corrections: Vec<i64>,
     /// Why the messages of a selection were held or parked.
     causes: Causes,
+    /// The lists that have left rows to the cancelled messages.
+    relying: BTreeSet<String>,
 }
 
 /// A message that the command has selected.
@@ -71,6 +75,7 @@ impl<'a> Canceller<'a> {
             conflicts: BTreeMap::new(),
             corrections: Vec::new(),
             causes: Causes::default(),
+            relying: BTreeSet::new(),
         }
     }
 
@@ -187,6 +192,12 @@ impl<'a> Canceller<'a> {
         filter: &Filter,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
+        // This covers the rows that were cancelled in the outbox.
+        if self.is_impersonal {
+            let prefix = filter.key.as_deref().and_then(|key| key.strip_suffix('*'));
+            self.note_relying(prefix)?;
+        }
+
         // Without `as_of`, which would omit the messages that were sent during the cancellation.
         let states = vec![Status::Sent, Status::Failed];
         let ended = Filter {
@@ -258,6 +269,15 @@ impl<'a> Canceller<'a> {
         for (target, outcomes) in targets.iter().zip(outcomes) {
             self.count(target, &outcomes, done);
         }
+
+        let records = targets.iter().map(|target| &target.record);
+        let waiting = records.filter(|record| record.status.is_waiting());
+        self.note_relying(waiting.map(|record| record.message.dedup_key.as_str()))
+    }
+
+    fn note_relying<'k>(&mut self, keys: impl IntoIterator<Item = &'k str>) -> Result<(), Refusal> {
+        let names = relying_on(&*self.operator.read()?, keys, self.is_impersonal)?;
+        self.relying.extend(names);
         Ok(())
     }
 
@@ -333,6 +353,9 @@ impl<'a> Canceller<'a> {
         }
         done.cancelled_holds = causes;
 
+        if let Some(advice) = upload_again(&self.relying) {
+            done.text += &format!(" {}.", advice.text);
+        }
         if self.in_doubt > 0 {
             done.text += &format!(" {} may have been sent before.", self.in_doubt);
         }
@@ -348,6 +371,18 @@ impl<'a> Canceller<'a> {
             );
         }
     }
+}
+
+/// The advice about the lists that have left rows to cancelled messages.
+pub(crate) fn upload_again(lists: &BTreeSet<String>) -> Option<Remark> {
+    let names = Vec::from_iter(lists.iter().map(String::as_str)).join(", ");
+    (!lists.is_empty()).then(|| {
+        remark!(
+            "LEFT_TO_THIS_BATCH",
+            "Other lists have left out rows because this list had their messages: {names}. To send those rows, upload these lists again after the cancellation",
+            "이 명단에 같은 메시지가 있어 일부 행을 보내지 않은 명단이 있습니다: {names}. 그 행을 보내려면 취소한 뒤 그 명단을 다시 올려 주세요"
+        )
+    })
 }
 
 fn cancel(

@@ -1,7 +1,7 @@
 //! What an operator can do to messages: hold, release, cancel, reschedule, settle and resend.
 
 pub(crate) mod apply;
-mod cancel;
+pub(crate) mod cancel;
 mod catch_up;
 pub(crate) mod change;
 pub(crate) mod confirmation;

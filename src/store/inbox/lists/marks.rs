@@ -39,7 +39,7 @@ pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<Vec<(Strin
         Ok((row.lossy("dedup_key")?, mark))
     };
     inbox
-        .prepare_cached("SELECT * FROM mark WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND kind <> ?2")?
+        .prepare_cached("SELECT * FROM mark WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' AND kind NOT GLOB ?2 || '*'")?
         .query_map([batch_key, repeats::KIND], read)?
         .collect()
 }

@@ -6,6 +6,7 @@ pub(crate) mod marks;
 pub(crate) mod removal;
 pub(crate) mod repeats;
 pub(crate) mod sheet_rows;
+pub(crate) mod ties;
 pub(crate) mod update;
 
 use super::{OWN, Turn};

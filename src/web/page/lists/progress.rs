@@ -72,7 +72,8 @@ impl Visit<'_> {
             let causes = self.holds_to_cancel(&change)?;
             let is_on_hold = self.list_hold(batch)?.is_some();
             let changes_list = is_on_hold == (change.action == Action::Cancel);
-            context! { count, causes, is_futile => count == 0 && !changes_list }
+            let relying = self.warn_of_lists_relying_on(batch)?;
+            context! { count, causes, relying, is_futile => count == 0 && !changes_list }
         };
 
         let values = context! { batch, action, back => address(batch), ..facts };

@@ -63,7 +63,7 @@ fn a_marked_or_earlier_advertisement_needs_no_choice() {
     let typed = upload_new(&browser, MEMBERS).set("text", "20% off all week");
     assert_eq!(typed.next().gist(), "2 messages · Now · Advertising");
     let as_notice = typed.clone().click("notice").next();
-    as_notice.says("This text was advertising in the list “members”");
+    as_notice.says("The list members has the text of row 2 as advertising");
     let other = typed.set("text", "We are closed");
     other.next().says("Choose whether this is advertising");
 }

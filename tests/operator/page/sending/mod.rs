@@ -2,6 +2,7 @@
 
 mod answers;
 mod classes;
+mod other_lists;
 mod phone;
 mod previews;
 mod results;

@@ -122,14 +122,12 @@ fn the_discount_goes_once_and_never_to_a_customer_who_refused() {
 
     let more = format!("{MEMBERS}Dan,010-2000-0004\n");
     let retyped = upload_new(&browser, &more).write("20% off all week", "notice");
-    let preview = retyped.next().says("Send 1 message now?");
+    let refused = retyped.next().says("this list is not advertising");
+    let preview = refused.click("advertising").next();
+    let preview = preview.says("Send 1 message now?");
     let left_out = preview.under("because of another list");
-    assert!(
-        ["Ann", "Bob", "Cho"]
-            .iter()
-            .all(|name| left_out.contains(name))
-    );
-    preview.press("confirm").says("3 rows have no message");
+    assert!(["Ann", "Cho"].iter().all(|name| left_out.contains(name)));
+    preview.press("confirm").says("2 rows have no message");
     wait_for(world, "SENT", "1 3 4");
     assert_eq!(world.vendor.ledger().totals().arrived, 3);
 }

@@ -1,0 +1,156 @@
+//! A script uploads and updates random sheets under several names. Each customer has a message in
+//! some list or has caused an alert, and no number gets one text twice.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fastrand::Rng;
+
+use super::desk::{Desk, REMINDERS};
+use crate::support::{load, wait};
+
+const CUSTOMERS: u32 = 6;
+const UPLOADS: u32 = 8;
+
+/// Three lists with one text, for customers whom no other round has.
+struct Round<'a> {
+    desk: &'a Desk,
+    number: u32,
+    has_appointments: bool,
+    /// For each list, the customers whom its sheets have booked.
+    wanted: BTreeMap<String, BTreeSet<u32>>,
+    /// The customers who have had no message since an alert about them.
+    alerted: BTreeSet<u32>,
+    history: String,
+}
+
+impl Round<'_> {
+    fn phone(&self, customer: u32) -> String {
+        format!("0102{:03}000{customer}", self.number)
+    }
+
+    fn upload(&mut self, dice: &mut Rng) {
+        let batch = format!("r{}-{}", self.number, dice.char('a'..='c'));
+        let mut customers = Vec::from_iter(0..CUSTOMERS);
+        dice.shuffle(&mut customers);
+        customers.truncate(dice.usize(1..=5));
+
+        let mut csv = "Name,Phone,Visit,Status\n".to_owned();
+        let mut booked = BTreeSet::new();
+        for customer in &customers {
+            let hour = if dice.u8(..6) == 0 { 15 } else { 14 };
+            let status = match dice.u8(..8) {
+                0 => "Cancelled",
+                1 => "Postponed",
+                _ => "Booked",
+            };
+            if status == "Booked" {
+                booked.insert(*customer);
+            }
+            let phone = self.phone(*customer);
+            csv += &format!("P{customer},{phone},2036-01-15 {hour}:00,{status}\n");
+        }
+
+        let (text, times) = match self.has_appointments {
+            true => ("#{Name}: #{Visit}", REMINDERS),
+            false if dice.u8(..5) == 0 => ("Hello, #{Name}", "--at=now"),
+            false => ("Hello, #{Name}", "--at=15:00"),
+        };
+        let is_update = dice.bool();
+        let update = if is_update {
+            "--update|--cancel-most"
+        } else {
+            ""
+        };
+        let flags = format!("{times}|{update}|--where=Status=Booked|--skip-invalid");
+        let done = self.desk.write(&csv).run(&batch, text, &flags);
+        self.history += &format!("\n{batch} {flags}\n{csv}{}", done.text());
+
+        if done.code != 0 {
+            let is_reported = self.lists_with_alert().contains(&batch);
+            assert!(is_reported, "{}", self.history);
+            return;
+        }
+        let wanted = self.wanted.entry(batch).or_default();
+        wanted.retain(|customer| !is_update && !customers.contains(customer));
+        wanted.extend(&booked);
+
+        // The user has excluded these, whichever list has them.
+        self.alerted
+            .extend(customers.iter().filter(|one| !booked.contains(one)));
+    }
+
+    fn lists_with_alert(&self) -> BTreeSet<String> {
+        let keys = self.desk.unused();
+        let names = keys.split(' ').filter_map(|key| key.split(':').nth(1));
+        names.map(str::to_owned).collect()
+    }
+
+    fn check(&mut self) {
+        let world = &self.desk.world;
+        let unread = "SELECT count(*) FROM outbox WHERE status IN ('PENDING', 'PUBLISHING')";
+        wait("all are ingested", || {
+            world.ask("outbox", unread) == Some(0)
+        });
+        let lists_with_alert = self.lists_with_alert();
+
+        for customer in 0..CUSTOMERS {
+            let texts = |states: &str| {
+                let phone = self.phone(customer);
+                let sql = format!(
+                    "SELECT payload FROM inbox WHERE recipient = '{phone}' AND status IN ({states})"
+                );
+                Vec::from_iter(world.rows("inbox", &sql).lines().map(str::to_owned))
+            };
+            let going = texts("'PENDING', 'SENDING', 'SENT'");
+            let is_held = !texts("'HELD'").is_empty();
+            let different = BTreeSet::from_iter(&going).len();
+            assert_eq!(different, going.len(), "P{customer}: {}", self.history);
+
+            let mut lists = self
+                .wanted
+                .iter()
+                .filter(|(_, all)| all.contains(&customer));
+            let is_wanted = lists.clone().next().is_some();
+            if !going.is_empty() {
+                self.alerted.remove(&customer);
+            } else if is_held || lists.any(|(list, _)| lists_with_alert.contains(list)) {
+                self.alerted.insert(customer);
+            } else {
+                let is_seen = !is_wanted || self.alerted.contains(&customer);
+                assert!(is_seen, "P{customer} is lost: {}", self.history);
+            }
+        }
+    }
+}
+
+#[test]
+fn each_customer_gets_the_message_once_or_an_alert_is_raised() {
+    let mut dice = Rng::with_seed(load::seed("LISTS_SEED", 1));
+    let desk = Desk::new(false);
+    desk.listen();
+    let _agent = desk.world.start();
+
+    for number in 0..load::size(4, 40) {
+        let mut round = Round {
+            desk: &desk,
+            number,
+            has_appointments: number % 2 == 1,
+            wanted: BTreeMap::new(),
+            alerted: BTreeSet::new(),
+            history: String::new(),
+        };
+        for _ in 0..UPLOADS {
+            round.upload(&mut dice);
+            round.check();
+        }
+    }
+
+    // The signs that `check` has taken for alerts are such.
+    let has_holds = desk.world.count("HELD") > 0;
+    let has_unused_input = !desk.unused().is_empty();
+    desk.world.hurry("both have alerted", || {
+        let alerts = desk.alerts();
+        (!has_holds || alerts.contains("on hold"))
+            && (!has_unused_input || alerts.contains("partly ignored"))
+    });
+}

@@ -1,0 +1,363 @@
+//! Correct work in one list does not stop another's messages, and what one sheet plainly says
+//! reaches the others. Whoever gets nothing is seen.
+
+use std::time::Duration;
+
+use super::desk::{Desk, REMINDERS, by_command_and_job, unsent};
+use super::uploads::api;
+use super::{codes, patients, says};
+use crate::support::wait;
+
+const DAY: Duration = Duration::from_secs(86_400);
+const UPDATE: &str = "--update|--cancel-most";
+const ASK: &str = "Please confirm, #{Name}";
+const REMIND: &str = "#{Name}, see you at #{Visit}";
+const PARCEL: &str = "A parcel has come";
+
+/// Each row is a patient's digit, a time in January 2036 and a status.
+fn visits(rows: &[(u32, &str, &str)]) -> String {
+    let row = |(id, visit, status): &(u32, &str, &str)| {
+        format!("P{id},010-2000-000{id},2036-01-{visit},{status}\n")
+    };
+    "Name,Phone,Visit,Status\n".to_owned() + &String::from_iter(rows.iter().map(row))
+}
+
+#[test]
+fn a_row_that_one_list_excludes_is_gone_for_another_only_if_that_is_a_fact() {
+    by_command_and_job(|desk| {
+        desk.listen();
+        let _agent = desk.world.start();
+        let sheet = |statuses: [&str; 4]| {
+            let rows = (1..).zip(statuses).map(|(id, one)| (id, "15 14:00", one));
+            desk.write(&visits(&Vec::from_iter(rows)))
+        };
+        let ask = "--at-column=Visit|--before=3d|--where=Status=Unconfirmed";
+        sheet(["Unconfirmed"; 4]).send("ask", ASK, ask);
+        desk.send("all", REMIND, REMINDERS);
+        let own = "--at-column=Visit|--before=2h|--where=Status!=Postponed";
+        desk.send("own", "Soon", own);
+
+        sheet(["Confirmed", "Unconfirmed", "Unconfirmed", "Unconfirmed"]);
+        let report = desk.send("ask", ASK, &format!("{ask}|{UPDATE}|--cancel-related"));
+        assert_eq!(report["related"].as_array().map(Vec::len), Some(0));
+
+        sheet(["Confirmed", "Cancelled", "Postponed", "Unconfirmed"]);
+        desk.send("ask", ASK, &format!("{ask}|{UPDATE}"));
+        desk.has("ask", "CANCELLED CANCELLED CANCELLED PENDING");
+        desk.has("all", "PENDING HELD PENDING PENDING");
+        desk.has("own", "PENDING HELD HELD PENDING");
+        wait("it alerts", || desk.alerts().contains("on hold"));
+    });
+}
+
+#[test]
+fn a_second_parcel_that_is_left_to_the_mornings_list_alerts_once() {
+    by_command_and_job(|desk| {
+        desk.listen();
+        let _agent = desk.world.start();
+        desk.write(&patients(1..3)).send("noon", PARCEL, "");
+        desk.has("noon", "SENT SENT");
+        desk.send("other-words", "Another parcel has come", "");
+        assert_eq!(desk.unused(), "");
+
+        desk.write(&patients(1..4)).send("evening", PARCEL, "");
+        desk.send("evening", PARCEL, "");
+        assert_eq!(desk.unused(), "batch:evening:elsewhere");
+        wait("it alerts", || desk.alerts().contains("partly ignored"));
+        let trouble = desk.world.command(&["queue", "--trouble"]).unwrapped();
+        assert!(trouble.contains("one list with a key column, or other words"));
+
+        desk.world.exits(0, &["handled", "--unused"]);
+        desk.send("evening", PARCEL, "");
+        assert_eq!(desk.unused(), "");
+    });
+}
+
+#[test]
+fn the_api_reports_rows_left_to_another_list_but_no_preview_or_reminder_does() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    desk.write(&visits(&[(1, "15 14:00", "Booked")]));
+    desk.send("monday", REMIND, REMINDERS);
+    assert_eq!(desk.send("tuesday", REMIND, REMINDERS)["duplicates"], 1);
+    desk.write(&patients(1..2)).send("noon", "Parcel", "");
+    desk.has("noon", "SENT");
+
+    let route = "POST /v1/batches?batch=evening&text=Parcel";
+    let preview = api(&desk.world, route, &patients(1..2), 200);
+    assert_eq!(desk.unused(), "");
+
+    let code = preview["confirmation"].as_str().expect("a code");
+    let confirm = format!("{route}&confirm={code}");
+    api(&desk.world, &confirm, &patients(1..2), 200);
+    assert_eq!(desk.unused(), "batch:evening:elsewhere");
+}
+
+/// Two classes that share the third and fourth families.
+fn schedule_two_classes(desk: &Desk) {
+    desk.write(&patients(1..5)).send("a", PARCEL, "--at=15:00");
+    desk.has("a", "PENDING PENDING PENDING PENDING");
+    let report = desk.write(&patients(3..7)).send("b", PARCEL, "--at=15:00");
+    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH, 3 IN_OTHER_BATCH");
+}
+
+#[test]
+fn shared_families_are_left_out_and_only_more_than_half_refuse_a_class() {
+    by_command_and_job(|desk| {
+        let _agent = desk.world.start();
+        schedule_two_classes(desk);
+
+        desk.write(&(patients(1..3) + "P9,010-2000-0009\n"));
+        let refused = desk.run("c", PARCEL, "--at=15:00");
+        says(&refused, 1, "Upload this file under that name");
+        assert_eq!(desk.send("a", PARCEL, "")["queued"], 1);
+
+        desk.world.skip(DAY / 4);
+        desk.has("a", "SENT SENT SENT SENT SENT");
+        desk.has("b", "SENT SENT");
+    });
+}
+
+#[test]
+fn a_cancellation_names_the_lists_that_rely_on_it_and_their_upload_then_sends() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    schedule_two_classes(&desk);
+    let cancel = |flags: &[&str]| {
+        let said = desk
+            .world
+            .exits(0, &[&["cancel", "--batch=a"], flags].concat());
+        said.contains("their messages: b.")
+    };
+
+    assert!(!cancel(&["--to=010-2000-0001"]));
+    assert!(cancel(&["--to=010-2000-0003"]));
+    assert_eq!(unsent(&desk.send("b", PARCEL, "")), "3 IN_OTHER_BATCH");
+
+    assert!(cancel(&[]));
+    assert_eq!(desk.send("b", PARCEL, "")["queued"], 1);
+    desk.has("b", "PENDING PENDING PENDING PENDING");
+    assert_eq!(desk.unused(), "");
+}
+
+#[test]
+fn a_message_cancelled_for_one_customer_is_not_brought_back_by_a_job_or_a_reminder() {
+    let desk = Desk::new(true);
+    let _agent = desk.world.start();
+    schedule_two_classes(&desk);
+    desk.world
+        .exits(0, &["cancel", "--batch=a", "--to=010-2000-0003"]);
+    assert_eq!(desk.send("b", PARCEL, "--at=15:00")["queued"], 0);
+
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    desk.write(&visits(&[
+        (1, "15 14:00", "Booked"),
+        (2, "15 14:00", "Booked"),
+    ]));
+    desk.send("monday", REMIND, REMINDERS);
+    desk.send("tuesday", REMIND, REMINDERS);
+    desk.has("monday", "PENDING PENDING");
+    let cancel = ["cancel", "--batch=monday", "--to=010-2000-0001"];
+    assert!(!desk.world.exits(0, &cancel).contains("tuesday"));
+    assert!(desk.world.exits(0, &cancel[..2]).contains("tuesday"));
+    let report = desk.send("tuesday", REMIND, REMINDERS);
+    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
+}
+
+#[test]
+fn an_update_that_removes_a_shared_row_names_the_list_that_relies_on_it() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    schedule_two_classes(&desk);
+    desk.world.exits(0, &["handled", "--unused"]);
+
+    let report = desk.write(&patients(2..5)).send("a", PARCEL, UPDATE);
+    assert_eq!(codes(&report["warnings"]), [""; 0]);
+    let report = desk.write(&patients(2..4)).send("a", PARCEL, UPDATE);
+    assert_eq!(codes(&report["warnings"]), ["LEFT_TO_THIS_BATCH"]);
+    assert_eq!(desk.unused(), "batch:b");
+
+    let report = desk.write(&patients(3..7)).send("b", PARCEL, "");
+    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
+    assert_eq!(desk.unused(), "");
+}
+
+#[test]
+fn a_later_upload_does_not_lose_the_lists_condition_unless_it_is_a_job() {
+    by_command_and_job(|desk| {
+        let graded = "Name,Phone,Grade\nP1,010-2000-0001,Gold\nP2,010-2000-0002,Silver\n";
+        desk.write(graded).send("a", PARCEL, "--where=Grade=Gold");
+        if desk.is_job {
+            assert_eq!(desk.send("a", PARCEL, "--update")["queued"], 1);
+            return;
+        }
+
+        for flags in ["", "--update|--where=Name!=P1"] {
+            says(&desk.run("a", PARCEL, flags), 65, "this upload has none");
+        }
+        assert_eq!(unsent(&desk.send("a", PARCEL, "--update")), "3 EXCLUDED");
+        assert_eq!(desk.send("a", PARCEL, "--where=Grade=Silver")["queued"], 1);
+
+        desk.write(&patients(1..4));
+        for flags in ["", "--update"] {
+            says(&desk.run("a", PARCEL, flags), 65, "which the file lacks");
+        }
+        let typo = "--ignore-column=Grade|--ignore-column=Typo";
+        says(&desk.run("a", PARCEL, typo), 65, "needs a column");
+        let dropped = desk.send("a", PARCEL, "--update|--ignore-column=Grade");
+        assert_eq!(dropped["queued"], 1);
+        assert_eq!(
+            desk.write(&patients(1..5)).send("a", PARCEL, "")["queued"],
+            1
+        );
+    });
+}
+
+#[test]
+fn last_weeks_advertisement_is_no_notice_for_other_customers_either() {
+    by_command_and_job(|desk| {
+        let _agent = desk.world.start();
+        desk.write(&patients(1..2));
+        desk.send("sale", "20% off", "--advertising");
+        desk.has("sale", "SENT");
+        desk.send("mistake", "Closed", "--advertising|--at=15:00");
+        desk.world.exits(0, &["cancel", "--batch=mistake"]);
+
+        desk.world.skip(7 * DAY);
+        desk.write(&patients(2..3));
+        says(&desk.run("again", "20%  off", ""), 65, "with --advertising");
+        assert_eq!(desk.send("again", "20% off", "--advertising")["queued"], 1);
+        assert_eq!(desk.send("closed", "Closed", "")["queued"], 1);
+        desk.has("again", "SENT");
+
+        desk.world.skip(31 * DAY);
+        assert_eq!(desk.send("much-later", "20% off", "")["queued"], 1);
+    });
+}
+
+const MONDAY: [(u32, &str, &str); 5] = [
+    (1, "15 09:00", "Booked"),
+    (2, "15 14:00", "Booked"),
+    (3, "15 15:00", "Booked"),
+    (4, "15 16:00", "Booked"),
+    (5, "20 16:00", "Booked"),
+];
+const BOOKED: &str = "--at-column=Visit|--before=1d|--at=10:00|--where=Status=Booked";
+
+#[test]
+fn a_cancelled_row_under_a_new_name_holds_yesterdays_reminder_once() {
+    by_command_and_job(|desk| {
+        desk.listen();
+        let _agent = desk.world.start();
+        desk.write(&visits(&MONDAY)).send("monday", ASK, BOOKED);
+
+        // Besides the first: booked again, only excluded, another time, and a relative.
+        let today = visits(&[
+            (1, "15 09:00", "Cancelled"),
+            (2, "15 14:00", "Cancelled"),
+            (2, "15 14:00", "Booked"),
+            (3, "15 15:00", "Unconfirmed"),
+            (4, "15 17:00", "Cancelled"),
+        ]) + "Sister,010-2000-0005,2036-01-20 16:00,Cancelled\n";
+        let report = desk.write(&today).send("tuesday", REMIND, BOOKED);
+        assert_eq!(report["contradicted"], 1);
+        assert!(codes(&report["warnings"]).contains(&"HOLDS_OTHER_BATCH".to_owned()));
+        desk.has("monday", "HELD PENDING PENDING PENDING PENDING");
+        wait("it alerts", || desk.alerts().contains("on hold"));
+
+        desk.world.exits(0, &["release", "--batch=monday", "--yes"]);
+        for batch in ["tuesday", "wednesday"] {
+            assert_eq!(desk.send(batch, REMIND, BOOKED)["contradicted"], 0);
+        }
+    });
+}
+
+#[test]
+fn a_moved_booking_holds_its_old_reminder_only_in_the_same_book() {
+    by_command_and_job(|desk| {
+        let _agent = desk.world.start();
+        desk.write(&visits(&MONDAY)).send("monday", REMIND, BOOKED);
+
+        // The second has moved, the third comes twice, and the last is outside the sheet's days.
+        let today = [
+            MONDAY[0],
+            (2, "16 14:00", "Booked"),
+            MONDAY[2],
+            (3, "16 15:00", "Booked"),
+            (5, "16 16:00", "Booked"),
+        ];
+        desk.write(&visits(&today)).send("other-text", ASK, BOOKED);
+        let other_doctor = [(2, "15 11:00", "Booked")];
+        desk.write(&visits(&other_doctor))
+            .send("lee", REMIND, BOOKED);
+        desk.has("monday", "PENDING PENDING PENDING PENDING PENDING");
+
+        desk.write(&visits(&today)).send("tuesday", REMIND, BOOKED);
+        desk.has("monday", "PENDING HELD PENDING PENDING PENDING");
+
+        // Yesterday's sheet again is no news about today's reminders.
+        desk.write(&visits(&MONDAY));
+        assert_eq!(desk.send("monday", REMIND, BOOKED)["contradicted"], 0);
+        desk.has("tuesday", "PENDING PENDING PENDING");
+    });
+}
+
+#[test]
+fn a_refusal_in_todays_sheet_holds_an_advertisement_that_waits_and_no_notice() {
+    by_command_and_job(|desk| {
+        desk.listen();
+        let _agent = desk.world.start();
+        desk.write(&patients(1..4));
+        let sale = "--advertising|--at=15:00|--update";
+        desk.send("sale", "20% off", sale);
+        desk.send("closed", "Closed on Friday", "--at=15:00");
+
+        let today = "Phone,Status\n010-2000-0001,unsubscribed\n010-2000-0002,paused\n010-2000-0003,active\n";
+        let active = "--where=Status=active";
+        assert_eq!(
+            desk.write(today).send("news", "News", active)["contradicted"],
+            1
+        );
+        desk.has("sale", "HELD PENDING PENDING");
+        desk.has("closed", "PENDING PENDING PENDING");
+        wait("it alerts", || {
+            desk.alerts().contains("refuses advertising")
+        });
+
+        // Only a person who names the message lifts the hold, and that lasts.
+        desk.write(&patients(1..4)).send("sale", "25% off", sale);
+        let _ = desk.world.command(&["release", "--batch=sale", "--yes"]);
+        desk.has("sale", "HELD PENDING PENDING");
+        let held = "SELECT message_id FROM inbox WHERE status = 'HELD'";
+        let id = desk.world.rows("inbox", held);
+        desk.world.exits(0, &["release", &id]);
+        assert_eq!(
+            desk.write(today).send("news", "News", active)["contradicted"],
+            0
+        );
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_cancelled_row_holds_a_reminder_in_a_shared_outbox_too() {
+    let (server, desk) = (crate::postgres::Server::start(), Desk::new(false));
+    let source = crate::postgres::Server::settings(server.port);
+    desk.world
+        .configure(&format!("{}{source}", super::SETTINGS));
+    desk.world.set_clock_off(0); // as the database's
+    desk.listen();
+    let _agent = desk.world.start();
+    wait("it has reconciled", || {
+        server.sql("SELECT count(compared), onceward.all_known() FROM onceward.agent") == "1|t"
+    });
+    let sheet = |status| visits(&[MONDAY[0], (2, "15 14:00", status)]).replace("2036", "2100");
+
+    desk.write(&sheet("Booked")).send("monday", REMIND, BOOKED);
+    desk.write(&sheet("Cancelled"))
+        .send("tuesday", REMIND, BOOKED);
+
+    wait("it is held", || desk.world.count("HELD") == 1);
+    wait("it alerts", || desk.alerts().contains("on hold"));
+}
