@@ -1,6 +1,7 @@
 //! Recognises Korean and English words in a cell, whatever its heading.
 
 use super::comparable;
+use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
 
 /// A cell's answer to a question such as "May we text you?".
@@ -23,7 +24,10 @@ pub(crate) fn answer(text: &str) -> Option<Answer> {
 
 /// Whether a cell is a word or a sign that answers any question with yes.
 pub(super) fn is_plain_yes(text: &str) -> bool {
-    is_match!(r"(?i)^([yto1○✓✔☑예네유]|yes|true|1\.0+)$", text)
+    is_match!(
+        r"(?i)^([yto1○✓✔☑예네유]|yes|true|1\.0+)$",
+        &normalize::for_parsing(text)
+    )
 }
 
 /// Like [`is_plain_yes`], and also for a word that gives consent.
@@ -87,6 +91,7 @@ pub(crate) fn is_refusal(text: &str) -> bool {
 
 /// Whether a cell says that its row no longer applies.
 pub(crate) fn is_void(text: &str) -> bool {
+    let text = &normalize::for_parsing(text);
     let is_negated = || is_match!(r"(?i)\b(not|non|un|never)[ _-]*cancel|미취소", text);
     let has_reason = || is_match!(r"(?i)^취소 ?[-(:/]|^late cancel", text);
     if text.len() >= 40 {
@@ -118,7 +123,7 @@ fn is_about_another_time(text: &str) -> bool {
 
 /// Whether a cell names a relative. Beside one, `부` is the father and not a no.
 pub(super) fn is_relative(text: &str) -> bool {
-    is_match!("^(모|외?조[부모]|본인)$", text)
+    is_match!("^(모|외?조[부모]|본인)$", &comparable(text))
 }
 
 /// Whether a cell has lost more than an accent to another encoding.

@@ -182,7 +182,7 @@ impl<'a> Meaning<'a> {
                 || self.is_marked_by_x && text.eq_ignore_ascii_case("x")
                 || self.is_consent && is_date(text)
         } else {
-            let is_father = self.has_relatives && text == "부";
+            let is_father = self.has_relatives && comparable(text) == "부";
             says_no(text) && !self.is_count(text) && !is_father
         }
     }

@@ -25,6 +25,8 @@ const EXAMPLES: &[Example] = &[
     ("SMS", &["N"], Some((Refusal, Fact))),
     ("사진촬영동의", &["N"], Some((Refusal, Guess))),
     ("수신자", &["부", "모"], None),
+    // The same, decomposed as macOS may save it.
+    ("수신자", &["\u{1107}\u{116e}", "\u{1106}\u{1169}"], None),
     ("수신여부", &["부", "여"], Some((Refusal, Fact))),
     ("SMS", &["0", "3"], None),
     ("배송메시지", &["부재시 연락 금지"], None),
