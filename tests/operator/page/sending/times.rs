@@ -6,7 +6,7 @@ use super::{
 };
 use crate::page::desk::HOUR;
 use crate::page::lists::in_seoul;
-use crate::support::World;
+use crate::support::{World, wait};
 
 /// Ten o'clock in some days, as a preview writes it.
 fn morning(world: &World, days: i64) -> String {
@@ -60,6 +60,22 @@ fn an_advertisement_from_the_evening_says_when_it_goes() {
         let list = Screen::open(&browser, "/batches?batch=members");
         let line = list.part("Next message", "</p>");
         line.contains("Will be sent at") && line.contains("08:00")
+    });
+}
+
+#[test]
+fn a_list_that_waits_for_the_clock_says_so() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    world.write("steady", "86400000");
+    world.set_clock_off(world.clock_off() + 2 * 3_600_000);
+
+    let form = upload(&browser, MEMBERS).write("Sale", "advertising");
+    form.next().press("confirm");
+
+    wait("the list names the clock", || {
+        let list = Screen::open(&browser, "/batches?batch=members");
+        list.part("Next message", "</p>").contains("clock")
     });
 }
 
