@@ -57,6 +57,7 @@ fn what_a_later_sheet_has_held_stays_held_and_the_rest_goes_once() {
     world.exits(0, &["restore", &backup]);
     world.exits(0, &["adopt", "--yes"]);
     let agent = world.start();
+    world.exits(0, &["release", "--all", "--yes"]);
     upload(&world, "tuesday", TUESDAY, REMINDERS);
     assert_eq!(customers(&world, "HELD"), "2 3 4");
 
