@@ -116,6 +116,11 @@ impl Policy {
             )
     }
 
+    /// Like [`Self::advertises`], for a recipient in any country.
+    pub(crate) fn advertises_anywhere(&self, now: Now) -> bool {
+        now.trusted && self.advertising.is_any_open(now.ms)
+    }
+
     /// The reason for which a claim would expire the message now.
     pub(crate) fn expiry(&self, message: &Message, age_from_ms: i64, now: Now) -> Option<String> {
         match self.judge_aged(message, age_from_ms, Stage::Claim, now) {

@@ -57,6 +57,11 @@ impl Windows {
         }
     }
 
+    pub(super) fn is_any_open(&self, now_ms: i64) -> bool {
+        let mut windows = self.korean.iter().chain([&self.local]);
+        windows.any(|window| matches!(window.judge(now_ms, Stage::Claim, now_ms), Hours::Open(_)))
+    }
+
     pub(super) fn of(&self, message: &Message) -> &Window {
         let Some(korean) = &self.korean else {
             return &self.local;

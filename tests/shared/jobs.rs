@@ -1,4 +1,4 @@
-//! One agent has a job of opt-outs, and every agent waits for it.
+//! When advertising goes: one agent has a job of opt-outs, and every agent waits for it.
 
 use std::time::Duration;
 
@@ -91,6 +91,32 @@ fn that_wait_has_the_usual_limit() {
 
     worlds[1].skip(Duration::from_secs(245));
     wait("both go", || worlds[1].count("SENT") == 3);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn advertising_is_claimed_in_the_hours_of_korea_and_in_those_of_the_server() {
+    let server = Server::start();
+    let world = agents(1, server.port, "").remove(0);
+
+    // The database's clock cannot be moved. So the zone is one in which it is noon while Korea has
+    // night, or midnight while Korea has day, and the region is the one that has night.
+    let utc_hour = world.now_ms() / 3_600_000 % 24;
+    let is_day_in_korea = (0..11).contains(&utc_hour);
+    let (region, number, offset) = if is_day_in_korea {
+        ("US", "+821020000001", utc_hour)
+    } else {
+        ("KR", "+13125550101", utc_hour - 12)
+    };
+    let place = format!("[agent]\nregion = '{region}'\ntimezone = 'Etc/GMT{offset:+}'\n");
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write("onceward.toml", &settings.replace("[agent]\n", &place));
+
+    let _agent = world.start();
+    server.sql(&format!(
+        "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class) VALUES ('a', 'K', '{number}', '{{}}', 'ADVERTISING')"
+    ));
+    wait("it goes", || server.count("SENT") == 1);
 }
 
 #[test]

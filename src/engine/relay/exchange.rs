@@ -74,7 +74,7 @@ impl Link {
                 most: claims.min(updates.limit),
                 busy,
                 routes: &self.context.intake.routes,
-                advertising: self.context.intake.policy.advertises(clock::now()),
+                advertising: self.context.intake.policy.advertises_anywhere(clock::now()),
             };
             rows = self
                 .outbox
