@@ -59,6 +59,9 @@ pub(super) enum Source {
         /// Remove a job (from `enqueue --job` or `send --job`) instead of an outbox
         #[arg(long)]
         job: bool,
+        /// With --job: do not ask
+        #[arg(long, requires = "job")]
+        yes: bool,
     },
 }
 
@@ -106,10 +109,10 @@ pub(super) fn run(context: &Context, what: Source) -> Result<(), Refusal> {
                 errln!("Warning: {PRIVATE_TMP}.");
             }
         }
-        Source::Remove { source, job: false } => outln!("{}", context.ask(&source)?),
-        Source::Remove { source, job: true } => {
-            outln!("{}", context.ask(&RemoveJob { name: source.name })?)
-        }
+        Source::Remove {
+            source, job: false, ..
+        } => outln!("{}", context.ask(&source)?),
+        Source::Remove { source, yes, .. } => remove_job(context, source.name, yes)?,
         Source::Reassign(request) => outln!("{}", context.ask(&request)?),
         Source::ImportKeys(request) => outln!("{}", context.ask(&request)?),
         Source::List { json } => list(context, json)?,
@@ -276,4 +279,18 @@ pub(super) fn migrate(context: &Context, args: MigrateArgs) -> Result<(), Refusa
         }
     }
     outcome
+}
+
+fn remove_job(context: &Context, name: String, yes: bool) -> Result<(), Refusal> {
+    let mut request = RemoveJob { name, yes: false };
+    let text = match context.ask(&request) {
+        Err(question) if question.field.as_deref() == Some("yes") => {
+            super::input::confirm(&question.text, yes)?;
+            request.yes = true;
+            context.ask(&request)?
+        }
+        answer => answer?,
+    };
+    outln!("{text}");
+    Ok(())
 }

@@ -44,7 +44,9 @@ pub(super) struct Answers {
     /// Only those of the rows that refuse.
     pub(super) invalid: Invalid,
     /// Each word that is neither yes nor no, with its first row.
-    pub(super) unknown: BTreeMap<String, u32>,
+    pub(super) unknown: Vec<(String, u32)>,
+    /// The number of rows without a flag.
+    pub(super) empty: u32,
 }
 
 impl Answers {
@@ -78,7 +80,10 @@ impl Answers {
             };
             let agrees = match consent.map(|column| row.text_in(column)) {
                 None => false,
-                Some(None) => continue,
+                Some(None) => {
+                    answers.empty += 1;
+                    continue;
+                }
                 Some(Some(word)) => answers.is_yes(word, place),
             };
 
@@ -105,8 +110,9 @@ impl Answers {
             _ => cell::answer(word),
         };
 
-        if answer.is_none() && self.unknown.len() < UNKNOWN_MAX {
-            self.unknown.entry(word.to_owned()).or_insert(row);
+        let is_noted = self.unknown.iter().any(|(other, _)| other == word);
+        if answer.is_none() && !is_noted && self.unknown.len() < UNKNOWN_MAX {
+            self.unknown.push((word.to_owned(), row));
         }
         answer == Some(Answer::Yes)
     }

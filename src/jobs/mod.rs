@@ -31,7 +31,8 @@ use self::run::Run;
 pub(crate) use self::run::digest_of;
 use crate::operations::messages::actions::held::unknown_job;
 use crate::operations::text::file::FileBytes;
-use crate::operations::{Operator, Refusal, Request};
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::opt_outs::refusals::RefusingJob;
 use crate::store::inbox::{By, Did, jobs};
 
 /// A run, as the command reports it to the agent.
@@ -79,6 +80,8 @@ pub(crate) struct Succeeded<T> {
 #[serde(deny_unknown_fields)]
 pub(crate) struct RemoveJob {
     pub(crate) name: String,
+    /// Needed while messages wait for the job's refusals. The refusal then names this field.
+    pub(crate) yes: bool,
 }
 
 impl Request for RemoveJob {
@@ -90,6 +93,15 @@ impl Request for RemoveJob {
         let _no_run = Run::exclude_others();
         let job = jobs::named(&*operator.read()?, &self.name)?;
         let name = self.name.clone();
+        let refusing = RefusingJob::named(&*operator.read()?, &name)?.unwrap_or_default();
+        if job.is_some() && !refusing.awaited_scopes.is_empty() && !self.yes {
+            let text = format!(
+                "Refusals of the job {name} are forgotten or lost, and messages wait until it reads them again. Without the job, those \
+                 messages go, also to the customers who refuse."
+            );
+            return Err(Refusal::in_field(Kind::Conflict, "yes", text));
+        }
+
         let by = By::new(who, Did::RemoveJob, None);
         let is_removed = operator.write(move |turn| {
             let is_removed = turn.remove_job(&name)?;
@@ -103,10 +115,14 @@ impl Request for RemoveJob {
             return Err(unknown_job(&self.name));
         }
         if job.is_some_and(|job| job.command == jobs::SUPPRESS) {
-            return Ok(format!(
-                "Removed the job {}. Its refusals are kept, and no message waits for it any more.",
-                self.name
-            ));
+            let name = &self.name;
+            return Ok(match refusals::retire(operator, name)? {
+                0 => format!("Removed the job {name}. No message waits for it any more."),
+                count => format!(
+                    "Removed the job {name}. Its refusals ({count}) still block messages, whatever the flags say. To end them, run \
+                     `onceward suppress remove --job {name}`."
+                ),
+            });
         }
         Ok(format!(
             "Removed the job {}. Its messages and keys are kept, and queued messages will still be sent. If it runs again, it is treated as a new job.",

@@ -15,6 +15,7 @@ use crate::base::clock;
 use crate::model::job_warning;
 use crate::model::unused::{CONSENT, OPT_OUTS, UnusedInput};
 use crate::operations::opt_outs::{self, Covers, OptOutsChanged};
+use crate::operations::text::words;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, Operator, Refusal, Request};
 use crate::spreadsheet::table::exact::Format;
@@ -46,6 +47,9 @@ pub(crate) struct OptOutsReport {
     pub(crate) unconfirmed: Option<u32>,
     pub(crate) known: u32,
     pub(crate) invalid: u32,
+    /// The numbers with a yes, and the rows without a flag.
+    pub(crate) agreeing: u32,
+    pub(crate) empty: u32,
     /// The invalid cells, masked. A run omits those that it has reported before.
     pub(crate) errors: Vec<String>,
     /// What `suppress import` says about the new numbers.
@@ -103,6 +107,11 @@ impl OptOutJob {
         let name = &self.run.name;
         let is_shared = !operator.settings.sources.is_empty();
         let scope = opt_outs::scope::checked(&self.covers, operator)?;
+        let output = if self.is_outdated(operator)? {
+            &[]
+        } else {
+            output
+        };
         let mut answers = Answers::read(output, self.format, operator.settings.agent.region)?;
         let mut difference = Difference::of(operator, name, &answers, &scope)?;
 
@@ -133,6 +142,8 @@ impl OptOutJob {
             new: done.changed,
             known: (selected - done.bad.len()) as u32 - done.changed,
             invalid: answers.invalid.count,
+            agreeing: answers.agreeing.len() as u32,
+            empty: answers.empty,
             ..OptOutsReport::default()
         };
         if done.changed > 0 {
@@ -140,12 +151,13 @@ impl OptOutJob {
         }
 
         let before = if is_shared {
-            report.known
+            report.known.max(difference.stored)
         } else {
             difference.stored
         };
-        let job = self.note_additions(operator, report.new > before.max(ADDED_MAX))?;
-        if difference.needs_person(&job, self.confirmed) {
+        let has_doubled = report.new > before.max(ADDED_MAX);
+        let job = self.note_additions(operator, has_doubled)?;
+        if difference.needs_person(&job, has_doubled, self.confirmed) {
             report.unconfirmed = Some(difference.ending());
         } else {
             report.ended = difference.ending();
@@ -156,6 +168,19 @@ impl OptOutJob {
             job,
             report,
         })
+    }
+
+    /// Whether a later run has succeeded since this one began, or the refusals were forgotten since.
+    /// What this run has read must then add nothing.
+    fn is_outdated(&self, operator: &Operator) -> Result<bool, Refusal> {
+        let inbox = operator.read()?;
+        let Some(mut job) = jobs::named(&inbox, &self.run.name)? else {
+            return Ok(false);
+        };
+
+        let refusing = RefusingJob::named(&inbox, &job.name)?.unwrap_or_default();
+        let is_overtaken = !job.note_start(self.run.started_ms);
+        Ok(is_overtaken && (job.failure.is_none() || !refusing.awaited_scopes.is_empty()))
     }
 
     /// Stores the job's note, and whether a later run `has_doubled` its refusals.
@@ -182,7 +207,14 @@ impl OptOutJob {
 
     /// Ends the refusals that may end. With that, the job has read all of its refusals.
     fn end(&self, operator: &Operator, added: &Added, who: &str) -> Result<(), Refusal> {
-        if added.report.unconfirmed.is_none() {
+        let report = &added.report;
+        if report.new + report.known + report.agreeing == 0 && !added.job.awaited_scopes.is_empty()
+        {
+            let text = "its query has returned no valid answer, so it cannot have read its refusals again. Correct the query";
+            return Err(Refusal::new(Kind::No, text));
+        }
+
+        if report.unconfirmed.is_none() {
             added.difference.end(operator, &self.run.name, who)?;
         }
 
@@ -216,6 +248,13 @@ impl OptOutJob {
             report.errors.push(format!("{masked}: {why}"));
         }
         for (word, row) in &answers.unknown {
+            // The columns may be swapped.
+            let is_number = word.matches(char::is_numeric).count() > 4;
+            let word = if is_number {
+                words::masked(word)
+            } else {
+                word.clone()
+            };
             report
                 .errors
                 .push(format!("row {row}: the consent {word:?} {UNKNOWN_WORD}"));

@@ -15,9 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use super::consent::Answers;
 use super::run::Run;
-use crate::base::clock;
 use crate::model::recipient;
-use crate::operations::opt_outs::Covers;
+use crate::operations::opt_outs::{Covers, Origin};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
@@ -38,7 +37,8 @@ pub(super) fn exclude_others() -> MutexGuard<'static, ()> {
 #[derive(Clone)]
 struct Ending {
     id: i64,
-    /// The masked number. `None` in the further rows of an ambiguous one.
+    /// The masked number. `None` if that frees nobody: in the further rows of an ambiguous number,
+    /// and if a wider refusal replaces the row.
     masked: Option<String>,
 }
 
@@ -68,17 +68,26 @@ impl Difference {
             refusing.extend(phone_of(text).map(|phone| (phone, Some(at))));
         }
 
+        let names = Origin::names(operator)?;
         let mut stored = 0;
         let mut endings = Vec::new();
         refusals::for_each(&*operator.read()?, job, |refusal| {
             stored += u32::from(refusal.is_main);
+            let mut is_widened = false;
             let ends = match refusing.get_mut(&refusal.phone) {
                 Some(place) if refusal.scope.is_same(scope) => {
                     *place = None;
                     false
                 }
                 // The job's file has another scope now.
-                Some(_) => answers.has_consent_column,
+                Some(_) => {
+                    let destination = names.current(&refusal.scope.destination).to_owned();
+                    is_widened = scope.includes(&Covers {
+                        destination,
+                        ..refusal.scope.clone()
+                    });
+                    answers.has_consent_column
+                }
                 None => agreeing.contains(&refusal.phone),
             };
 
@@ -86,7 +95,7 @@ impl Difference {
                 let masked = || words::masked(&recipient::stored_form(&refusal.phone, region));
                 endings.push(Ending {
                     id: refusal.id,
-                    masked: refusal.is_main.then(masked),
+                    masked: (refusal.is_main && !is_widened).then(masked),
                 });
             }
         })?;
@@ -112,10 +121,16 @@ impl Difference {
     }
 
     /// Whether a person must confirm the endings first. `confirmed` is the number that one has agreed to.
-    pub(super) fn needs_person(&self, job: &RefusingJob, confirmed: Option<u32>) -> bool {
+    pub(super) fn needs_person(
+        &self,
+        job: &RefusingJob,
+        has_doubled: bool,
+        confirmed: Option<u32>,
+    ) -> bool {
+        let seems_inverted = has_doubled && 2 * self.ending() > self.stored;
         match confirmed {
             Some(count) => self.ending() > count,
-            None => self.ending() > ENDED_MAX || job.unconfirmed.is_some(),
+            None => self.ending() > ENDED_MAX || seems_inverted || job.unconfirmed.is_some(),
         }
     }
 
@@ -152,7 +167,6 @@ pub(super) fn add(
     operator
         .outbox
         .write(1, move |tx| refusing_jobs::note(tx, &name, &noted))?;
-    operator.running()?.expect_refusals();
 
     let region = operator.settings.agent.region;
     for numbers in numbers.chunks(ROWS_PER_TURN) {
@@ -170,6 +184,7 @@ pub(super) fn add(
             }
             turn.audit(&by, &target, None, None)
         })?;
+        operator.running()?.note_new_refusals();
     }
     Ok(())
 }
@@ -193,19 +208,15 @@ impl Request for ForgetRefusals {
         let _no_run = Run::exclude_others();
         let name = &self.job;
         let job = jobs::named(&*operator.read()?, name)?;
-        let before = RefusingJob::named(&*operator.read()?, name)?.unwrap_or_default();
 
         let mut ids = Vec::new();
         let mut count = 0;
-        let mut awaited_scopes = before.awaited_scopes;
+        let mut scopes = Vec::<Covers>::new();
         refusals::for_each(&*operator.read()?, name, |refusal| {
             ids.push(refusal.id);
             count += u32::from(refusal.is_main);
-            if !awaited_scopes
-                .iter()
-                .any(|scope| scope.is_same(&refusal.scope))
-            {
-                awaited_scopes.push(refusal.scope);
+            if !scopes.iter().any(|scope| scope.is_same(&refusal.scope)) {
+                scopes.push(refusal.scope);
             }
         })?;
         if ids.is_empty() {
@@ -215,66 +226,53 @@ impl Request for ForgetRefusals {
         }
 
         let refusals = words::count(count, "refusal", "refusals");
-        let consequence = match job {
-            Some(_) => format!(
-                "Messages in their scope wait until the job has run again: `onceward job {name}`."
-            ),
-            None => "The job was removed, so those customers get messages again.".to_owned(),
-        };
         if self.dry_run {
+            let consequence = match job {
+                Some(_) => {
+                    "Their messages wait for its next run. That run cannot bring back the refusal of a member whose row is \
+                            gone or whose flag is empty, so she gets messages again."
+                }
+                None => "The job was removed, so those customers get messages again.",
+            };
             return Ok(format!(
                 "This forgets {refusals} of the job {name}, the real ones too. {consequence}"
             ));
         }
 
-        let forgotten = RefusingJob {
-            awaited_scopes,
-            ..RefusingJob::default()
-        };
-        self.begin(
-            operator,
-            job,
-            forgotten,
-            By::new(who, Did::OptIn, Some(format!("job {name}, forgotten"))),
-            count,
-        )?;
+        // The wait begins before any refusal is gone.
+        let by = By::new(who, Did::OptIn, Some(format!("job {name}, forgotten")));
+        let (job_name, is_removed) = (name.clone(), job.is_none());
+        operator.write(move |turn| {
+            turn.store_refusing_job(&job_name, &RefusingJob::default())?;
+            if let Some(job) = job.clone() {
+                turn.await_refusals(job, &scopes, "its refusals were forgotten")?;
+            }
+            turn.audit(&by, &format!("{count} recipients"), None, None)
+        })?;
+
         for ids in ids.chunks(ROWS_PER_TURN) {
             let ids = ids.to_vec();
             operator.write(move |turn| ids.iter().try_for_each(|id| turn.delete_refusal(*id)))?;
         }
-        Ok(format!(
-            "Forgot {refusals} of the job {name}. {consequence}"
-        ))
+        if is_removed {
+            retire(operator, name)?;
+        }
+        Ok(format!("Forgot {refusals}."))
     }
 }
 
-impl ForgetRefusals {
-    /// Begins the wait, before any refusal is gone.
-    fn begin(
-        &self,
-        operator: &Operator,
-        mut job: Option<jobs::Job>,
-        forgotten: RefusingJob,
-        by: By,
-        count: u32,
-    ) -> Result<(), Refusal> {
-        let name = self.job.clone();
-        if let Some(job) = &mut job {
-            // A run that has begun already may have the wrong query, and must not end the wait.
-            job.note_start(clock::uptime_ms(clock::mono()));
-        } else {
-            let name = name.clone();
-            operator
-                .outbox
-                .write(1, move |tx| refusing_jobs::remove(tx, &name))?;
-        }
-
-        operator.write(move |turn| {
-            if let Some(job) = &job {
-                turn.store_job(job)?;
-            }
-            turn.store_refusing_job(&name, &forgotten)?;
-            turn.audit(&by, &format!("{count} recipients"), None, None)
-        })
+/// The number of refusals of a job that was removed. Without any, no later
+/// `adopt` waits for it.
+pub(super) fn retire(operator: &Operator, job: &str) -> Result<u32, Refusal> {
+    let mut count = 0;
+    refusals::for_each(&*operator.read()?, job, |refusal| {
+        count += u32::from(refusal.is_main)
+    })?;
+    if count == 0 {
+        let name = job.to_owned();
+        operator
+            .outbox
+            .write(1, move |tx| refusing_jobs::remove(tx, &name))?;
     }
+    Ok(count)
 }

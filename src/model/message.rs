@@ -316,6 +316,8 @@ pub struct Sending {
     pub(crate) age_from_ms: Option<i64>,
     /// The state of the opt-out list against which the dispatcher checked the message.
     pub(crate) cleared_at: Option<LogPosition>,
+    /// How often jobs had added refusals by then.
+    pub(crate) refusal_changes: u64,
     /// The message's deadline or the end of its sending hours, for vendors that can limit the time
     /// in their queue.
     pub(crate) deliver_before: Option<std::time::Instant>,
@@ -352,6 +354,7 @@ impl Sending {
             is_timed_by_arrival: false,
             age_from_ms: None,
             cleared_at: None,
+            refusal_changes: 0,
             deliver_before: None,
             transcript: None,
             report: Some(Box::new(report)),
@@ -366,6 +369,7 @@ impl Sending {
             is_timed_by_arrival: false,
             age_from_ms: None,
             cleared_at: None,
+            refusal_changes: 0,
             deliver_before: None,
             transcript: None,
             report: None,

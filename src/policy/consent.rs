@@ -126,6 +126,14 @@ impl OptOut {
         own.is_empty() || own.eq_ignore_ascii_case(name)
     }
 
+    /// Whether this scope covers every message that `other` covers.
+    pub(crate) fn includes(&self, other: &Self) -> bool {
+        self.covers_destination(&other.destination)
+            && (self.class.is_empty() || self.class == other.class)
+            && (self.covers_all_channels()
+                || channel::normalize(&self.channel) == channel::normalize(&other.channel))
+    }
+
     /// Whether both are spellings of the same scope.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         self.destination
@@ -157,8 +165,9 @@ impl OptOut {
 
         let mut detail = format!("this customer has opted out{}", parts.collect::<String>());
         if let Some(job) = &self.job {
-            detail +=
-                &format!("{BY_JOB}{job}. If she agrees, change her flag in the shop's software");
+            detail += &format!(
+                "{BY_JOB}{job}. If she agrees, change her flag in the shop's software. If that is yes already, see `onceward suppress list NUMBER`"
+            );
         }
         ReasonCode::Consent.with(detail)
     }

@@ -110,10 +110,17 @@ fn print_report(report: &OptOutsReport, request: &OptOutJob) {
         report.known,
         report.invalid
     );
+    if request.dry_run {
+        let refusing = report.new + report.known;
+        outln!(
+            "In the result: {refusing} refuse, {} agree, {} have no flag.",
+            report.agreeing,
+            report.empty
+        );
+    }
     if let Some(count) = report.unconfirmed {
         outln!(
-            "{} would end, but none does until a person confirms. Check the query, and run `sudo onceward job {}` on a terminal.",
-            words::count(count, "refusal", "refusals"),
+            "No refusal ends until a person confirms, and this run would end {count}. If the query is right, run `sudo onceward job {} --yes`.",
             request.run.name
         );
     }

@@ -14,7 +14,7 @@
 //!   and by its worker, which syncs first.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rusqlite::Connection;
@@ -55,8 +55,8 @@ pub(crate) struct OptOutSync {
     inbox_path: PathBuf,
     inbox_place: FilePlace,
     state: Mutex<State>,
-    /// A job has added a refusal since the start. The change log does not show those.
-    has_new_refusals: AtomicBool,
+    /// How often a job has added refusals since the start. The change log does not show those.
+    refusal_changes: AtomicU64,
 }
 
 #[derive(Default)]
@@ -79,9 +79,13 @@ impl ToDispatcher {
             .sync(&mut |update| self.commit_opt_outs(update))
     }
 
-    /// Call this before a job adds refusals, so that they also stop the messages that are claimed.
-    pub(crate) fn expect_refusals(&self) {
-        self.opt_outs.has_new_refusals.store(true, Ordering::SeqCst);
+    /// Call this once new refusals are committed, so that they also stop the messages that are claimed.
+    pub(crate) fn note_new_refusals(&self) {
+        self.opt_outs.refusal_changes.fetch_add(1, Ordering::SeqCst);
+    }
+
+    pub(crate) fn refusal_changes(&self) -> u64 {
+        self.opt_outs.refusal_changes.load(Ordering::SeqCst)
     }
 
     fn commit_opt_outs(&self, update: Update) -> Result<(), WriteError> {
@@ -89,7 +93,7 @@ impl ToDispatcher {
     }
 
     /// Returns the recipient's current opt-outs. `cleared_at` is the log position at which the
-    /// claim found that none blocks the message. If nothing can have changed since, returns an
+    /// claim found that none blocks the message. If the log is still at that position, returns an
     /// empty list.
     pub(crate) fn recheck_opt_outs(
         &self,
@@ -97,9 +101,7 @@ impl ToDispatcher {
         cleared_at: Option<LogPosition>,
     ) -> Result<Vec<OptOut>, SyncError> {
         let sync = &self.opt_outs;
-        if cleared_at == Some(sync.list.head()?.position)
-            && !sync.has_new_refusals.load(Ordering::SeqCst)
-        {
+        if cleared_at == Some(sync.list.head()?.position) {
             return Ok(Vec::new());
         }
 
@@ -123,7 +125,7 @@ impl OptOutSync {
             inbox_path: inbox.path().to_owned(),
             inbox_place: FilePlace::of(inbox.path()),
             state: Mutex::default(),
-            has_new_refusals: AtomicBool::new(false),
+            refusal_changes: AtomicU64::new(0),
         };
 
         let mut commit = |update| {

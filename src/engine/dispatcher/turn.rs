@@ -284,6 +284,7 @@ impl Dispatcher {
         sending.is_timed_by_arrival = claim.is_timed_by_arrival;
         sending.age_from_ms = Some(claim.age_from_ms);
         sending.cleared_at = claim.cleared_at;
+        sending.refusal_changes = self.handle.refusal_changes();
         Job::Send(sending, message, claim.begin_before)
     }
 

@@ -135,10 +135,13 @@ impl Worker {
     /// Rechecks opt-outs and policy right before the request. Returns the deadline for starting it,
     /// in UTC milliseconds.
     fn final_check(&self, sending: &Sending, message: &Message) -> Result<Option<i64>, Outcome> {
-        let opt_outs = match self
-            .dispatcher
-            .recheck_opt_outs(message, sending.cleared_at)
-        {
+        let has_new_refusals = self.dispatcher.refusal_changes() != sending.refusal_changes;
+        let cleared_at = if has_new_refusals {
+            None
+        } else {
+            sending.cleared_at
+        };
+        let opt_outs = match self.dispatcher.recheck_opt_outs(message, cleared_at) {
             Ok(opt_outs) => opt_outs,
             Err(error) => {
                 let reason =

@@ -1,5 +1,8 @@
 //! `suppress list`.
 
+use std::collections::BTreeSet;
+
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::{Listed, find, in_outbox, of_jobs};
@@ -7,7 +10,7 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::opt_outs::refusals;
 use crate::store::inbox::{By, Did};
-use crate::store::outbox::suppress;
+use crate::store::outbox::suppress::{self, refusing_jobs};
 
 /// Lists opt-outs, newest first, and then the refusals of jobs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -36,6 +39,9 @@ pub struct OptOutPage {
     pub opt_outs: Vec<Listed>,
     /// Pass this as `after` to get the next page.
     pub next: Option<i64>,
+    /// The jobs that must read their refusals again. Until then, the list may lack some.
+    #[serde(default)]
+    pub awaited_jobs: Vec<String>,
 }
 
 impl Request for ListOptOuts {
@@ -54,34 +60,30 @@ impl Request for ListOptOuts {
             })?,
         };
 
-        // The opt-outs can be listed without an inbox.
-        let mut counts = Vec::new();
-        if let Ok(inbox) = operator.read() {
-            let room = limit - rows.len() as u32;
-            rows.extend(of_jobs::list(operator, &inbox, recipient, before, room)?);
-            if recipient.is_none() {
-                counts = refusals::counts(&inbox)?;
+        let mut about_jobs = String::new();
+        let mut awaited_jobs = Vec::new();
+        match operator.read() {
+            Ok(inbox) => {
+                let room = limit - rows.len() as u32;
+                rows.extend(of_jobs::list(operator, &inbox, recipient, before, room)?);
+                awaited_jobs.extend(refusals::awaited(&inbox)?.into_iter().map(|(job, _)| job));
+                about_jobs = self.describe_jobs(&inbox, &rows, &awaited_jobs)?;
             }
+            // The list is whole without an inbox, unless a job has refusals there.
+            Err(_) if in_outbox(operator, refusing_jobs::all)?.is_empty() => {}
+            Err(refusal) => return Err(refusal),
         }
 
-        let mut text = match recipient {
-            Some(_) if rows.is_empty() => "This recipient has not opted out.".to_owned(),
-            Some(_) => "This recipient has opted out.".to_owned(),
+        let text = match recipient {
+            Some(_) if !rows.is_empty() => "This recipient has opted out.".to_owned(),
+            Some(_) if awaited_jobs.is_empty() => "This recipient has not opted out.".to_owned(),
+            Some(_) => "It is not known whether this recipient refuses.".to_owned(),
             None => words::count(
                 in_outbox(operator, suppress::count)?,
                 "opt-out.",
                 "opt-outs.",
             ),
-        };
-        for (job, count) in &counts {
-            text += &format!(
-                " The job {job} has {}.",
-                words::count(*count, "refusal", "refusals")
-            );
-        }
-        if !counts.is_empty() || rows.iter().any(|row| row.job.is_some()) {
-            text += " To end a job's refusal, change the flag in the shop's software, which its query selects as Consent.";
-        }
+        } + &about_jobs;
 
         let is_full = rows.len() == limit as usize;
         let next = match rows.last() {
@@ -103,6 +105,40 @@ impl Request for ListOptOuts {
             text,
             opt_outs: rows,
             next,
+            awaited_jobs,
         })
+    }
+}
+
+impl ListOptOuts {
+    fn describe_jobs(
+        &self,
+        inbox: &Connection,
+        rows: &[Listed],
+        awaited: &[String],
+    ) -> Result<String, Refusal> {
+        let mut text = String::new();
+        // This reads all refusals, so only the first page has it.
+        if self.recipient.is_none() && self.after.is_none() {
+            for (job, count) in refusals::counts(inbox)? {
+                text += &format!(
+                    " The job {job} has {}.",
+                    words::count(count, "refusal", "refusals")
+                );
+            }
+        }
+
+        for job in BTreeSet::from_iter(rows.iter().filter_map(|row| row.job.as_ref())) {
+            text += &format!(
+                " {}",
+                words::sentence(&of_jobs::way_to_end(inbox, job)?.text)
+            );
+        }
+        for job in awaited {
+            text += &format!(
+                " The job {job} must read its refusals again, and messages wait for that."
+            );
+        }
+        Ok(text)
     }
 }

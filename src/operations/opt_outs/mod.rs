@@ -23,7 +23,7 @@ pub(crate) use self::add::ImportOptOuts;
 pub(crate) use self::lift::Lifting;
 pub use self::list::ListOptOuts;
 pub(crate) use self::list::OptOutPage;
-pub(crate) use self::of_jobs::{await_lost_refusals, note_of_job, without_known};
+pub(crate) use self::of_jobs::{await_lost_refusals, note_of_job, way_to_end, without_known};
 pub(crate) use self::origin::Origin;
 pub use self::remove::RemoveOptOuts;
 use crate::base::text::remark::Remark;

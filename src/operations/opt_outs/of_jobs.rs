@@ -6,11 +6,10 @@ use std::collections::{BTreeSet, HashSet};
 use rusqlite::Connection;
 
 use super::{Covers, Listed, find, in_outbox};
-use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::jobs::{self, Job, first_run};
+use crate::store::inbox::jobs;
 use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
 use crate::store::outbox::suppress::refusing_jobs;
 use crate::store::outbox::suppress::rows::JOB_NOTE;
@@ -86,7 +85,32 @@ pub(super) fn list(
     Ok(rows)
 }
 
-/// Names each job that refuses one of these recipients.
+/// Says how a refusal of this job ends.
+pub(crate) fn way_to_end(inbox: &Connection, name: &str) -> Result<Remark, Refusal> {
+    let is_unconfirmed =
+        RefusingJob::named(inbox, name)?.is_some_and(|job| job.unconfirmed.is_some());
+    Ok(if jobs::named(inbox, name)?.is_none() {
+        remark!(
+            "JOB_REMOVED",
+            "the job {name} was removed, so only an administrator can end its refusals: `onceward suppress remove --job {name}`",
+            "자동 작업({name})이 삭제되어, 이 작업의 수신 거부는 서버 담당자만 해제할 수 있습니다"
+        )
+    } else if is_unconfirmed {
+        remark!(
+            "JOB_UNCONFIRMED",
+            "the job {name} ends no refusal until an administrator confirms: see `onceward status`",
+            "자동 작업({name})의 수신 거부는 서버 담당자가 확인하기 전까지 해제되지 않습니다"
+        )
+    } else {
+        remark!(
+            "JOB_REFUSES",
+            "a refusal of the job {name} ends only when the customer’s consent is changed in the shop’s software. That lifts no other opt-out",
+            "자동 작업({name})의 수신 거부는 연동 프로그램에서 수신 동의로 바꿔야 해제됩니다. 다른 수신 거부는 그대로 적용됩니다"
+        )
+    })
+}
+
+/// [`way_to_end`] for each job that refuses one of these recipients.
 pub(super) fn remarks(operator: &Operator, recipients: &[String]) -> Result<Vec<Remark>, Refusal> {
     let inbox = operator.read()?;
     let mut names = BTreeSet::new();
@@ -95,38 +119,22 @@ pub(super) fn remarks(operator: &Operator, recipients: &[String]) -> Result<Vec<
         let found = refusals::with_keys(&inbox, &keys)?;
         names.extend(found.into_iter().filter_map(|refusal| refusal.scope.job));
     }
-
-    let remark = |name| {
-        remark!(
-            "JOB_REFUSES",
-            "the refusal that the job {name} has read still applies. To end it, change the customer’s consent in the shop’s software",
-            "자동 작업({name})이 읽어 온 수신 거부는 그대로 적용됩니다. 해제하려면 연동 프로그램에서 수신 동의로 바꿔 주세요"
-        )
-    };
-    Ok(names.into_iter().map(remark).collect())
+    names.iter().map(|name| way_to_end(&inbox, name)).collect()
 }
 
-/// Makes messages wait for each job whose refusals a rebuilt or restored inbox has lost altogether.
-pub(crate) fn await_lost_refusals(operator: &Operator) -> Result<(), Refusal> {
+/// Makes messages wait for each job whose refusals may be lost. Returns a line about each.
+pub(crate) fn await_lost_refusals(operator: &Operator) -> Result<String, Refusal> {
     let noted = in_outbox(operator, refusing_jobs::all)?;
+    let started = operator.running()?.started;
     operator.write(move |turn| {
+        let mut lines = String::new();
         for (name, scope) in &noted {
-            if RefusingJob::named(turn, name)?.is_some() {
-                continue;
+            if turn.await_lost_refusals(name, scope, started)? {
+                lines += &format!(
+                    "Messages that the job {name} may refuse wait for its next run. If it is retired, run `onceward source remove --job {name}`.\n"
+                );
             }
-
-            let mut job = jobs::named(turn, name)?.unwrap_or_else(|| Job::new(name));
-            job.command = jobs::SUPPRESS.to_owned();
-            job.overdue_ms = job.overdue_ms.max(clock::ms(first_run::WAIT_MAX));
-            job.failure = Some("its refusals were lost with inbox.db".to_owned());
-            turn.store_job(&job)?;
-
-            let lost = RefusingJob {
-                awaited_scopes: vec![scope.clone()],
-                ..RefusingJob::default()
-            };
-            turn.store_refusing_job(name, &lost)?;
         }
-        Ok(())
+        Ok(lines)
     })
 }

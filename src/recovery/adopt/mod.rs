@@ -68,11 +68,12 @@ impl Request for Adopt {
         let has_new_inbox = unrestored_revocation(operator)? == Some(Revocation::NewInbox);
         let has_forgotten = !forgotten::names(&*operator.read()?)?.is_empty();
         let former_agent = inbox::agent_id(&*operator.read()?)?;
+        let mut awaited_jobs = String::new();
         if is_copy {
             check_restore_is_complete(operator)?;
             let id = inbox::new_agent_id(&operator.settings.agent.state_dir);
             let files = source_names(operator)?;
-            await_lost_refusals(operator)?;
+            awaited_jobs = await_lost_refusals(operator)?;
             operator.write(move |turn| {
                 turn.become_new_agent(&id)?;
                 turn.mark_unadopted(&files)
@@ -122,6 +123,7 @@ impl Request for Adopt {
         if (is_copy || is_rebuilt) && adopted.left.is_empty() {
             adopted.text += "Start any application that you have stopped.\n";
         }
+        adopted.text += &awaited_jobs;
         adopted.text += &outcome;
 
         if let Some(ahead) = revert::finding(&operator.settings) {

@@ -46,7 +46,6 @@ fn command_of_unit(kind: ProblemKind, name: &str) -> String {
     match kind {
         JobFailed => format!("journalctl -u onceward-job@{name} -n 20"),
         JobOverdue | JobGap => format!("systemctl status onceward-job@{name}.timer"),
-        JobRefusalsKept => format!("sudo onceward job {name}"),
         _ => format!("sudo onceward job {name} --dry-run"),
     }
 }
@@ -106,9 +105,9 @@ impl Survey<'_> {
             let headline = format!("Job {name:?} ends no refusal until a person confirms");
             self.add(JobRefusalsKept, Warning, name, headline)
                 .because(format!(
-                    "one run would have ended unusually many, and the last one {count}. Customers who have agreed stay blocked meanwhile"
+                    "one run would have ended unusually many. Confirming now would end {count}, and until then no customer who agrees is unblocked"
                 ))
-                .advise(format!("Check that its query is not inverted. Then run `sudo onceward job {name}` on a terminal, which asks"));
+                .advise(format!("Check the counts of `sudo onceward job {name} --dry-run`. If they are right, run it with --yes instead"));
         }
 
         if let Some(at_ms) = job.doubled_at_ms
@@ -118,9 +117,7 @@ impl Survey<'_> {
                 "Job {name:?} more than doubled its refusals at {}",
                 self.date_and_time(at_ms)
             );
-            self.add(JobRefusalsDoubled, Warning, name, headline).since(Some(at_ms)).advise(format!(
-                "If its query or the flags were wrong, correct them, and run `onceward suppress remove --job {name}`. This is shown for a day"
-            ));
+            self.add(JobRefusalsDoubled, Warning, name, headline).since(Some(at_ms)).advise("If its query or the flags were wrong, correct them, and see \"Opt-outs from your members\" in docs/administrators/other-software.md. This is shown for a day");
         }
     }
 

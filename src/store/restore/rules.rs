@@ -240,7 +240,7 @@ pub(crate) const INBOX: &[Table] = &[
     table("opt_out", Rule::OptOuts),
     table("opt_out_key", Rule::Nothing),    // derived from opt_out
     table("opt_out_cursor", Rule::Nothing), // a position in the backup's own log
-    // As with opt-outs, one that has ended may come back. The job's next run ends it again.
+    // As with opt-outs, one that has ended or was forgotten may come back.
     table("job_refusal", Rule::Union(
         "INSERT OR IGNORE INTO main.job_refusal (job, phone, key, destination, channel, class, at_ms)
          SELECT job, phone, key, destination, channel, class, at_ms FROM replaced.job_refusal ORDER BY id",

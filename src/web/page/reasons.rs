@@ -75,8 +75,8 @@ impl Words {
         {
             return say!(
                 self,
-                "The customer has not agreed, according to the job {job}. If she agrees, change that in the shop’s software",
-                "자동 작업({job})에 따르면 수신에 동의하지 않은 고객입니다. 고객이 동의하면 연동 프로그램에서 변경해 주세요"
+                "The customer has not agreed, according to the job {job}. If she agrees, change that in the shop’s software. If that is done already, find her under Opt-outs",
+                "자동 작업({job})에 따르면 수신에 동의하지 않은 고객입니다. 고객이 동의하면 연동 프로그램에서 변경해 주세요. 이미 변경했다면 수신 거부에서 번호를 찾아보세요"
             );
         }
 

@@ -12,6 +12,7 @@ use crate::support::{Agent, World, programs, reason, wait};
 
 const JOB: [&str; 1] = ["withdrawals"];
 const FORGET: [&str; 4] = ["suppress", "remove", "--job=withdrawals", "--yes"];
+const REMOVE: [&str; 4] = ["source", "remove", "--job", "withdrawals"];
 
 fn shop() -> (World, Agent) {
     let world = World::new();
@@ -78,6 +79,7 @@ fn only_a_yes_ends_a_refusal() {
     let said = run(&world, &["withdrawals", "--dry-run"]);
     assert_has(&said, "1 refusal would be added, 3 would be ended");
     assert_has(&said, "\"maybe\" is neither yes nor no");
+    assert_has(&said, "4 refuse, 4 agree, 2 have no flag");
     assert_eq!(count(&world), 8);
 
     let said = run(&world, &JOB);
@@ -116,11 +118,11 @@ fn a_refusal_and_an_opt_out_and_another_job_end_only_their_own() {
     by_phone("add", 5);
     assert_has(
         &by_phone("remove", 5),
-        "the job withdrawals has read still applies",
+        "refusal of the job withdrawals ends only when",
     );
     let listed = world.exits(0, &["suppress", "list", &number(5)]);
     assert_has(&listed, "refusal of the job withdrawals");
-    assert_has(&listed, "change the flag in the shop's software");
+    assert_has(&listed, "changed in the shop’s software");
 
     read(&world, (1..=4).map(|id| (id, "Y")));
     let coupons = [1, 2, 3, 4, 5].map(|id| coupon(&world, &format!("coupon:{id}"), id));
@@ -224,8 +226,13 @@ fn an_inverted_query_ends_nothing_until_a_person_confirms() {
 
     let said = read(&world, refusing(52..=200));
     assert_has(&said, "149 refusals added, 0 ended");
-    assert_has(&said, "51 refusals would end");
+    assert_has(&said, "this run would end 51");
     assert_eq!(problems(&world), "JOB_REFUSALS_KEPT JOB_REFUSALS_DOUBLED");
+
+    assert_has(
+        &world.exits(0, &["suppress", "list", &number(99)]),
+        "until an administrator confirms",
+    );
 
     // Later runs would end only a few, also after a restart and as a new job.
     agent.stop();
@@ -334,6 +341,22 @@ fn after_its_refusals_are_forgotten_their_messages_wait_for_a_run() {
 
     let coupons = [1, 2].map(|id| coupon(&world, &format!("coupon:{id}"), id));
     waits_for_the_job(&world, &coupons[1]);
+    assert_eq!(problems(&world), "JOB_FAILED");
+    assert_has(
+        &world.exits(0, &["suppress", "list", &number(1)]),
+        "It is not known whether",
+    );
+
+    // Neither time, nor a run without an answer, nor an unconfirmed removal ends the wait.
+    for result in ["", "phone,consent\n", "phone,consent\nx1,N\n01020000001,\n"] {
+        world.write("members", result);
+        let output = job_command(&world, &JOB).output().unwrap();
+        assert_has(&String::from_utf8_lossy(&output.stderr), "no valid answer");
+    }
+    assert_has(
+        &world.exits(64, &REMOVE),
+        "also to the customers who refuse",
+    );
     world.skip(Duration::from_secs(3_600));
     world.ends(&world.insert("order"), "SENT", 1);
     assert_has(
@@ -356,7 +379,12 @@ fn after_its_refusals_are_forgotten_their_messages_wait_for_a_run() {
 fn refusals_outlast_their_job_until_they_are_forgotten() {
     let (world, _agent) = shop();
     read(&world, [(1, "N")]);
-    world.exits(0, &["source", "remove", "--job", "withdrawals"]);
+    for command in [&REMOVE[..], &["suppress", "list", &number(1)]] {
+        assert_has(
+            &world.exits(0, command),
+            "suppress remove --job withdrawals",
+        );
+    }
     world.exits(0, &["erase", "--to", &number(1), "--yes"]);
     world.ends(&coupon(&world, "first", 1), "SKIPPED", 0);
 
@@ -395,7 +423,14 @@ fn a_restore_keeps_the_refusals_of_both_files_and_a_new_server_forgets_no_job() 
     let _agent = world.start();
     world.exits(0, &["adopt", "--yes"]);
     world.ends(&coupon(&world, "first", 1), "SKIPPED", 0);
-    waits_for_the_job(&world, &coupon(&world, "second", 2));
+
+    // The backup lacks member 2, so the usual limit does not apply.
+    let second = coupon(&world, "second", 2);
+    waits_for_the_job(&world, &second);
+    world.skip(Duration::from_secs(3_600));
+    world.ends(&world.insert("order"), "SENT", 1);
+    run(&world, &JOB);
+    world.ends(&second, "SKIPPED", 0);
 }
 
 #[test]
@@ -407,7 +442,10 @@ fn after_a_rebuilt_inbox_their_messages_wait_for_a_run() {
     world.exits(0, &["init"]);
 
     let _agent = world.start();
-    world.exits(0, &["adopt", "--yes"]);
+    assert_has(
+        &world.exits(0, &["adopt", "--yes"]),
+        "the job withdrawals may refuse wait",
+    );
     let coupons = [1, 2].map(|id| coupon(&world, &format!("coupon:{id}"), id));
     waits_for_the_job(&world, &coupons[0]);
     world.ends(&world.insert("order"), "SENT", 1);
@@ -416,4 +454,172 @@ fn after_a_rebuilt_inbox_their_messages_wait_for_a_run() {
     run(&world, &JOB);
     world.ends(&coupons[0], "SKIPPED", 0);
     world.ends(&coupons[1], "SENT", 1);
+}
+
+#[test]
+fn after_a_restore_that_loses_nothing_the_wait_has_its_usual_limit() {
+    let (world, agent) = shop();
+    let backup = world.path("backup").display().to_string();
+    read(&world, [(1, "N")]);
+    world.exits(0, &["backup", &backup]);
+    agent.stop();
+    world.exits(0, &["restore", &backup]);
+
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    let id = coupon(&world, "coupon", 2);
+    waits_for_the_job(&world, &id);
+    world.skip(Duration::from_secs(16 * 60));
+    world.ends(&id, "SENT", 1);
+}
+
+#[test]
+fn a_retired_job_without_refusals_stops_nothing_after_a_rebuild() {
+    let (world, agent) = shop();
+    read(&world, [(1, "N")]);
+    world.exits(0, &FORGET);
+    world.exits(0, &[&REMOVE[..], &["--yes"]].concat());
+    // It can return as a job for which nobody refuses.
+    read(&world, []);
+    world.exits(0, &REMOVE);
+    agent.stop();
+    std::fs::remove_file(world.database("inbox")).unwrap();
+    world.exits(0, &["init"]);
+
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    world.ends(&coupon(&world, "coupon", 1), "SENT", 1);
+}
+
+#[test]
+fn a_wider_scope_ends_nothing_and_asks_nobody() {
+    let (world, _agent) = shop();
+    read(&world, refusing(1..=60));
+
+    write_job(&world, "withdrawals", "");
+    assert_has(
+        &read(&world, refusing(2..=60)),
+        "59 refusals added, 1 ended",
+    );
+    assert_eq!((count(&world), problems(&world).as_str()), (59, ""));
+    assert_eq!(
+        world.rows("inbox", "SELECT count(*) FROM audit WHERE did = 'OPT_IN'"),
+        "1"
+    );
+}
+
+#[test]
+fn a_run_that_doubles_the_refusals_ends_most_of_them_only_with_a_person() {
+    for (refusers, ended) in [(31..=200, "0 ended"), (2..=200, "1 ended")] {
+        let (world, _agent) = shop();
+        read(&world, refusing(1..=30));
+        assert_has(
+            &read(&world, refusing(refusers)),
+            &format!("170 refusals added, {ended}"),
+        );
+    }
+}
+
+#[test]
+fn a_run_that_began_before_they_were_forgotten_adds_nothing() {
+    let (world, _agent) = shop();
+    read(&world, [(1, "N")]);
+
+    // The client waits for its result in a pipe.
+    let path = world.path("members");
+    std::fs::remove_file(&path).unwrap();
+    assert!(
+        programs::command(programs::find("mkfifo"))
+            .arg(&path)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let mut slow = job_command(&world, &JOB)
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    let mut result = std::fs::File::create(&path).unwrap();
+
+    world.exits(0, &FORGET);
+    writeln!(result, "phone\n{}", number(1)).unwrap();
+    drop(result);
+    assert!(slow.wait().unwrap().success());
+    assert_eq!(count(&world), 0);
+    waits_for_the_job(&world, &coupon(&world, "coupon", 2));
+}
+
+#[test]
+fn a_dry_run_masks_numbers_in_the_wrong_column() {
+    let (world, _agent) = shop();
+    world.write("members", "phone,consent\nY,010-2000-0001\n");
+    assert_has(
+        &run(&world, &["withdrawals", "--dry-run"]),
+        "\"010****01\" is neither",
+    );
+}
+
+#[test]
+fn without_its_inbox_the_list_does_not_deny_a_refusal() {
+    let (world, agent) = shop();
+    read(&world, [(1, "N")]);
+    agent.stop();
+    std::fs::remove_file(world.database("inbox")).unwrap();
+    assert_ne!(world.command(&["suppress", "list", &number(1)]).code, 0);
+}
+
+#[test]
+fn the_manuals_step_before_a_downgrade_turns_the_refusals_into_opt_outs() {
+    let (world, _agent) = shop();
+    read(&world, [(1, "N"), (2, "Y"), (3, "N")]);
+
+    let page = include_str!("../../../docs/administrators/upgrades.md");
+    let step = page
+        .lines()
+        .find(|line| line.contains("FROM v_opt_out"))
+        .unwrap();
+    let program = world.program(&[]);
+    let words = std::iter::once(program.get_program()).chain(program.get_args());
+    let words = String::from_iter(words.map(|word| format!("'{}' ", word.display())));
+
+    let mut shell = programs::command("/bin/sh");
+    shell.envs(
+        program
+            .get_envs()
+            .filter_map(|(name, value)| Some((name, value?))),
+    );
+    let output = shell
+        .args(["-c", &step.replace("sudo onceward", &words)])
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let opt_outs = world.rows("outbox", "SELECT recipient, class FROM suppress ORDER BY 1");
+    assert_eq!(opt_outs, "01020000001|ADVERTISING\n01020000003|ADVERTISING");
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn the_flags_of_200_000_members_fit_the_units_memory() {
+    let (world, agent) = shop();
+    let row = |id| format!("0102{id:07},{}\n", if id % 10 == 0 { "N" } else { "Y" });
+    world.write(
+        "members",
+        &format!(
+            "phone,consent\n{}",
+            String::from_iter((0..200_000).map(row))
+        ),
+    );
+    assert_has(&run(&world, &JOB), "20000 refusals added");
+
+    let status = std::fs::read_to_string(format!("/proc/{}/status", agent.pid())).unwrap();
+    let peak = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmHWM:"))
+        .unwrap();
+    let kilobytes: u32 = peak
+        .trim_matches(|c: char| !c.is_ascii_digit())
+        .parse()
+        .unwrap();
+    assert!(kilobytes < 200 * 1024, "{kilobytes} kB");
 }

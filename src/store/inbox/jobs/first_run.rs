@@ -9,13 +9,15 @@ use std::time::{Duration, Instant};
 use rusqlite::{Connection, Result};
 
 use super::{ENQUEUE, Job, SEND, SUPPRESS, lines, shared};
+use crate::base::clock;
 use crate::config::Settings;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
-use crate::policy::consent;
+use crate::policy::consent::{self, OptOut};
 use crate::store::inbox::lists::batches;
-use crate::store::inbox::opt_outs::{self, refusals};
-use crate::store::inbox::{Fact, Meta, Turn, remove_meta, set_meta};
+use crate::store::inbox::opt_outs;
+use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
+use crate::store::inbox::{Fact, Meta, Turn, Witnessed, remove_meta, set_meta};
 
 /// The longest wait. After it, a failing job would cost every other customer her message.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(15 * 60);
@@ -112,6 +114,55 @@ fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
 }
 
 impl Turn<'_> {
+    /// Makes the messages in these scopes wait until the job has read its refusals again. Until then it
+    /// counts as failed, for this `cause`, which raises an alert.
+    pub(crate) fn await_refusals(
+        &self,
+        mut job: Job,
+        scopes: &[OptOut],
+        cause: &str,
+    ) -> Result<()> {
+        // A run that has begun already may have a wrong query, and must not count.
+        job.note_start(clock::uptime_ms(clock::mono()));
+        job.failure = Some(cause.to_owned());
+        self.store_job(&job)?;
+
+        let mut refusing = RefusingJob::named(self, &job.name)?.unwrap_or_default();
+        refusing.awaited_scopes.extend_from_slice(scopes);
+        self.store_refusing_job(&job.name, &refusing)
+    }
+
+    /// Before `adopt`: begins that wait if a restore or a rebuild may have lost refusals of this job.
+    /// Returns whether it has.
+    pub(crate) fn await_lost_refusals(
+        &self,
+        name: &str,
+        scope: &OptOut,
+        started: Instant,
+    ) -> Result<bool> {
+        let is_whole = Witnessed::read(self)?.is_some_and(|witnessed| witnessed.covers_backup);
+        let has_none = RefusingJob::named(self, name)?.is_none();
+        let job = match super::named(self, name)? {
+            Some(job) if has_none || !(is_whole || job.is_current_at(started)) => job,
+            None if has_none => Job {
+                overdue_ms: clock::ms(WAIT_MAX),
+                ..Job::new(name)
+            },
+            _ => return Ok(false),
+        };
+
+        let job = Job {
+            command: SUPPRESS.to_owned(),
+            ..job
+        };
+        self.await_refusals(
+            job,
+            std::slice::from_ref(scope),
+            "its refusals may have been lost with inbox.db",
+        )?;
+        Ok(true)
+    }
+
     /// If any message may wait for this job, makes all that wait for a job due again, which reads
     /// all queued messages. Their gate then decides anew.
     pub(crate) fn end_wait_for_job(&self, name: &str) -> Result<()> {

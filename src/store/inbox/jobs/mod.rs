@@ -287,6 +287,10 @@ impl Turn<'_> {
     /// Deletes a job's record. False if the job is unknown.
     pub(crate) fn remove_job(&self, name: &str) -> Result<bool> {
         remove_meta(self, Meta::JobSetup.of(name))?;
+        self.execute(
+            "UPDATE refusing_job SET awaited_scopes = NULL WHERE name = ?1",
+            [name],
+        )?;
         self.end_wait_for_job(name)?;
         Ok(self.execute("DELETE FROM job WHERE name = ?1", [name])? == 1)
     }

@@ -4,7 +4,7 @@ use minijinja::{Value, context};
 use onceward_wire::Answer;
 
 use crate::model::message::Class;
-use crate::operations::opt_outs::{Covers, Lifting, Listed, Origin};
+use crate::operations::opt_outs::{Covers, Lifting, Listed, Origin, way_to_end};
 use crate::operations::text::words::masked;
 use crate::operations::{Kind, Refusal};
 use crate::store::inbox::destinations::names::Names;
@@ -96,26 +96,22 @@ impl Visit<'_> {
     }
 
     /// A row of the list of opt-outs. Its recipient is masked already.
-    pub(super) fn opt_out_row(&self, one: &Listed, names: &Names) -> Value {
+    pub(super) fn opt_out_row(&self, one: &Listed, names: &Names) -> Result<Value, Refusal> {
         let origin = Origin::of(one.note.as_deref(), names);
         let source = match &one.job {
-            Some(job) => Some(say!(
-                self.words,
-                "Read by the job {job}. To end it, change the customer’s consent in the shop’s software",
-                "자동 작업({job})이 읽어 옴. 해제하려면 연동 프로그램에서 수신 동의로 바꿔 주세요"
-            )),
+            Some(job) => Some(self.remark(&way_to_end(&*self.operator.read()?, job)?)),
             None => self.origin(origin),
         };
         let note = own_note(origin).map(|note| self.masked(note, ""));
         let note = Vec::from_iter(source.into_iter().chain(note));
 
-        context! {
+        Ok(context! {
             since => self.words.time(one.at_ms, "%F"),
             number => one.recipient.as_str(),
             scope => self.scope(&one.covers),
             note => note.join(" · "),
             lift => one.job.is_none().then(|| format!("/opt-outs/lift?opt_out={}&since={}", one.id, one.at_ms)),
-        }
+        })
     }
 
     fn scope(&self, covers: &Covers) -> String {

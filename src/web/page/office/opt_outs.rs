@@ -43,8 +43,9 @@ impl Visit<'_> {
         let is_advertising = |class: &str| Class::parse(class) == Some(Class::Advertising);
         let values = context! {
             number,
-            rows => Vec::from_iter(rows),
+            rows => rows.collect::<Result<Vec<_>, _>>()?,
             next => page.next,
+            is_unknown => !page.awaited_jobs.is_empty(),
             only_advertising => page.opt_outs.iter().all(|one| is_advertising(&one.covers.class)),
         };
         Ok(self.render("opt_outs.html", values))

@@ -63,13 +63,13 @@ fn the_question_says_what_brings_an_opt_out_back() {
     run_job(world);
     world.exits(0, &["suppress", "add", "010-2000-0007"]);
     staff.open("/opt-outs?number=01020000007").press("Lift");
-    staff.sees("the job withdrawals has read still applies");
+    staff.sees("refusal of the job withdrawals ends only when");
     staff.press("Lift the opt-out");
 
     staff.open("/opt-outs?number=01020000007");
     staff
         .sees("opted out of advertising")
-        .sees("Read by the job withdrawals");
+        .sees("refusal of the job withdrawals");
     staff.sees("in the shop’s software").lacks("Lift");
 
     world.insert_with(
