@@ -108,6 +108,40 @@ fn a_release_after_a_restore_sends_the_lost_rows_and_names_the_holds_that_will_c
 }
 
 #[test]
+fn a_resume_after_a_restore_and_a_kill_lets_cancellations_and_corrections_go_first() {
+    let shop = Shop::new();
+    let world = &shop.0;
+    let agent = world.start();
+    world.exits(0, &["pause"]);
+    let ids = ["cancelled", "corrected", "wanted"];
+    for id in ids {
+        shop.log(id, "+821020001000", id, 0);
+    }
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+    agent.kill();
+
+    world.exits(0, &["restore", &backup]);
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    world.exits(0, &["release", "--restored", "--yes"]);
+    shop.sql(
+        "BEGIN;
+         WITH RECURSIVE key (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM key WHERE n < 2000)
+         INSERT INTO onceward_log (dedup_key, action) SELECT iif(n = 2000, 'cancelled', n), 'cancel' FROM key;
+         INSERT INTO onceward_log (dedup_key, kind, recipient, payload)
+         VALUES ('corrected', 'K', '+821020002000', json_object('text', 'corrected'));
+         COMMIT",
+    );
+    world.exits(0, &["resume"]);
+
+    for (id, (status, requests)) in ids.iter().zip([("CANCELLED", 0), ("HELD", 0), ("SENT", 1)]) {
+        world.ends(id, status, requests);
+    }
+    assert_eq!(world.vendor.ledger().totals().accepted, 1);
+}
+
+#[test]
 fn a_lost_row_is_held_if_nobody_has_released_its_message() {
     let shop = Shop::new();
     let world = &shop.0;

@@ -33,7 +33,7 @@ use crate::store::outbox::waker::Waker;
 const READ_VALID_FOR: Duration = Duration::from_secs(5);
 /// A message that still waits for a worker after this time has its row read once more.
 const ROW_CHECK_VALID_FOR: Duration = Duration::from_secs(600);
-/// How long a start, or the end of a pause, waits for each relay's first read. A locked outbox delays
+/// How long the agent waits at startup for each relay's first read. A locked outbox delays
 /// unscheduled messages by about this long.
 const START_TIMEOUT_MS: u32 = 1_000;
 
@@ -44,12 +44,13 @@ pub(crate) struct RequestGate(Arc<Mutex<HashMap<String, SourceGate>>>);
 #[derive(Default)]
 struct SourceGate {
     relay: Option<Waker>,
-    /// `None` until the relay first reports after a start or a pause.
+    /// `None` until the relay first reports.
     progress: Option<RequestProgress>,
     /// When a pause last ended. A read that began earlier does not count.
     resumed: Option<Instant>,
-    /// `None` until the relay has read them.
-    corrections: Option<Corrections>,
+    corrections: Corrections,
+    /// Whether the relay has read `corrections` since the start, a pause or an error.
+    knows_corrections: bool,
     has_blocked_messages: bool,
     /// `None` unless the source is followed.
     checked_rows: Option<CheckedRows>,
@@ -129,18 +130,18 @@ impl RequestGate {
         self.with(source, |gate| gate.is_current(began))
     }
 
-    /// Makes every relay catch up as at the agent's start, and returns their sources. Call this and
-    /// [`Self::wait_for_first_reports`] before a pause ends.
-    pub(crate) fn start_over(&self) -> Vec<String> {
+    /// Makes the messages up to `last_row` wait for the next read of their source, or for its failure.
+    /// Call this in the turn that ends a pause.
+    pub(crate) fn start_over(&self, last_row: i64) {
         let mut gates = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut sources = Vec::new();
-        for (source, gate) in gates.iter_mut() {
-            if gate.relay.as_ref().is_some_and(|relay| !relay.is_stopped()) {
-                gate.start_over();
-                sources.push(source.clone());
+        for gate in gates.values_mut().filter(|gate| gate.relay.is_some()) {
+            gate.resumed = Some(clock::mono());
+            gate.knows_corrections = false;
+            if !matches!(gate.progress, Some(RequestProgress::Unreadable)) {
+                gate.progress = Some(RequestProgress::CatchingUp { last_row });
             }
+            gate.wake();
         }
-        sources
     }
 
     /// Runs `unblock` if any message of `source` has been blocked since the last successful run of
@@ -237,15 +238,6 @@ impl RequestProgress {
 }
 
 impl SourceGate {
-    fn start_over(&mut self) {
-        self.resumed = Some(clock::mono());
-        self.corrections = None;
-        if !matches!(self.progress, Some(RequestProgress::CatchingUp { .. })) {
-            self.progress = None;
-        }
-        self.request_unblock();
-    }
-
     fn is_current(&self, began: RequestProgress) -> bool {
         matches!(began, RequestProgress::Read { mono, .. } if Some(mono) >= self.resumed)
     }
@@ -260,13 +252,10 @@ impl SourceGate {
             RequestProgress::Read { .. } => true,
             RequestProgress::CatchingUp { .. } => false,
             RequestProgress::Unreadable => {
-                let awaited = self.corrections.take().unwrap_or_default();
-                self.has_blocked_messages |= !awaited.keys.is_empty();
-                !awaited.keys.is_empty()
-                    || matches!(
-                        self.progress,
-                        None | Some(RequestProgress::CatchingUp { .. })
-                    )
+                self.knows_corrections = false;
+                let has_awaited = !std::mem::take(&mut self.corrections).keys.is_empty();
+                self.has_blocked_messages |= has_awaited;
+                has_awaited || matches!(self.progress, Some(RequestProgress::CatchingUp { .. }))
             }
         };
 

@@ -172,8 +172,7 @@ impl Link {
         Ok(())
     }
 
-    /// After a start or a pause, keeps even unscheduled messages waiting until the requests have been
-    /// applied.
+    /// At the start, keeps even unscheduled messages waiting until the requests have been applied.
     pub(super) fn report_catching_up(&self) -> Result<(), RelayError> {
         let gate = &self.context.dispatcher.requests;
         let source = &self.source.name;

@@ -82,9 +82,14 @@ impl Request for Resume {
         let resumed = scope.as_str().to_owned();
 
         // An application may have cancelled or corrected the waiting messages a moment ago.
-        let gate = &operator.running()?.requests;
-        gate.wait_for_first_reports(&gate.start_over());
-        let was_paused = operator.write(move |turn| turn.resume(&resumed, &by))?;
+        let gate = operator.running()?.requests.clone();
+        let was_paused = operator.write(move |turn| {
+            let was_paused = turn.resume(&resumed, &by)?;
+            if was_paused {
+                gate.start_over(turn.last_row()?);
+            }
+            Ok(was_paused)
+        })?;
 
         let lead = if operator.is_paused_everywhere(scope) {
             "Resumed on this server only. To resume the others, add --all-servers."

@@ -137,6 +137,41 @@ fn after_a_pause_a_message_waits_for_its_cancellation_behind_a_backlog() {
 }
 
 #[test]
+fn a_relay_that_is_slow_to_read_is_still_awaited_after_a_pause() {
+    let shop = Application::new("outbox");
+    let world = &shop.world;
+    let _agent = world.start();
+    world.exits(0, &["pause"]);
+    shop.insert("order", "01000000001", None);
+    wait("it waits", || world.count("PENDING") == 1);
+
+    // The lock ends before the relay's read times out.
+    let cancel = "BEGIN EXCLUSIVE; INSERT INTO outbox_request (dedup_key, action) VALUES ('order', 'cancel')";
+    shop.file.execute_batch(cancel).unwrap();
+    world.exits(0, &["resume"]);
+    let is_blocked = "SELECT 1 FROM inbox WHERE behind = 4 OR status <> 'PENDING'";
+    wait("it is blocked", || {
+        !world.rows("inbox", is_blocked).is_empty()
+    });
+    shop.file.execute_batch("COMMIT").unwrap();
+    world.ends("order", "CANCELLED", 0);
+}
+
+#[test]
+fn a_correction_does_not_wait_for_later_rows() {
+    let shop = Application::new("own");
+    shop.insert("order", "01000000001", None);
+    let correction = "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('order', 'K', '01000000001', '[]');";
+    let rows = correction.to_owned() + &backlog("outbox", 600);
+    shop.file.execute_batch(&rows).unwrap();
+
+    let _agent = shop.world.start();
+    shop.world.ends("order", "SENT", 1);
+    let place = "SELECT id FROM inbox WHERE status = 'HELD'";
+    assert!(shop.world.ask::<i64>("inbox", place).unwrap() < 300);
+}
+
+#[test]
 fn a_locked_source_does_not_keep_its_messages_after_a_pause() {
     let shop = Application::new("outbox");
     let world = &shop.world;

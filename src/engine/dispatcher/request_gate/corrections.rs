@@ -1,7 +1,7 @@
 //! Keeps a message from overtaking its correction, which may have another number.
 //!
-//! An outbox file yields its corrections last, after any backlog. So at a start, and when a pause
-//! ends, the relay first reads their keys. Only the messages with those keys wait for the backlog.
+//! A correction can be behind a backlog. So at a start, and when a pause ends, the relay first reads
+//! the keys of an outbox file's corrections. Only the messages with those keys wait for the backlog.
 
 use super::{RequestGate, RequestProgress, SourceGate};
 use crate::store::outbox::sqlite::waiting::Corrections;
@@ -10,7 +10,7 @@ impl RequestGate {
     /// Whether the relay must read the keys in the round that `began`.
     pub(crate) fn lacks_corrections(&self, source: &str, began: RequestProgress) -> bool {
         self.with(source, |gate| {
-            gate.corrections.is_none() && gate.is_current(began)
+            !gate.knows_corrections && gate.is_current(began)
         })
     }
 
@@ -22,7 +22,9 @@ impl RequestGate {
     ) {
         self.with(source, |gate| {
             if gate.is_current(began) {
-                gate.corrections = Some(found);
+                gate.has_blocked_messages |= !gate.corrections.keys.is_empty();
+                gate.corrections = found;
+                gate.knows_corrections = true;
             }
         });
     }
@@ -30,11 +32,8 @@ impl RequestGate {
     /// Reports that the rows of `outbox_conflict` up to this one are ingested.
     pub(crate) fn corrections_ingested(&self, source: &str, row: i64) {
         self.with(source, |gate| {
-            if let Some(awaited) = &mut gate.corrections
-                && !awaited.keys.is_empty()
-                && awaited.last_row <= row
-            {
-                *awaited = Corrections::default();
+            if !gate.corrections.keys.is_empty() && gate.corrections.last_row <= row {
+                gate.corrections = Corrections::default();
                 gate.request_unblock();
             }
         });
@@ -44,9 +43,7 @@ impl RequestGate {
 impl SourceGate {
     /// A resent copy or a released correction has its event's key before a `#`.
     pub(super) fn awaits_correction(&self, key: &str) -> bool {
-        let Some(Corrections { keys, .. }) = &self.corrections else {
-            return false;
-        };
+        let keys = &self.corrections.keys;
         let is_awaited = |end: usize| keys.contains(&key[..end]);
 
         !keys.is_empty()

@@ -4,7 +4,7 @@
 use super::ask;
 use crate::base::clock;
 use crate::engine::relay::{Link, RelayError};
-use crate::store::inbox::shared::pauses::{PauseOrder, applied};
+use crate::store::inbox::shared::pauses::applied;
 
 /// Applies new orders, and tells the dispatcher's pause gate that they were read.
 pub(super) fn follow(link: &mut Link) -> Result<(), RelayError> {
@@ -27,18 +27,16 @@ fn apply(link: &mut Link) -> Result<(), RelayError> {
         .iter()
         .any(|order| order.is_newer_than(&known));
     if has_new_orders {
-        let resumes = |order: &PauseOrder| !order.is_paused && order.is_newer_than(&known);
-        if shared.orders.iter().any(resumes) {
-            let gate = &link.context.dispatcher.requests;
-            let sources = gate.start_over();
-            link.report_catching_up()?;
-            gate.wait_for_first_reports(&sources);
-        }
-
+        let gate = link.context.dispatcher.requests.clone();
         let source = link.source.name.clone();
         let orders = shared.orders.clone();
         known = link.write(move |turn| {
+            let paused_before = turn.paused()?;
             turn.apply_pause_orders(&source, &orders, shared.clock_offset_ms)?;
+            let paused = turn.paused()?;
+            if paused_before.iter().any(|name| !paused.contains(name)) {
+                gate.start_over(turn.last_row()?);
+            }
             applied(turn, &source)
         })?;
     }

@@ -10,7 +10,7 @@
 //! - **No row overtakes an earlier row with the same `ordering_key`,** whatever their priorities,
 //!   because the inbox sends them in the order in which it receives them.
 //! - **A key's original is ingested before its conflicts.** Rows of `outbox_conflict` are claimed
-//!   only when no other row is left.
+//!   in their order, each as soon as its original is, so that new rows do not delay them.
 
 use std::collections::BTreeSet;
 
@@ -53,8 +53,7 @@ pub(super) fn claim(tx: &OutboxFile, version: u32, limit: u32) -> rusqlite::Resu
 
     let mut rows = mark_and_read(tx, &ids)?;
 
-    let room = limit - ids.len() as u32;
-    add_conflicts(tx, &mut rows, room)?;
+    add_conflicts(tx, &mut rows, &ids, limit)?;
     Ok(rows)
 }
 
@@ -77,15 +76,27 @@ fn mark_and_read(tx: &OutboxFile, ids: &BTreeSet<i64>) -> rusqlite::Result<Vec<R
     Ok(rows)
 }
 
-/// Appends up to `limit` rows of `outbox_conflict`. They have no status to mark: each is returned
-/// again until the write-back deletes it.
-fn add_conflicts(tx: &OutboxFile, rows: &mut Vec<Row>, limit: u32) -> rusqlite::Result<()> {
+/// Appends up to `limit` rows of `outbox_conflict`, until one has an original that waits and is not
+/// `claimed`. They have no status to mark: each is returned again until the write-back deletes it.
+fn add_conflicts(
+    tx: &OutboxFile,
+    rows: &mut Vec<Row>,
+    claimed: &BTreeSet<i64>,
+    limit: u32,
+) -> rusqlite::Result<()> {
     let mut select = tx.prepare_cached(&format!(
-        "SELECT id, NULL AS message_id, {MESSAGE} FROM outbox_conflict ORDER BY id LIMIT ?1"
+        "SELECT id, NULL AS message_id, {MESSAGE},
+                (SELECT id FROM outbox WHERE dedup_key = conflict_row.dedup_key AND +status IN ('PENDING', 'PUBLISHING')) AS original
+           FROM outbox_conflict AS conflict_row ORDER BY id LIMIT ?1"
     ))?;
 
-    for conflict in select.query_map([limit], |row| read(row, Place::Conflict(row.get("id")?)))? {
-        rows.push(conflict?);
+    let mut conflicts = select.query([limit])?;
+    while let Some(row) = conflicts.next()? {
+        let original: Option<i64> = row.get("original")?;
+        if original.is_some_and(|id| !claimed.contains(&id)) {
+            break;
+        }
+        rows.push(read(row, Place::Conflict(row.get("id")?))?);
     }
     Ok(())
 }
