@@ -65,7 +65,7 @@ pub(super) struct ReleaseArgs {
     #[arg(long)]
     now: bool,
     /// Confirm a risky release: --restored, --all without a filter or with --replace, holds of
-    /// several causes, messages that may already have been sent, or a notice that replaces an
+    /// several causes, messages that may already have been sent, or a notice that corrects an
     /// advertisement. Also skips the other questions on a terminal
     #[arg(long)]
     yes: bool,
@@ -97,6 +97,11 @@ enum Confirm {
 }
 
 impl Confirm {
+    /// Whether a release that is carried out has had a yes to its cautions.
+    fn is_given(self) -> bool {
+        self == Self::Never || std::io::stdin().is_terminal()
+    }
+
     fn unless(yes: bool) -> Self {
         if yes { Self::Never } else { Self::IfRisky }
     }
@@ -150,6 +155,7 @@ pub(super) fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusa
         let mut messages = args.change;
         messages.all |= args.operator_hold.is_some() && messages.messages.is_empty();
         let mut selected = select(context, action, messages)?;
+        selected.request.is_confirmed = confirm.is_given();
         selected.request.operator_hold = args.operator_hold.map(|note| OperatorHold { note });
         change(context, &selected, confirm)
     }
@@ -201,21 +207,17 @@ fn replace(
     args: ChangeArgs,
     confirm: Confirm,
 ) -> Result<(), Refusal> {
-    let Selected { names, request, .. } = select(context, action, args)?;
+    let Selected {
+        names, mut request, ..
+    } = select(context, action, args)?;
     if confirm == Confirm::IfRisky && !request.dry_run {
         names::confirm(context, &names, request.source.as_deref())?;
     }
 
     let question = Question::begin(context)?;
-    // A terminal is asked below, and so is every bulk replacement.
-    let is_confirmed =
-        confirm == Confirm::Never || std::io::stdin().is_terminal() || request.all.is_some();
-    let ask = |change| {
-        question.run(Replace {
-            change,
-            is_confirmed,
-        })
-    };
+    // Every bulk replacement is confirmed below.
+    request.is_confirmed = confirm.is_given() || request.all.is_some();
+    let ask = |change| question.run(Replace::new(change));
 
     ids::apply(names, |messages| {
         let request = Change {
@@ -394,7 +396,7 @@ fn select(context: &Context, action: Action, mut args: ChangeArgs) -> Result<Sel
         source: selection.source.clone(),
         dry_run: args.dry_run,
         note: args.note,
-        operator_hold: None,
+        ..Change::default()
     };
     Ok(Selected {
         names: args.messages,

@@ -23,8 +23,8 @@ pub(super) struct Fields {
     now: bool,
     /// Only for `release`: cancel the other versions of the key, and send this one instead.
     replace: bool,
-    /// Only for a replacement: confirms that a notice may replace an advertisement. It then passes
-    /// the opt-outs from advertising.
+    /// Only for `release` and `replace`: confirms that the correction of an advertisement may be a
+    /// notice, which passes the opt-outs from advertising.
     yes: bool,
     /// Only for `release`: lift only the hold that `hold` placed.
     operator_hold: Option<OperatorHold>,
@@ -79,13 +79,6 @@ pub(super) fn route(endpoint: &'static str, operation_id: &'static str, handler:
 }
 
 impl Fields {
-    fn into_replacement(self, message: String) -> Replace {
-        Replace {
-            is_confirmed: self.yes,
-            change: self.into_change(Action::Release, message),
-        }
-    }
-
     fn into_change(self, action: Action, message: String) -> Change {
         let action = if action == Action::Release && self.now {
             Action::ReleaseNow
@@ -97,6 +90,7 @@ impl Fields {
             messages: vec![message],
             source: self.source,
             note: self.note,
+            is_confirmed: self.yes,
             ..Change::default()
         }
     }
@@ -108,23 +102,22 @@ fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
         return changed(call.ask(&fields.into_change(action, call.subject()))?);
     }
 
-    let operator_hold = fields.operator_hold.take();
-    changed(match operator_hold {
-        Some(_) if fields.replace => {
-            let problem = "cannot be combined with replace, which lifts every hold";
-            return Err(Refusal::in_field(Kind::Conflict, "operator_hold", problem));
-        }
-        None if fields.replace => call.ask(&fields.into_replacement(call.subject()))?,
-        _ => call.ask(&Change {
-            operator_hold,
-            ..fields.into_change(action, call.subject())
-        })?,
+    let replaces = fields.replace;
+    let change = Change {
+        operator_hold: fields.operator_hold.take(),
+        ..fields.into_change(action, call.subject())
+    };
+    changed(if replaces {
+        call.ask(&Replace::new(change))?
+    } else {
+        call.ask(&change)?
     })
 }
 
 fn replace(call: &Call<'_>) -> Result<Answer, Refusal> {
     let fields: Fields = call.fields()?;
-    changed(call.ask(&fields.into_replacement(call.subject()))?)
+    let change = fields.into_change(Action::Release, call.subject());
+    changed(call.ask(&Replace::new(change))?)
 }
 
 fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {

@@ -309,6 +309,7 @@ impl Visit<'_> {
         let change = Change {
             action,
             messages: vec![id.to_owned()],
+            is_confirmed: true,
             ..Change::default()
         };
         let outcome = change.apply_to_one(self.operator, &self.login.who);
@@ -317,7 +318,7 @@ impl Visit<'_> {
 
     pub(super) fn replace(&self) -> Result<Answer, Refusal> {
         let id = self.field("id").unwrap_or_default();
-        let replace = Replace::confirmed(self.replacement(id)?);
+        let replace = Replace::new(self.replacement(id)?);
         let outcome = replace.apply_to_one(self.operator, &self.login.who);
         self.go_to(outcome, &self.message_url(id))
     }
@@ -336,6 +337,7 @@ impl Visit<'_> {
         Ok(Change {
             action,
             messages: vec![id.to_owned()],
+            is_confirmed: true,
             ..Change::default()
         })
     }

@@ -6,7 +6,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::apply::Changed;
-use super::denial::{Denial, objected, unfitting};
+use super::correction::Caution;
+use super::denial::{Denial, objected, unfitting, unverified};
 use super::earlier_holds;
 use super::edit_check::EditCheck;
 use super::lift::{Lift, OperatorHold, is_kept_in_bulk};
@@ -47,6 +48,9 @@ pub struct Change {
     /// For a release: lifts only this hold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operator_hold: Option<OperatorHold>,
+    /// For a release: a person has agreed that the correction of an advertisement may be a notice.
+    #[serde(default)]
+    pub is_confirmed: bool,
 }
 
 /// An action on waiting messages.
@@ -164,6 +168,24 @@ impl Change {
         Ok(with_holds(record, &holds))
     }
 
+    /// Fails if a held correction would pass the opt-outs from advertising unconfirmed. A dry run is the
+    /// plan for the question. A filter's confirmation covers this only in a replacement.
+    fn check_class(&self, record: &Record, lift: &Lift, operator: &Operator) -> Result<(), Remark> {
+        if matches!(lift, Lift::All) && (self.is_confirmed || self.dry_run) {
+            return Ok(());
+        }
+
+        let read = || Ok(Caution::ends_advertising(&*operator.read()?, record)?);
+        if !read().map_err(|refusal: Refusal| unverified(refusal.text))? {
+            return Ok(());
+        }
+
+        let mut remark = Caution::NoLongerAdvertising.remark();
+        remark.text +=
+            ". If that is meant, name it and confirm with --yes, or with \"yes\": true in the API";
+        Err(remark)
+    }
+
     /// Plans a release. If it lifts the last hold, the message must be able to go: under the
     /// current settings, before it expires, and without a vendor's sign that it was sent already.
     pub(super) fn plan_release(
@@ -222,7 +244,12 @@ impl Change {
             Some(list) => list.added_to(record.holds()),
             None => record.holds(),
         };
-        let change = with_holds(record, &lift.remaining(record, holds));
+        let holds = lift.remaining(record, holds);
+        if !holds.has(ReasonCode::OtherContent) {
+            self.check_class(record, lift, operator)?;
+        }
+
+        let change = with_holds(record, &holds);
         if change.to != Status::Pending {
             return Ok(change);
         }

@@ -11,7 +11,7 @@ use crate::model::fingerprint;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
-use crate::store::inbox::actions::event_group::Lineage;
+use crate::store::inbox::actions::event_group::{self, Lineage};
 use crate::store::inbox::actions::printed;
 use crate::store::inbox::actions::versions::OtherVersions;
 use crate::store::inbox::{self, Record};
@@ -133,7 +133,7 @@ impl Caution {
     ) -> Result<Vec<Self>> {
         let mut found = Vec::new();
 
-        if Self::ends_advertising(record, others) {
+        if Self::ends_advertising(inbox, record)? {
             found.push(Self::NoLongerAdvertising);
         }
 
@@ -161,9 +161,15 @@ impl Caution {
     }
 
     /// See [`Self::NoLongerAdvertising`].
-    pub(super) fn ends_advertising(record: &Record, others: &OtherVersions) -> bool {
+    pub(super) fn ends_advertising(inbox: &Connection, record: &Record) -> Result<bool> {
         let is_advertising = |version: &Record| version.outgoing().class == Class::Advertising;
-        !is_advertising(record) && others.all.iter().any(|(other, _)| is_advertising(other))
+        if !record.is_held_conflict() || is_advertising(record) {
+            return Ok(false);
+        }
+
+        let key = Lineage::of(inbox, record)?.event_key().to_owned();
+        let versions = event_group::members(inbox, &record.source, &key)?;
+        Ok(versions.iter().any(is_advertising))
     }
 
     pub(crate) fn remark(self) -> Remark {

@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::{Changed, for_each_match};
 use super::change::{Action, Change};
-use super::correction::Caution;
 use super::denial::{Denial, unverified};
 use super::run::Run;
 use super::skips::Bulk;
@@ -43,8 +42,6 @@ const PLAIN_RELEASE: &str = "Without --replace, `release` sends this one as well
 #[serde(deny_unknown_fields)]
 pub(crate) struct Replace {
     pub(crate) change: Change,
-    /// Whether a person has agreed that a notice may replace an advertisement.
-    pub(crate) is_confirmed: bool,
 }
 
 impl Request for Replace {
@@ -62,17 +59,7 @@ type Event = (String, String);
 
 impl Replace {
     pub(crate) fn new(change: Change) -> Self {
-        Self {
-            change,
-            is_confirmed: false,
-        }
-    }
-
-    pub(crate) fn confirmed(change: Change) -> Self {
-        Self {
-            change,
-            is_confirmed: true,
-        }
+        Self { change }
     }
 
     /// Runs the request for the page, which names one message.
@@ -94,7 +81,7 @@ impl Replace {
             return Err(Refusal::in_field(Kind::Conflict, "operator_hold", problem));
         }
 
-        let mut run = Run::replacing(self, operator, who);
+        let mut run = Run::replacing(change, operator, who);
         let ids = match (&change.all, change.messages.as_slice()) {
             (Some(filter), []) => {
                 run.skip_as(Bulk::Replace);
@@ -275,14 +262,21 @@ pub(crate) fn is_possible(inbox: &Connection, record: &Record) -> bool {
         && OtherVersions::of(inbox, record).is_ok_and(|others| others.obstacle().is_none())
 }
 
-/// Fails if another version may reach the customer in spite of the replacement, which the turn tests
-/// again, or if the replacement lacks its confirmation.
+/// Fails if another version may reach the customer in spite of the replacement. The turn tests the
+/// inbox again.
 pub(super) fn check(
     record: &Record,
-    is_confirmed: bool,
     operator: &Operator,
     vendors: &VendorCheck<'_>,
 ) -> Result<(), Remark> {
+    if record.holds().has(ReasonCode::OtherSource) && !record.is_held_conflict() {
+        return Err(remark!(
+            "VERSION_ELSEWHERE",
+            "a message of another source has its key, and --replace cannot stop that one. Cancel it first, if it still waits: `onceward show` names it. {PLAIN_RELEASE}",
+            "같은 키의 메시지가 다른 프로그램에서 접수되어 대신 보낼 수 없습니다. 그 메시지를 먼저 취소해 주세요"
+        ));
+    }
+
     let read = || -> Result<_, Refusal> { Ok(OtherVersions::of(&*operator.read()?, record)?) };
     let mut others = read().map_err(|refusal| unverified(refusal.text))?;
     require_all_here(record, &others.key, operator)?;
@@ -301,15 +295,7 @@ pub(super) fn check(
     }
 
     let _ = kill::point("replace-after-plan");
-    let escapes_opt_outs =
-        record.status != Status::Pending && Caution::ends_advertising(record, &others);
     match others.obstacle() {
-        None if escapes_opt_outs && !is_confirmed => {
-            let mut remark = Caution::NoLongerAdvertising.remark();
-            remark.text +=
-                ". If that is meant, confirm with --yes, or with \"yes\": true in the API";
-            Err(remark)
-        }
         None => Ok(()),
         Some(Obstacle::Sent(id)) => Err(remark!(
             "VERSION_SENT",

@@ -29,7 +29,7 @@ use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
 use super::lift::Lift;
 use super::list_hold::{self, EndingHolds};
-use super::replace::{self, Replace};
+use super::replace;
 use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::too_late::{Marker, TooLate};
@@ -58,8 +58,6 @@ pub(super) struct Run<'a> {
     operator: &'a Operator,
     by: By,
     lift: Lift,
-    /// See [`Replace::is_confirmed`].
-    is_confirmed: bool,
     vendors: VendorCheck<'a>,
     edits: EditCheck,
     reasons: Reasons,
@@ -98,7 +96,6 @@ impl<'a> Run<'a> {
             operator,
             by,
             lift,
-            is_confirmed: false,
             vendors,
             edits,
             reasons: Reasons::default(),
@@ -117,11 +114,8 @@ impl<'a> Run<'a> {
     }
 
     /// A release that cancels the other versions of each key.
-    pub(super) fn replacing(request: &'a Replace, operator: &'a Operator, who: &str) -> Self {
-        let change = &request.change;
+    pub(super) fn replacing(change: &'a Change, operator: &'a Operator, who: &str) -> Self {
         Self {
-            // A dry run is the plan for the question.
-            is_confirmed: request.is_confirmed || change.dry_run,
             versions: Versions::new(VersionRule::Replace),
             ..Self::new(change, operator, who, Lift::All)
         }
@@ -467,7 +461,6 @@ impl<'a> Run<'a> {
             operator,
             by,
             lift,
-            is_confirmed,
             vendors,
             edits,
             reasons,
@@ -492,7 +485,7 @@ impl<'a> Run<'a> {
                 _ => change.plan_release(record, lift, operator, &policy, vendors, edits)?,
             };
             if is_replacement {
-                replace::check(record, *is_confirmed, operator, vendors)?;
+                replace::check(record, operator, vendors)?;
             }
             if record.has_incomplete_history() && vendors.is_inconclusive(record) {
                 versions.unverified.borrow_mut().insert(record.id);

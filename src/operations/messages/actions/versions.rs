@@ -118,6 +118,10 @@ impl Versions {
     /// Notes a warning about the other versions. Call this for each message that is released beside
     /// them.
     pub(super) fn note_others(&self, inbox: &Connection, record: &Record) -> Result<()> {
+        if Caution::ends_advertising(inbox, record)? {
+            self.note_caution(Caution::NoLongerAdvertising, record);
+        }
+
         let mut warnings = self.warnings.borrow_mut();
         if warnings.len() <= NAMED_MAX {
             warnings.extend(warning(inbox, record)?);
