@@ -13,7 +13,7 @@ use crate::config::Settings;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason::ReasonCode;
 use crate::service::problems::corrections::{can_be_replaced, is_template_at_fault, uncorrected};
-use crate::store::inbox::actions::skips::is_offered_in_bulk;
+use crate::store::inbox::actions::skips::{SameTexts, is_offered_in_bulk};
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::{self, Explained, Record};
 use crate::wording::buttons::{Button, point_to};
@@ -171,8 +171,9 @@ impl Adviser<'_> {
         }
 
         let rows = attention::lost_to_account(inbox, destination, clock::wall_ms(), SAMPLE)?;
+        let mut texts = SameTexts::default();
         for record in inbox::records(inbox, &rows)? {
-            if is_offered_in_bulk(inbox, &record, settings)? {
+            if is_offered_in_bulk(inbox, &record, settings, &mut texts)? {
                 return Ok(Some(Advice {
                     english: point_to(En, [Button::SendAllAgainAtHome]),
                     ..Advice::for_staff(Button::SendAllAgainAtHome)

@@ -10,6 +10,7 @@ use crate::operations::messages::actions::resend::offers::{is_possible, is_possi
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Action, Filter, Refusal};
 use crate::store::inbox::actions::resend::Proof;
+use crate::store::inbox::actions::skips::SameTexts;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record};
 
@@ -69,10 +70,11 @@ impl Visit<'_> {
     }
 
     pub(super) fn can_resend_any(&self, filter: &Filter) -> Result<bool, Refusal> {
-        let can = |record: &Record| {
+        let mut texts = SameTexts::default();
+        let mut can = |record: &Record| {
             self.operator
                 .read()
-                .is_ok_and(|reader| is_possible_in_bulk(record, self.operator, &reader))
+                .is_ok_and(|reader| is_possible_in_bulk(record, self.operator, &reader, &mut texts))
         };
         let failed = Filter {
             states: vec![Status::Failed],
@@ -84,11 +86,15 @@ impl Visit<'_> {
         };
 
         let has_failed = !filter.undelivered && filter.can_match(Status::Failed);
-        Ok(has_failed && self.any(&failed, can)? || self.any(&undelivered, can)?)
+        Ok(has_failed && self.any(&failed, &mut can)? || self.any(&undelivered, can)?)
     }
 
     /// Whether `can` holds for a matching message, or there are too many to tell.
-    fn any(&self, selection: &Filter, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
+    fn any(
+        &self,
+        selection: &Filter,
+        mut can: impl FnMut(&Record) -> bool,
+    ) -> Result<bool, Refusal> {
         let region = self.operator.settings.agent.region;
         let reader = self.operator.read()?;
         let found = selection.find_in(region, &reader, i64::MAX, READ_MAX)?;

@@ -78,6 +78,10 @@ fn a_template_is_compared_by_its_text_and_the_id_still_sends_after_a_question() 
     let by_hand = branch.order("by hand", &to, "Old\ntext");
     branch.reaches(&by_hand, "DELIVERED");
 
+    let shown = branch.run(&format!("onceward show {failed}"));
+    assert_has(&shown, &[&by_hand, "onceward handled"]);
+    assert!(!branch.run("onceward show alone").contains("same number"));
+
     let browser = branch.log_in();
     let question =
         |id: &str, language: &str| browser.get(&format!("/resend?id={id}&lang={language}"));
@@ -142,4 +146,103 @@ fn a_resend_whose_copy_was_cancelled_fails() {
         said.contains("cancel") && !said.contains("already resent"),
         "{said}"
     );
+}
+
+#[test]
+fn a_text_that_is_still_behind_a_backlog_in_the_outbox_counts() {
+    let branch = branch();
+    let to = branch.customer("");
+    rejected(&branch, "failed", &to, "Hello");
+
+    let rows = format!(
+        "WITH RECURSIVE key (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM key WHERE n < 1500)
+         INSERT INTO outbox (dedup_key, kind, recipient, payload, not_before_ms)
+         SELECT n, 'K', iif(n = 1500, '{to}', '01000000009'), json_object('text', 'Hello'), {} FROM key",
+        branch.world.now_ms() + 3_600_000
+    );
+    branch.world.open("outbox").execute_batch(&rows).unwrap();
+
+    let resend = || branch.world.command(&["resend", "--all", "--yes"]);
+    wait("it is accepted", || resend().code == 0);
+    assert_eq!(copied(&branch.world), "");
+}
+
+#[test]
+fn two_bulk_resends_at_once_copy_one_of_each_pair() {
+    let branch = branch();
+    for pair in 0..10 {
+        let to = branch.customer("");
+        for side in ["a", "b"] {
+            rejected(&branch, &format!("{side}{pair}"), &to, "Hello");
+        }
+    }
+
+    branch.run("onceward resend --key 'a*' & onceward resend --key 'b*'; wait");
+    assert_eq!(copied(&branch.world).split(' ').count(), 10);
+}
+
+#[test]
+fn an_id_is_asked_about_if_its_number_is_in_doubt() {
+    let branch = branch();
+    let id = rejected(&branch, "order", &branch.customer(""), "Hello");
+    let plain = rejected(&branch, "plain", &branch.customer(""), "Hello");
+    branch.order("order", &branch.customer(""), "Hello");
+    branch.run("onceward cancel --all --state HELD");
+
+    let question = branch.log_in().get(&format!("/resend?id={id}"));
+    assert_has(&question, &["has the old number"]);
+    assert!(asks(&branch.world, &["resend", &id], || "n"));
+    assert!(!asks(&branch.world, &["resend", &plain], || "n"));
+    assert_eq!(copied(&branch.world), "plain");
+}
+
+#[test]
+fn a_message_of_another_source_is_not_replaced() {
+    let branch = branch();
+    let to = branch.customer("");
+    let first = branch.insert("order", &to, &json!({"text": "Redy"}), Some(60));
+    branch.run(&format!(
+        "onceward enqueue --key order --kind K --to {to} --text Ready"
+    ));
+    wait("it is held", || branch.world.count("HELD") == 1);
+    let second = branch.newest("order");
+
+    let said = run(
+        &branch.world,
+        1,
+        &format!("onceward release --replace {second}"),
+    );
+    assert_has(&said, &["another source"]);
+    branch.run(&format!(
+        "onceward cancel {first} && onceward release {second}"
+    ));
+    branch.reaches(&second, "DELIVERED");
+}
+
+#[test]
+fn a_plain_release_does_not_turn_an_advertisement_into_a_notice_unasked() {
+    let branch = branch();
+    let world = &branch.world;
+    let correct = |key: &str| {
+        let to = branch.customer("");
+        branch.run(&format!("onceward suppress add {to} --class ADVERTISING"));
+        branch.advertise(key, &to, "Sale");
+        branch.order(key, &to, "Big sale")
+    };
+
+    let id = correct("sale");
+    for selection in [&id, "--all --yes"] {
+        let said = run(world, 1, &format!("onceward release {selection}"));
+        assert_has(&said, &["no longer advertising", "--yes"]);
+    }
+    assert!(asks(world, &["release", &id], || "n"));
+    let response = branch.post_to_api(&format!("/v1/messages/{id}/release"), "{}");
+    assert_has(&response, &["409"]);
+    assert_eq!(world.status(&id), "HELD");
+    branch.run(&format!("onceward release {id} --yes"));
+    branch.reaches(&id, "DELIVERED");
+
+    let id = correct("spring");
+    let question = branch.log_in().get(&format!("/release?id={id}"));
+    assert_has(&question, &["no longer advertising", "<form class=\"ask"]);
 }

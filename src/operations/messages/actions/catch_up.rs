@@ -9,6 +9,7 @@ use crate::base::clock;
 use crate::engine::dispatcher::RequestProgress;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::{self, SourceState};
+use crate::store::outbox::OWN;
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite::waiting;
 
@@ -108,6 +109,33 @@ impl Operator {
 
         self.await_rounds(&followed)?;
         Ok(!followed.is_empty())
+    }
+
+    /// Waits until the outbox files have no row to ingest. Fails only for `outbox.db`, so that no
+    /// application can keep an operator from acting.
+    pub(super) fn await_backlogs(&self) -> Result<(), Refusal> {
+        self.await_followed_tables(None)?;
+
+        let mut files = self.served_files(None)?;
+        wait_briefly(|| {
+            let reader = self.read()?;
+            files.retain(|file| {
+                let is_ingested = |key: &str| inbox::has_key(&reader, &file.name, key);
+                !self.is_unreadable(file)
+                    && matches!(
+                        waiting::count(file.path.as_ref(), is_ingested),
+                        Ok((1.., _))
+                    )
+            });
+            Ok(files.is_empty())
+        })?;
+
+        if files.iter().any(|file| file.name == OWN) {
+            return Err(Refusal::try_again(
+                "new messages are still being queued, and may have the same texts. Try again in a moment",
+            ));
+        }
+        Ok(())
     }
 
     /// Waits until the relay has applied the cancellations and new times that its source has now.

@@ -6,6 +6,7 @@
 pub(crate) mod offers;
 
 use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -34,6 +35,9 @@ use crate::store::inbox::actions::{age, overtaken};
 use crate::store::inbox::doubt::Objection;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Did, Record};
+
+/// Held by a bulk resend, so that the next one sees its copies when it compares texts.
+static IN_BULK: Mutex<()> = Mutex::new(());
 
 /// A summary gives the age of the oldest message from this age on.
 const NOTABLE_AGE_MS: i64 = 60_000;
@@ -160,6 +164,10 @@ impl Resend {
 
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
+                // Staff may have just sent the failed texts as a new list.
+                operator.await_backlogs()?;
+                let _alone = IN_BULK.lock().unwrap_or_else(PoisonError::into_inner);
+
                 run.changed.as_of = match filter.as_of {
                     None => Some(inbox::last_change(&*operator.read()?)?),
                     given => given,
@@ -594,39 +602,41 @@ impl Run<'_> {
         if !corrected.is_empty() {
             changed.has_other_versions = true;
             changed.text += &format!(
-                " Warning for {}: a correction was released or is waiting, and the resent copy has the old number and text. See `onceward show`.",
+                " Warning for {}: the application has corrected it, and the resent copy has the old number and text. See `onceward show`.",
                 words::first_few(corrected)
             );
         }
         if !is_bulk && !repeated.is_empty() {
             changed.text += &format!(
-                " Warning for {}: another message with the same number and text has gone, may have, or will go soon. The customer may get it twice.",
+                " Warning for {}: another message with the same number and text has gone, may have, or is queued or on hold. The customer may get it twice.",
                 words::first_few(repeated.clone())
             );
         }
         changed.warn_of_overtaken(overtaken);
+        let skipped = |count: u32, noun: &str| {
+            let (one, many) = if dry_run {
+                ("would be", "would be")
+            } else {
+                ("was", "were")
+            };
+            words::count(count, &format!("{noun} {one}"), &format!("{noun}s {many}")) + " skipped"
+        };
         if handled > 0 {
-            let skipped = words::count(handled, "handled message was", "handled messages were");
             let advice = advise_naming(handled, inferred.handled, " To resend one, name it.");
-            changed.text += &format!(" {skipped} skipped.{advice}");
+            changed.text += &format!(" {}.{advice}", skipped(handled, "handled message"));
         }
-        if cancelled > 0 {
-            let skipped = words::count(cancelled, "message was", "messages were");
-            changed.text += &format!(" {skipped} skipped, because of a cancellation.");
-        }
-        if unsent_copies > 0 {
-            let skipped = words::count(unsent_copies, "message was", "messages were");
-            changed.text += &format!(
-                " {skipped} skipped, because the only resent copy was cancelled, was skipped or has expired."
-            );
-        }
-        if opted_out > 0 {
-            let skipped = words::count(opted_out, "message was", "messages were");
-            changed.text += &format!(" {skipped} skipped, because of an opt-out.");
-        }
-        if superseded > 0 {
-            let skipped = words::count(superseded, "message was", "messages were");
-            changed.text += &format!(" {skipped} skipped, because a correction was released.");
+        for (count, cause) in [
+            (cancelled, "of a cancellation"),
+            (
+                unsent_copies,
+                "the only resent copy was cancelled, was skipped or has expired",
+            ),
+            (opted_out, "of an opt-out"),
+            (superseded, "a correction was released"),
+        ] {
+            if count > 0 {
+                changed.text += &format!(" {}, because {cause}.", skipped(count, "message"));
+            }
         }
         let advice = advise_naming(changed.skipped, inferred.skipped, Changed::NAME_ITS_ID);
         changed.summarize_skips_with(dry_run, advice);

@@ -13,6 +13,7 @@ use crate::operations::messages::actions::resend::offers;
 use crate::operations::messages::actions::settle::NeverReceived;
 use crate::policy::Policy;
 use crate::store::inbox::actions::resend::Proof;
+use crate::store::inbox::actions::skips::SameTexts;
 
 /// An action that is available for a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -157,7 +158,17 @@ impl Telling<'_> {
                     self.reader,
                 ) =>
             {
-                vec![choice("To send a new copy:", "resend", "")]
+                let settings = &self.operator.settings;
+                let Ok(Some(other)) = SameTexts::default().find(self.reader, self.record, settings)
+                else {
+                    return vec![choice("To send a new copy:", "resend", "")];
+                };
+
+                let text = format!("{other} has the same number and text. If that one is enough:");
+                vec![
+                    choice(&text, "handled", ""),
+                    choice("To send a new copy as well:", "resend", ""),
+                ]
             }
             _ => Vec::new(),
         }

@@ -162,15 +162,14 @@ pub(crate) fn is_offered_in_bulk(
     inbox: &Connection,
     record: &Record,
     settings: &Settings,
+    texts: &mut SameTexts,
 ) -> Result<bool> {
     let id = record.message.message_id.as_str();
 
     Ok(Bulk::ResendOnPage.skip(inbox, record, settings)?.is_none()
         && !is_result_handled(inbox, id, record.status, record.delivery())?
         && is_advisable(inbox, record, Proof::WithoutFallback)?
-        && SameTexts::default()
-            .find(inbox, record, settings)?
-            .is_none())
+        && texts.find(inbox, record, settings)?.is_none())
 }
 
 /// See [`Fact::MatchedCancellation`].
@@ -239,7 +238,7 @@ impl fmt::Display for Skip {
                 let id = shell::quoted(id.as_str());
                 return write!(
                     f,
-                    "another message with the same number and text has gone, may have, or will go soon. See `onceward show {id}`"
+                    "another message with the same number and text has gone, may have, or is queued or on hold: see `onceward show {id}`. If that one is enough, close this one with `onceward handled`"
                 );
             }
             Self::NoBulkResend(name) => {

@@ -13,11 +13,11 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::sendable::check_sendable;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::Record;
 use crate::store::inbox::actions::event_group::{is_superseded, named_by};
 use crate::store::inbox::actions::resend::{Proof, eligibility, is_advisable};
-use crate::store::inbox::actions::skips::{Bulk, is_offered_in_bulk};
+use crate::store::inbox::actions::skips::{Bulk, SameTexts, is_offered_in_bulk};
 use crate::store::inbox::destinations::failover;
+use crate::store::inbox::{Fact, Record};
 
 /// Whether to offer `resend`, judging by what is stored. Asks no vendor.
 pub(crate) fn is_possible(
@@ -117,18 +117,23 @@ pub(crate) fn is_possible_in_bulk(
     record: &Record,
     operator: &Operator,
     inbox: &Connection,
+    texts: &mut SameTexts,
 ) -> bool {
     matches!(
-        is_offered_in_bulk(inbox, record, &operator.settings),
+        is_offered_in_bulk(inbox, record, &operator.settings, texts),
         Ok(true)
     ) && copy_would_go(record, operator)
 }
 
-/// Whether a later version of the message's key was released, or is waiting.
+/// Whether a later version of the message's key was released or is waiting, or has had another number.
 pub(crate) fn has_correction(record: &Record, operator: &Operator) -> Result<bool, Refusal> {
     let reader = operator.read()?;
     let waiting = Bulk::Resend.newer_version(&reader, record, &operator.settings)?;
-    Ok(waiting.is_some() || is_superseded(&reader, record)?)
+    let id = record.message.message_id.as_str();
+
+    Ok(waiting.is_some()
+        || is_superseded(&reader, record)?
+        || Fact::NumberCorrected.is_true_of(&reader, id)?)
 }
 
 /// Fails if a copy could not be sent, or might be a duplicate. Returns its new destination if it

@@ -4,7 +4,7 @@
 //! Texts are compared as the customer reads them, so the kind, the template and the channel do not
 //! matter. A raw record has no such text, and is never compared.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use rusqlite::{Connection, Result};
 
@@ -21,7 +21,7 @@ use crate::store::inbox::{Record, records};
 /// The messages of a number that are open, or have changed since a time.
 const SELECT_RECENT: &str = "
     SELECT id FROM inbox INDEXED BY inbox_phone
-     WHERE phone = ?1 AND (updated_at_ms >= ?2 OR status IN ('PENDING', 'SENDING', 'HELD', 'PARKED')) ORDER BY id";
+     WHERE phone = ?1 AND (updated_at_ms >= ?2 OR status IN ('PENDING', 'SENDING', 'HELD', 'PARKED'))";
 
 /// What one customer reads on one channel.
 #[derive(PartialEq, Eq, Hash)]
@@ -39,7 +39,7 @@ struct Text {
 pub(crate) struct SameTexts {
     /// For each number, the time from which its messages are in `rows`.
     read_from_ms: HashMap<String, i64>,
-    rows: HashMap<Text, Vec<i64>>,
+    rows: HashMap<Text, BTreeSet<i64>>,
     /// The originals of the copies that this resend makes.
     copied: HashMap<Text, MessageId>,
 }
@@ -106,7 +106,7 @@ impl SameTexts {
         for row in select.query_map((phone, from_ms), |row| row.get(0))? {
             for other in records(inbox, &[row?])? {
                 for text in texts(&other, settings) {
-                    self.rows.entry(text).or_default().push(other.id);
+                    self.rows.entry(text).or_default().insert(other.id);
                 }
             }
         }
