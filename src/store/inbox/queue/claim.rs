@@ -45,6 +45,9 @@ pub struct NextStatus {
     pub counts: bool,
 }
 
+/// Left to itself, SQLite would read every PENDING message through `inbox_due`.
+const SELECT_EXPIRED: &str = "SELECT id FROM inbox INDEXED BY inbox_deadline WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2";
+
 impl Turn<'_> {
     /// Claims a message, which may be sent only after the commit. False if it is no longer PENDING.
     /// Clears `delivery`, which described an earlier request.
@@ -191,13 +194,10 @@ impl Turn<'_> {
         Ok(lost)
     }
 
-    /// Expires PENDING messages that are past their deadline. Left to itself, SQLite would read every
-    /// PENDING message through `inbox_due`.
+    /// Expires PENDING messages that are past their deadline.
     pub fn expire(&self, limit: u32) -> rusqlite::Result<usize> {
         let ids = self
-            .prepare_cached(
-                "SELECT id FROM inbox INDEXED BY inbox_deadline WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2",
-            )?
+            .prepare_cached(SELECT_EXPIRED)?
             .query_map(params![self.now_ms, limit], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
 
@@ -264,5 +264,36 @@ impl<'a> OutcomeColumns<'a> {
                 reason: Some(reason),
             },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rusqlite::{Connection, StatementStatus};
+
+    use super::SELECT_EXPIRED;
+    use crate::store::db;
+
+    #[test]
+    fn the_expired_messages_are_found_without_reading_the_other_waiting_ones() {
+        let steps_beside = |waiting: u32| {
+            let inbox = Connection::open_in_memory().expect("opened");
+            inbox.execute_batch(db::schema("inbox")).expect("created");
+            let fill = "WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < ?1)
+                INSERT INTO inbox (message_id, source, dedup_key, expires_at_ms, status, kind, class, destination, recipient, payload,
+                                   priority, urgency, not_before_ms, due_ms, created_at_ms, taken_at_ms, updated_at_ms)
+                SELECT i, 's', i, iif(i, NULL, 1), 'PENDING', 'K', 'TRANSACTIONAL', 'd', '1', '{}', 5, 10, 0, 0, 0, 0, 0 FROM n";
+            inbox.execute(fill, [waiting]).expect("filled");
+
+            let mut select = inbox.prepare(SELECT_EXPIRED).expect("prepared");
+            let found = select
+                .query_map([2, 256], |_| Ok(()))
+                .expect("read")
+                .count();
+            assert_eq!(found, 1);
+            select.get_status(StatementStatus::VmStep)
+        };
+
+        assert_eq!(steps_beside(10), steps_beside(1_000));
     }
 }
