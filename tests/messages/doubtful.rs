@@ -367,6 +367,8 @@ fn a_message_that_another_source_has_is_held() {
         assert_eq!(reason(&world, &id).contains(&first), status == "HELD");
     }
 
+    let said = world.exits(1, &["release", "--replace", "shop-kind"]);
+    assert!(said.contains("another source has a version"), "{said}");
     world.exits(0, &["release", "shop-same"]);
     world.exits(0, &["resume"]);
     wait("it goes", || world.status("shop-same") == "SENT");

@@ -107,3 +107,34 @@ fn a_test_that_failed_at_the_mock_is_held_once() {
     world.exits(0, &["resend", &copy]);
     wait("its copy goes", || world.count("SENT") == 1);
 }
+
+#[test]
+fn only_the_failures_of_each_spell_at_the_mock_are_tests() {
+    let (world, address) = (World::new(), ports::reserve().to_string());
+    let live = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    let mock = live.replace(&world.vendor.address().to_string(), &address);
+    let listen = ["sandbox", "--listen", &address, "--fault", "status=400"];
+    let _sandbox = world.spawn(world.program(&listen));
+    world.faults(&["status=400"]);
+    let _agent = world.start();
+
+    for (key, settings) in [
+        ("real 1", &live),
+        ("test 1", &mock),
+        ("real 2", &live),
+        ("test 2", &mock),
+    ] {
+        world.write("onceward.toml", settings);
+        world.exits(0, &["reload"]);
+        let id = world.insert(key);
+        wait("it is rejected", || world.status(&id) == "FAILED");
+    }
+    world.write("onceward.toml", &live);
+    world.exits(0, &["reload"]);
+    world.faults(&[]);
+
+    world.exits(0, &["resend", "--all", "--state", "FAILED", "--yes"]);
+    wait("the real ones go", || world.count("SENT") == 2);
+    let held = "SELECT parent FROM inbox WHERE status = 'HELD' ORDER BY id";
+    assert_eq!(world.rows("inbox", held), "test 1\ntest 2");
+}

@@ -94,3 +94,23 @@ fn it_goes_late_on_its_own_day_but_not_after_the_quiet_hours() {
         world.ends(&id, status, u32::from(status == "SENT"));
     }
 }
+
+#[test]
+fn a_decision_on_its_correction_is_no_release_of_a_late_text() {
+    let world = afternoon();
+    let _agent = world.start();
+    let original = schedule(&world, "visit", 60, &[]);
+    schedule(&world, "visit", 60, &[("recipient", "'01020000002'")]);
+    wait("both are held", || world.count("HELD") == 2);
+
+    skip_minutes(&world, 16 * 60);
+    let correction = world.rows(
+        "inbox",
+        "SELECT message_id FROM inbox WHERE role = 'CONFLICT'",
+    );
+    world.exits(0, &["cancel", &correction]);
+    wait("it is held again", || {
+        reason(&world, &original).starts_with("DAY_PASSED")
+    });
+    assert_eq!(world.requests(&original), 0);
+}

@@ -85,7 +85,7 @@ pub(super) struct Args {
     /// Wait until each message is finished or needs attention; exit 1 if any was not sent
     #[arg(long, conflicts_with = "job")]
     wait: bool,
-    /// Do not ask if another source has the same key
+    /// Skip the question about a key that another source has
     #[arg(long, requires = "key")]
     yes: bool,
     /// Print the result for each message as JSON lines

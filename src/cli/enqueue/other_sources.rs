@@ -21,8 +21,8 @@ pub(super) fn confirm(context: &Context, key: &str, yes: bool) -> Result<(), Ref
         .iter()
         .map(|(source, status)| format!("{source} ({status})"));
     let warning = format!(
-        "Warning: this key is also in {}: {}. `enqueue` writes to outbox.db, so the new message does not replace that one. With another number or kind, \
-         the customer can get both. Make a correction in the application instead.",
+        "Warning: this key is also in {}: {}. `enqueue` writes to outbox.db, so the new message does not replace that one. The customer can get both, \
+         although it is held first if the number and the kind are the same. Make a correction in the application instead.",
         words::count(statuses.len() as u32, "other source", "other sources"),
         Vec::from_iter(sources).join(", ")
     );

@@ -513,12 +513,10 @@ fn its_day_has_not_passed(
 ) -> rusqlite::Result<Decision> {
     let Waiting { id, message, .. } = &candidate.waiting;
     let settings = planner.rules.policy.settings();
-    if !planner.turn.has_day_passed(*id, message, settings)? {
-        return Ok(Decision::Pass);
-    }
-
-    planner.turn.hold_for_passed_day(*id)?;
-    Ok(Decision::Recorded)
+    let is_held = planner
+        .turn
+        .hold_if_day_has_passed(*id, message, settings)?;
+    Ok(Decision::recorded_if(is_held))
 }
 
 /// Counts the message against `[limits]`, and holds it if it exceeds one.

@@ -103,6 +103,8 @@ keys! {
     LastPause = "last pause of " => Newer,
     /// When the destination stopped being the mock vendor.
     MockUntil = "mock until " => Backup,
+    /// The periods before that time in which it was a real vendor, as JSON.
+    RealPeriods = "real periods of " => Backup,
     Failovers = "failovers" => Backup,
     ResultsExamined = "results examined" => Backup,
     LimitsClock = "limits clock" => Merged,

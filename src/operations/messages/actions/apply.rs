@@ -454,14 +454,10 @@ impl Planned {
             return Ok(Written::Outdated);
         }
 
-        // Whoever settles a message, or lifts a restore's hold from many, has not read its text.
-        let is_settled = record.status == Status::Error;
-        let is_restored = record.holds().iter().any(|hold| hold.code.implies_doubt());
-        let has_day_passed = change.to == Status::Pending
-            && (is_settled || is_restored && versions.is_for_selection())
-            && turn.has_day_passed(record.id, &record.outgoing(), policy.settings())?;
-
         if turn.change(change, by)? {
+            if change.to == Status::Pending {
+                turn.hold_ahead_of_gates(&record, versions.is_for_selection(), policy.settings())?;
+            }
             if is_replacement {
                 turn.retire_versions(&OtherVersions::of(turn, &record)?, &change.message_id, by)?;
             }
@@ -479,20 +475,10 @@ impl Planned {
             }
 
             render_again(turn, change, policy.settings())?;
-            if change.to != Status::Pending {
-                return Ok(Written::Done);
-            }
-
-            // A gate would do the same, but only after the response.
-            if has_day_passed {
-                turn.hold_for_passed_day(record.id)?;
-            }
-            if is_settled {
-                turn.hold_with_its_list(record.id, &record.message)?;
-                turn.hold_if_read_as_korean(record.id, &record.outgoing(), policy.settings())?;
-            }
             return Ok(match inbox::records(turn, &[change.id])?.pop() {
-                Some(now) if now.status == Status::Held => Written::Held(Box::new(now)),
+                Some(now) if change.to == Status::Pending && now.status == Status::Held => {
+                    Written::Held(Box::new(now))
+                }
                 _ => Written::Done,
             });
         }

@@ -280,6 +280,13 @@ pub(super) fn check(
     let read = || -> Result<_, Refusal> { Ok(OtherVersions::of(&*operator.read()?, record)?) };
     let mut others = read().map_err(|refusal| unverified(refusal.text))?;
     require_all_here(record, &others.key, operator)?;
+    if record.holds().has(ReasonCode::OtherSource) {
+        return Err(remark!(
+            "VERSION_ELSEWHERE",
+            "another source has a version of it, which it cannot replace. Cancel that one if it still waits: see `onceward show`. {PLAIN_RELEASE}",
+            "같은 키의 다른 메시지가 다른 경로로 접수되어 대신 보낼 수 없습니다"
+        ));
+    }
 
     // A late "delivered" may be waiting at the vendor.
     if others.obstacle().is_none() {

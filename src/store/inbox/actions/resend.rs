@@ -207,8 +207,6 @@ impl Turn<'_> {
         };
 
         let copy = self.insert_copy(&record, terms.destination.as_deref(), initial, by)?;
-        let lineage = super::event_group::Lineage::of(self, &record)?;
-        self.hold_if_in_other_source(&record.source, lineage.event_key(), &copy)?;
         if terms.inherits_age {
             let age_from_ms = age::start_of_copy_ms(self, &record)?;
             self.establish(Fact::AgeFrom, copy.as_str(), &age_from_ms.to_string())?;

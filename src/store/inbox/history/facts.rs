@@ -40,6 +40,8 @@ crate::base::named::named_enum! {
         NamedDestination = "NAMED_DESTINATION",
         /// The job in the value has held it, because that job was new.
         HeldByJob = "HELD_BY_JOB",
+        /// A person has released it after the day on which it was due, at the time in the value.
+        DayAccepted = "DAY_ACCEPTED",
         /// It was held because its number was read as Korean.
         HeldForRegion = "HELD_FOR_REGION",
         /// The job in the value has queued it for a later time.

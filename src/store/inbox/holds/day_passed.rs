@@ -16,33 +16,68 @@ use crate::store::inbox::actions::age;
 use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::actions::relation::is_copy_id;
 use crate::store::inbox::lists::batches;
-use crate::store::inbox::{Turn, records};
+use crate::store::inbox::queue::schedule;
+use crate::store::inbox::{Fact, Turn, records};
 
 fn is_scheduled(message: &Message) -> bool {
     message.not_before_ms > message.created_at_ms
 }
 
 impl Turn<'_> {
-    /// Whether the rendered message `id` names a day that is wrong by now, and nobody has decided to
-    /// send it anyway.
-    pub(crate) fn has_day_passed(
+    /// Holds the rendered message `id` if it names a day that is wrong by now, unless a person has
+    /// accepted that. Returns whether it did.
+    pub(crate) fn hold_if_day_has_passed(
         &self,
         id: i64,
         message: &Message,
         settings: &Settings,
     ) -> Result<bool> {
+        let Some(due_ms) = self.missed_time(id, message, settings)? else {
+            return Ok(false);
+        };
+        let accepted = Fact::DayAccepted.values(self, message.message_id.as_str())?;
+        if accepted.contains(&due_ms.to_string()) {
+            return Ok(false);
+        }
+
+        let reason = ReasonCode::DayPassed.with(
+            "its text has a word such as \"tomorrow\", and the day on which it was due has ended",
+        );
+        self.hold(&[id], &reason)?;
+        Ok(true)
+    }
+
+    /// Lets a message pass that a person releases, if its day has ended already.
+    pub(super) fn accept_passed_day(
+        &self,
+        id: i64,
+        message: &Message,
+        settings: &Settings,
+    ) -> Result<()> {
+        if let Some(due_ms) = self.missed_time(id, message, settings)? {
+            self.establish(
+                Fact::DayAccepted,
+                message.message_id.as_str(),
+                &due_ms.to_string(),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// When the message was due, if the rule applies to it.
+    fn missed_time(&self, id: i64, message: &Message, settings: &Settings) -> Result<Option<i64>> {
         if !(is_scheduled(message) || is_copy_id(&message.message_id))
             || message.expires_at_ms.is_some()
             || message.dedup_key.starts_with(batches::PREFIX)
         {
-            return Ok(false);
+            return Ok(None);
         }
 
         let due_ms = age::start_ms(self, message)?;
         let day = |ms| clock::local(ms, &settings.agent.timezone).date();
         let is_late = lateness::age_ms(due_ms, self.now_ms) > lateness::LATE_AFTER_MS;
         if !is_late || day(self.now_ms) <= day(due_ms) {
-            return Ok(false);
+            return Ok(None);
         }
 
         // For a reminder, `find` leaves out the words for today.
@@ -51,22 +86,15 @@ impl Turn<'_> {
             .iter()
             .any(|one| DayWords::find(&one.text, true).is_some());
         if !names_a_day || !(is_scheduled(message) || self.is_copy_of_scheduled(id)?) {
-            return Ok(false);
+            return Ok(None);
         }
 
-        let decided_ms: Option<i64> = self
-            .prepare_cached(
-                "SELECT max(at_ms) FROM audit WHERE target = ?1 AND (did = 'RELEASE' AND after = 'PENDING' OR did = 'RESCHEDULE')",
-            )?
-            .query_row([&message.message_id], |row| row.get(0))?;
-        Ok(decided_ms.is_none_or(|ms| day(ms) <= day(due_ms)))
-    }
-
-    pub(crate) fn hold_for_passed_day(&self, id: i64) -> Result<()> {
-        let reason = ReasonCode::DayPassed.with(
-            "its text has a word such as \"tomorrow\", and the day on which it was due has ended",
-        );
-        self.hold(&[id], &reason)
+        // An application can ask for a time in the past.
+        let changes = schedule::time_changes(self, message.message_id.as_str())?;
+        let is_rescheduled = changes
+            .last()
+            .is_some_and(|last| day(last.at_ms) > day(due_ms));
+        Ok((!is_rescheduled).then_some(due_ms))
     }
 
     fn is_copy_of_scheduled(&self, id: i64) -> Result<bool> {

@@ -7,6 +7,7 @@
 //! started since.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use rusqlite::Result;
 use serde::{Deserialize, Serialize};
@@ -16,7 +17,7 @@ use crate::config::Settings;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{Holds, ReasonCode};
 use crate::net::sandbox_mark;
-use crate::store::inbox::{Meta, Record, Turn, named, set_meta};
+use crate::store::inbox::{Meta, Record, Turn, meta, named, set_meta};
 
 /// For how long after going live a message that is ingested can be such a test. Later, an old time
 /// more likely comes from a wrong clock or an import. A scheduled message has no such limit, because
@@ -31,9 +32,16 @@ pub(in crate::store::inbox) type Candidates = BTreeMap<String, Candidate>;
 pub(in crate::store::inbox) struct Candidate {
     origin: String,
     is_mock: bool,
+    /// When a destination got this address. Zero if that is unknown.
+    #[serde(default)]
+    since_ms: i64,
 }
 
-pub(in crate::store::inbox) fn candidates(settings: &Settings, before: &Candidates) -> Candidates {
+pub(in crate::store::inbox) fn candidates(
+    settings: &Settings,
+    before: &Candidates,
+    now_ms: i64,
+) -> Candidates {
     let mut found = Candidates::new();
     for destination in &settings.destinations {
         let origin = destination.origin();
@@ -45,7 +53,9 @@ pub(in crate::store::inbox) fn candidates(settings: &Settings, before: &Candidat
         let was_mock = before
             .values()
             .any(|one| one.is_mock && one.origin == origin);
+        let known = before.values().find(|one| one.origin == origin);
         let candidate = Candidate {
+            since_ms: known.map_or(now_ms, |one| one.since_ms),
             origin: origin.to_owned(),
             is_mock: was_mock || destination.is_practice(),
         };
@@ -55,7 +65,7 @@ pub(in crate::store::inbox) fn candidates(settings: &Settings, before: &Candidat
 }
 
 fn reason() -> String {
-    ReasonCode::MockVendor.with("it was queued while its destination was the mock vendor")
+    ReasonCode::MockVendor.with("it, or its original, was meant for the mock vendor")
 }
 
 impl Turn<'_> {
@@ -67,7 +77,7 @@ impl Turn<'_> {
         before: &Candidates,
         renames: &BTreeMap<String, String>,
     ) -> Result<Candidates> {
-        let now = candidates(settings, before);
+        let now = candidates(settings, before, self.now_ms);
         for (name, former) in before {
             let name = renames.get(name).unwrap_or(name);
             let is_unchanged = |one: &Candidate| one.is_mock || one.origin == former.origin;
@@ -86,6 +96,15 @@ impl Turn<'_> {
                 .query_map([name], |row| row.get(0))?
                 .collect::<Result<_>>()?;
             self.hold(&ids, &reason())?;
+
+            // A destination can go back to the mock for a while.
+            let mut real = self.real_periods(name)?;
+            real.push(self.mock_until_ms(name)?.unwrap_or(0)..former.since_ms);
+            set_meta(
+                self,
+                Meta::RealPeriods.of(name),
+                &serde_json::json!(real).to_string(),
+            )?;
             set_meta(self, Meta::MockUntil.of(name), &self.now_ms.to_string())?;
             self.former_mocks.take();
         }
@@ -99,7 +118,7 @@ impl Turn<'_> {
         message: &Message,
         id: &MessageId,
     ) -> Result<()> {
-        let Some(until_ms) = self.mock_until_ms(message)? else {
+        let Some(until_ms) = self.mock_until_ms(message.destination.as_str())? else {
             return Ok(());
         };
 
@@ -120,26 +139,42 @@ impl Turn<'_> {
     /// Holds the message `id`, which is `tried` or its copy, if the last request went to the mock. A
     /// message that was released and then tried at the real vendor is no test.
     pub(super) fn hold_if_tried_at_mock(&self, tried: &Record, id: i64) -> Result<()> {
-        // A request that a crash has cut off has no record.
-        let tried_ms = tried.asked_at_ms.unwrap_or(tried.message.created_at_ms);
-        let until_ms = self.mock_until_ms(&tried.message)?;
-        if until_ms.is_some_and(|until_ms| tried_ms < until_ms) {
+        let name = tried.message.destination.as_str();
+        let Some(until_ms) = self.mock_until_ms(name)? else {
+            return Ok(());
+        };
+
+        let was_at_mock = match tried.asked_at_ms {
+            Some(ms) => {
+                ms < until_ms
+                    && !self
+                        .real_periods(name)?
+                        .iter()
+                        .any(|real| real.contains(&ms))
+            }
+            // A request that a crash has cut off has no record.
+            None => tried.message.created_at_ms < until_ms,
+        };
+        if was_at_mock {
             self.add_holds(id, &Holds::parse(Some(&reason())))?;
         }
         Ok(())
     }
 
-    /// When the message's destination stopped being the mock, if it ever was.
-    fn mock_until_ms(&self, message: &Message) -> Result<Option<i64>> {
+    fn real_periods(&self, destination: &str) -> Result<Vec<Range<i64>>> {
+        let json = meta(self, Meta::RealPeriods.of(destination))?.unwrap_or_default();
+        Ok(serde_json::from_str(&json).unwrap_or_default())
+    }
+
+    /// When the destination last stopped being the mock, if it ever was.
+    fn mock_until_ms(&self, destination: &str) -> Result<Option<i64>> {
         let mut former = self.former_mocks.borrow_mut();
         let former = match &mut *former {
             Some(former) => former,
             unread => unread.insert(Meta::MockUntil.all(self)?),
         };
 
-        let found = former
-            .iter()
-            .find(|(name, _)| name == message.destination.as_str());
+        let found = former.iter().find(|(name, _)| name == destination);
         Ok(found.and_then(|(_, until)| until.parse().ok()))
     }
 }

@@ -17,7 +17,8 @@
 //! |---|---|
 //! | Arrives from a producer, also during `adopt` | [`Turn::admit`] |
 //! | Is made as a copy | [`Turn::hold_copy`] |
-//! | Returns to the queue | [`Turn::hold_on_return`] |
+//! | Returns to the queue, also by a lookup | [`Turn::hold_on_return`] |
+//! | Is queued by a person, and a gate would hold it | [`Turn::hold_ahead_of_gates`] |
 
 pub(crate) mod corrected_number;
 mod day_passed;
@@ -29,6 +30,7 @@ pub(crate) mod whole_list;
 use rusqlite::{Connection, params};
 
 use self::other_sources::Twins;
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{Holds, ReasonCode};
@@ -137,8 +139,9 @@ impl Turn<'_> {
         parent: &Record,
         copy: &MessageId,
     ) -> rusqlite::Result<()> {
-        for id in named(self, copy.as_str(), None)? {
-            self.hold_if_tried_at_mock(parent, id)?;
+        for record in records(self, &named(self, copy.as_str(), None)?)? {
+            self.hold_if_tried_at_mock(parent, record.id)?;
+            self.hold_if_twin(&record, Twins::All)?;
         }
         self.hold_copy_if_read_as_korean(parent, copy)
     }
@@ -157,6 +160,31 @@ impl Turn<'_> {
             self.hold_if_twin(before, Twins::Later)?;
         }
         Ok(())
+    }
+
+    /// Applies the gates' rules to a message that a person has just queued, so that the response can
+    /// name a hold. `before` is the message as it was.
+    pub(crate) fn hold_ahead_of_gates(
+        &self,
+        before: &Record,
+        is_in_bulk: bool,
+        settings: &Settings,
+    ) -> rusqlite::Result<()> {
+        let id = before.id;
+        let message = &before.outgoing();
+        let is_settled = before.status == Status::Error;
+        if is_settled {
+            self.hold_with_its_list(id, message)?;
+            self.hold_if_read_as_korean(id, message, settings)?;
+        }
+
+        // Whoever settles a message, or lifts a restore's hold from many, has not read its text.
+        let is_restored = before.holds().iter().any(|hold| hold.code.implies_doubt());
+        if is_settled || is_restored && is_in_bulk {
+            self.hold_if_day_has_passed(id, message, settings).map(drop)
+        } else {
+            self.accept_passed_day(id, message, settings)
+        }
     }
 
     /// Raises the revision if a waiting message has other holds than in `before`. Those that follow

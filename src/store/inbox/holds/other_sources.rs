@@ -110,7 +110,7 @@ impl Turn<'_> {
             let counts = twins == Twins::All || twin.id > record.id;
             if counts && is_same(self, &twin, record)? && may_reach_customer(self, &twin)? {
                 let reason = ReasonCode::OtherSource.with(format_args!(
-                    "{} of the source {} has the same key and number",
+                    "{} of the source {} has the same key and number, so the customer may get both",
                     twin.message.message_id, twin.source
                 ));
                 return self.add_holds(record.id, &Holds::parse(Some(&reason)));

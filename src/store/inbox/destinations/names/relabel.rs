@@ -131,7 +131,7 @@ impl Turn<'_> {
     pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
         let configured = Configured::all(settings);
         let mut names = Names::read(self)?.including(&stored(self)?, &configured);
-        names.mocks = mocks::candidates(settings, &names.mocks);
+        names.mocks = mocks::candidates(settings, &names.mocks, self.now_ms);
         names.configured = configured
             .into_iter()
             .map(|one| (one.name, one.profile))
@@ -173,6 +173,7 @@ impl Turn<'_> {
             Meta::AccountSince,
             Meta::AccountOf,
             Meta::MockUntil,
+            Meta::RealPeriods,
         ] {
             self.execute(
                 "UPDATE OR REPLACE meta SET key = ?2 WHERE key = ?1",
