@@ -3,6 +3,7 @@
 //! Each hold has a world of its own, in which its cause strikes a failed, an unknown and several waiting
 //! messages (`shop.rs`). Its row lists the ways that are meant to send one. Every other way must not.
 
+mod list;
 mod shop;
 
 use std::collections::BTreeSet;
@@ -83,16 +84,16 @@ const ROWS: &[Row] = &[
         ..ROW
     },
     Row {
-        code: "LIST_HOLD",
-        cause: |shop| shop.plant("LIST_HOLD"),
-        sent_by: IF_ONLY_STORED,
-        ..ROW
-    },
-    Row {
         code: "ROW_INVALID",
         cause: |shop| shop.plant("ROW_INVALID"),
         // A valid row is what this hold waits for.
         sent_by: &[Resend, Settle, Correction, ListUpdate, BulkRelease, Adopt],
+        ..ROW
+    },
+    Row {
+        code: "REFUSED_IN_LIST",
+        cause: |shop| shop.plant("REFUSED_IN_LIST"),
+        sent_by: &[Resend, Settle, Correction, Adopt],
         ..ROW
     },
     Row {
@@ -237,7 +238,7 @@ fn try_to_send(shop: &mut Shop, way: Way) -> &'static str {
             "corrected"
         }
         ListUpdate => {
-            shop.upload("nine", &["--update"]);
+            shop.upload(&[&number("list")], "nine", &["--update"]);
             "batch:"
         }
         Failover => {
@@ -264,7 +265,8 @@ fn only_the_listed_ways_send_a_held_message_or_its_successor() {
 #[test]
 fn every_hold_has_a_row_here_and_in_the_manual() {
     let holds = BTreeSet::from_iter(onceward::internal::model::hold_codes());
-    assert_eq!(BTreeSet::from_iter(ROWS.iter().map(|row| row.code)), holds);
+    let walked = ROWS.iter().map(|row| row.code).chain([list::CODE]);
+    assert_eq!(BTreeSet::from_iter(walked), holds);
 
     let page = std::fs::read_to_string(manual::path("docs/reference/reason-codes.md")).unwrap();
     let mut sections = page.split("\n## ");

@@ -113,10 +113,10 @@ impl Shop {
         self.ingest(|| drop(self.world.insert_with(key, &columns)));
     }
 
-    /// Uploads a list of one row, whose text depends on `hour`.
-    pub fn upload(&self, hour: &str, flags: &[&str]) {
-        let rows = format!("Phone,Hour\n{},{hour}\n", number("list"));
-        self.world.write("list.csv", &rows);
+    /// Uploads the list, whose text depends on `hour`.
+    pub fn upload(&self, numbers: &[&str], hour: &str, flags: &[&str]) {
+        let rows = String::from_iter(numbers.iter().map(|to| format!("{to},{hour}\n")));
+        self.world.write("list.csv", &format!("Phone,Hour\n{rows}"));
         let list = self.world.path("list.csv").display().to_string();
         let text = "See you at #{Hour}";
         let send = ["send", &list, "--batch", "visits", "--text", text, "--yes"];
@@ -138,7 +138,7 @@ impl Shop {
         for key in WAITING {
             self.log(key, &number(key), TEXT, 3_600_000);
         }
-        self.ingest(|| self.upload("eight", &["--at", "1h"]));
+        self.ingest(|| self.upload(&[&number("list")], "eight", &["--at", "1h"]));
     }
 
     pub fn let_them_fall_due(&self) {
@@ -199,7 +199,7 @@ impl Shop {
     /// Makes the route fail over, unless a limit lets nothing go.
     pub fn fail_over(&self) {
         self.world.vendor.refuse(true).unwrap();
-        self.insert("probe", "+821020000001", "Hello");
+        self.insert("probe", "+821020000009", "Hello");
         self.wait_until_idle();
         self.world.vendor.refuse(false).unwrap();
 
