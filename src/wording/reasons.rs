@@ -63,7 +63,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         OtherContent => ("A different message with the same key already exists", "먼저 접수된 메시지와 키는 같지만 번호나 내용이 다릅니다"),
         NumberCorrected => ("A correction with another number has arrived, so this number may be wrong", "받는 번호를 고친 메시지가 접수되어, 이 번호가 틀렸을 수 있습니다"),
         OtherSource => ("A message for the same event has already come from another source", "같은 건의 메시지가 다른 경로로 이미 접수되었습니다"),
-        DayPassed => ("It is late, so a word such as “tomorrow” in its text may be wrong", "발송이 늦어져 내용의 ‘내일’ 같은 말이 맞지 않을 수 있습니다"),
+        DayPassed => ("It is late, so a word such as tomorrow in its text may be wrong", "발송이 늦어져 내일처럼 날짜를 가리키는 말이 맞지 않을 수 있습니다"),
         OtherRegion => ("Its number was read as Korean before the country was set, so it may reach a stranger", "국가를 설정하기 전에 한국 번호로 접수되어 다른 사람에게 갈 수 있습니다"),
         MockVendor => ("It was queued in test mode, so it may be a test", "시험 모드에서 접수되어 시험 메시지일 수 있습니다"),
         Damaged => ("The message contains unreadable data", "메시지에 읽을 수 없는 값이 들어 있습니다"),
