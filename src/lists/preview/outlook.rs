@@ -37,7 +37,7 @@ pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, R
         is_advertising: plan.composer.is_advertising,
         refused_advertising,
         refused_texts,
-        has_refusals: plan.objections.has_plain_refusals(),
+        has_refusals: plan.objections.has_refusals(),
         overruled_column: overruled_column(plan),
         sends_ms: send_times_ms(plan),
         waits_until_ms: first.and_then(|row| common_wait_ms(plan, row)),
@@ -75,7 +75,7 @@ impl<'a> Overruled<'a> {
 }
 
 /// An advertisement may select no plain refusal. It may ignore a column of them only while another
-/// one stays in use.
+/// column of consent stays in use.
 fn overruled_column(plan: &Plan<'_>) -> Option<String> {
     if !plan.composer.is_advertising {
         return None;
@@ -83,7 +83,7 @@ fn overruled_column(plan: &Plan<'_>) -> Option<String> {
 
     let mailing = &plan.composer.mailing;
     let mut columns = Vec::from_iter(mailing.filter.columns());
-    if !plan.objections.has_plain_refusals() {
+    if !mailing.selects_consent() {
         columns.extend(mailing.ignored_columns());
     }
     let overruled = Overruled::new(plan, columns.into_iter());

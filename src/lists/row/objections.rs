@@ -22,7 +22,9 @@ const CACHED_MAX: usize = 1_000;
 pub(crate) struct Objections {
     /// A row's weightiest objection, with its column.
     rows: BTreeMap<u32, (Objection, u32)>,
-    /// The objections that are facts, each with its row.
+    /// The rows whose objections are all guesses.
+    guessed: BTreeSet<u32>,
+    /// What each row plainly says. That matters to other lists even if it does not stop this one.
     facts: BTreeSet<(u32, Objection)>,
     /// The rows that fail a condition on consent, as with an empty cell.
     without_consent: BTreeSet<u32>,
@@ -72,10 +74,20 @@ impl Objections {
             let mut is_meant_for_cancelled = false;
             for cell in &row.cells {
                 let column = columns.get_mut(&cell.column);
-                let Some((objection, basis)) = column.and_then(|column| column.read(cell.text))
+                let Some((objection, mut basis)) = column.and_then(|column| column.read(cell.text))
                 else {
                     continue;
                 };
+
+                // A condition that leaves a value out confirms that its row is not to be sent.
+                if !objection.is_refusal()
+                    && mailing.filter.failing(&row).any(|one| one == cell.column)
+                {
+                    basis = Basis::Fact;
+                }
+                if basis == Basis::Fact {
+                    found.facts.insert((row.number, objection));
+                }
 
                 if mailing.filter.asks_for(cell.column, cell.text) {
                     is_meant_for_cancelled |= objection == Objection::Void;
@@ -88,13 +100,9 @@ impl Objections {
                 objections.retain(|(objection, ..)| *objection != Objection::Void);
             }
 
-            // A condition that leaves a value out confirms that its row is not to be sent.
-            for (objection, column, basis) in &objections {
-                let is_confirmed = !objection.is_refusal()
-                    && mailing.filter.failing(&row).any(|one| one == *column);
-                if *basis == Basis::Fact || is_confirmed {
-                    found.facts.insert((row.number, *objection));
-                }
+            let is_guess = |(.., basis): &(_, _, Basis)| *basis == Basis::Guess;
+            if !objections.is_empty() && objections.iter().all(is_guess) {
+                found.guessed.insert(row.number);
             }
 
             if let Some((objection, column, _)) = objections.into_iter().min() {
@@ -136,21 +144,16 @@ impl Objections {
             .any(|objection| self.facts.contains(&(row, *objection)))
     }
 
-    /// Whether any row plainly refuses all texts, or advertising.
-    pub(crate) fn has_plain_refusals(&self) -> bool {
-        self.facts
-            .iter()
-            .any(|(_, objection)| objection.is_refusal())
+    /// Whether any row is stopped because it refuses.
+    pub(crate) fn has_refusals(&self) -> bool {
+        self.rows
+            .values()
+            .any(|(objection, _)| objection.is_refusal())
     }
 
     /// Whether nothing but a guess speaks against the row's message.
     pub(crate) fn are_only_guesses(&self, row: u32) -> bool {
-        let mut facts = self
-            .facts
-            .range((row, Objection::Refusal)..=(row, Objection::NotToSend));
-        self.rows.contains_key(&row)
-            && facts.next().is_none()
-            && !self.without_consent.contains(&row)
+        self.guessed.contains(&row) && !self.without_consent.contains(&row)
     }
 
     /// Whether the row has an objection, or lacks the consent that a condition asks for.

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::layout::Layout;
 use crate::base::text::remark::{Remark, remark};
 use crate::spreadsheet::meaning::cell::is_flag;
-use crate::spreadsheet::meaning::heading::{Heading, is_about_contact, is_consent};
+use crate::spreadsheet::meaning::heading::{
+    Heading, is_about_contact, is_consent, is_date_of_consent,
+};
 use crate::spreadsheet::meaning::{Meaning, Objection, fold};
 use crate::spreadsheet::table::Row;
 
@@ -105,6 +107,15 @@ impl RowFilter {
         }
     }
 
+    /// The columns whose conditions select those who plainly want texts or advertising.
+    pub(super) fn selected_consent(&self, layout: &Layout<'_>) -> Vec<u32> {
+        let is_selected = |column: &u32| {
+            let meaning = layout.meaning(*column, false);
+            meaning.plainly_asks() && self.selects_consent(*column, &meaning)
+        };
+        self.columns().filter(is_selected).collect()
+    }
+
     /// Whether the column has only conditions with `!=`.
     pub(crate) fn passes_any_other(&self, column: u32) -> bool {
         self.0
@@ -189,6 +200,21 @@ impl RowFilter {
             .take_while(|row| row.number < layout.heading_row)
             .last();
 
+        // Beside a selected consent, its date adds nothing, and a date of refusal objects by itself.
+        let title = |column: u32| {
+            layout
+                .columns
+                .get(&column)
+                .and_then(|one| one.title)
+                .unwrap_or_default()
+        };
+        let selected = self.selected_consent(layout);
+        let is_its_date = |column: u32| {
+            selected
+                .iter()
+                .any(|other| is_date_of_consent(title(column), title(*other)))
+        };
+
         let is_about_consent = |index: &u32| {
             let column = &layout.columns[index];
             let has_numbers = column.heading == Some(Heading::Phone) && column.cells == 0
@@ -211,7 +237,7 @@ impl RowFilter {
             .copied()
             .filter(is_unused)
             .filter(is_about_consent)
-            .filter(|column| !layout.meaning(*column, false).is_irrelevant)
+            .filter(|column| !layout.meaning(*column, false).is_irrelevant && !is_its_date(*column))
             .collect()
     }
 }

@@ -181,10 +181,9 @@ impl<'a> Layout<'a> {
         };
         let values = || {
             let rows = self.sheet.rows_from(self.heading_row + 1);
-            rows.chain(self.sheet.hidden_rows()).filter_map(move |row| {
-                row.text_in(column)
-                    .or_else(|| (!is_total(&row)).then_some(""))
-            })
+            rows.chain(self.sheet.hidden_rows())
+                .filter(move |row| !is_total(row))
+                .map(move |row| row.text_in(column).unwrap_or_default())
         };
         Meaning::of(title.unwrap_or_default(), values, is_quoted)
     }

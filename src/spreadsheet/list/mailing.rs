@@ -153,6 +153,11 @@ impl<'a> Mailing<'a> {
         self.filter.unused_consent(&self.layout, true)
     }
 
+    /// Whether a condition selects those who plainly want texts or advertising.
+    pub(crate) fn selects_consent(&self) -> bool {
+        !self.filter.selected_consent(&self.layout).is_empty()
+    }
+
     /// The columns in which a no could refuse messages, unless they are dismissed.
     pub(crate) fn columns_about_texts(&self) -> impl Iterator<Item = u32> {
         self.columns()

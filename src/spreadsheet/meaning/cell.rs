@@ -91,6 +91,10 @@ pub(crate) fn is_refusal(text: &str) -> bool {
 
 /// Whether a cell says that its row no longer applies.
 pub(crate) fn is_void(text: &str) -> bool {
+    mentions_cancellation(text) && !is_about_another_time(&normalize::for_parsing(text))
+}
+
+pub(super) fn mentions_cancellation(text: &str) -> bool {
     let text = &normalize::for_parsing(text);
     let is_negated = || is_match!(r"(?i)\b(not|non|un|never)[ _-]*cancel|미취소", text);
     let has_reason = || is_match!(r"(?i)^취소 ?[-(:/]|^late cancel", text);
@@ -102,23 +106,32 @@ pub(crate) fn is_void(text: &str) -> bool {
         "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
         &comparable(text)
     );
-    let is_cancelled = if says_so { !is_negated() } else { has_reason() };
-    is_cancelled && !is_about_another_time(text)
+    if says_so { !is_negated() } else { has_reason() }
 }
 
 /// Whether a word for "cancelled" stands beside a word for the past, a count or a condition. After a
-/// dash or a colon, such a word belongs to the reason.
+/// dash, a colon or a bracket, such a word belongs to the reason.
 fn is_about_another_time(text: &str) -> bool {
-    let has_such_word = is_match!(
+    let has_count_or_condition = is_match!(
         concat!(
-            r"(?i)지난|저번|이전|예전|작년|과거|이력|(^|\s)전에|previous|former|in the past|history",
-            r"|last ?(time|visit|appointment|appt|booking|order|week|month|year)",
-            r"|(\d|[한두세네]|여러) ?(회|번|차례)($|[^차째호])|자주|상습|\b(\d+ ?x|x ?\d+|times|once|twice|often)\b",
+            r"(?i)취소[ (]?\d+ ?(회|번|차례)($|[^가-힣])|(\d|[한두세네]|여러) ?(회|번|차례) ?(당일|예약)?취소",
+            r"|자주|상습|(부분|일부) ?취소|\b(\d+ ?x|x ?\d+|times|once|twice|often|[1-9] of [2-9]|partial(ly)?)\b",
             r"|취소 ?(자리|시($|[^간각])|(건?[가이])? ?(나|되|하|생기|있으|뜨)면|(할|될|하는|되는)? ?경우)|\b(if|unless|in case)\b"
         ),
         text
     );
-    has_such_word && !is_match!(r"(?i)^(취소|cancell?ed) ?[-:]", text)
+    (has_count_or_condition || names_the_past(text))
+        && !is_match!(r"(?i)^(취소|cancell?ed) ?([-:]|\(\D)", text)
+}
+
+pub(super) fn names_the_past(text: &str) -> bool {
+    is_match!(
+        concat!(
+            r"(?i)지난|저번|예전|작년|과거|이력|^(이전|전에|전회)|previous|former|in the past|history",
+            r"|last ?(time|visit|appointment|appt|booking|order|week|month|year)"
+        ),
+        text
+    )
 }
 
 /// Whether a cell names a relative. Beside one, `부` is the father and not a no.

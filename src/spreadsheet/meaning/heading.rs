@@ -94,7 +94,7 @@ pub(super) fn mentions_texts(title: &str) -> bool {
         )
 }
 
-/// Whether a heading names texts or advertising, or is only a word for consent. Consent to photos, or
+/// Whether a heading names texts or advertising, or is only a word for consent. A guardian's consent, or consent
 /// to advertising at night, says nothing certain about a message.
 pub(super) fn plainly_concerns_texts(title: &str) -> bool {
     let text = comparable(title);
@@ -105,21 +105,59 @@ pub(super) fn plainly_concerns_texts(title: &str) -> bool {
     (is_bare || mentions_texts(title)) && !is_match!("야간|심야|night", &text)
 }
 
-pub(super) fn names_only_email(title: &str) -> bool {
+/// Whether a heading is only about another channel, such as e-mail, or about consent to something
+/// else, such as photos. Any word that is not known here may mean texts, so it makes the column count.
+pub(super) fn is_about_something_else(title: &str) -> bool {
     let text = comparable(title);
-    is_match!("email|메일", &text)
-        && !is_match!(
-            "[slm]ms|te?xt|phone|mobile|kakao|문자|톡|카카오|전화|휴대|핸드폰",
-            &text
-        )
+    let Some(subject) = captures!(
+        concat!(
+            "^(?:(e?mail|이?메일|우편물?|dm|postal|fax|팩스|회보|청구서|고지서)",
+            "|(전화|통화|tm|calls?|voice)",
+            "|(초상권|사진|촬영|약관|규정|제3자|수술|시술|치료|마취|접종|검사|점검|자동이체",
+            "|photos?|video|terms|policy|waiver|treatment|surgery|autopay)",
+            "|수신|동의서?|거부|차단|허용|여부|유무|상태|이력|일[자시]?|광고|마케팅|알림|이용|활용|제공|취소|환불|및",
+            "|consent|agreed?|accept(?:s|ed)?|opt(?:ed)?(?:in|out)|(?:un)?subscri(?:bed?|ption)|permission|allowed|donot",
+            "|marketing|newsletter|notices|notifications?|reminders?|cancellation|status|date|to|and|ok|yn)+$"
+        ),
+        &text
+    ) else {
+        return false;
+    };
+
+    // "Do not call" may include texts, and a treatment can have a status of its own.
+    let [channel, calls, matter] = [1, 2, 3].map(|group| subject.get(group).is_some());
+    if calls {
+        is_consent(title) && !is_opposite(title)
+    } else {
+        channel || matter && is_consent(title)
+    }
+}
+
+/// Whether a column has the dates on which the consent under `other` was given, or on which
+/// customers have refused.
+pub(crate) fn is_date_of_consent(title: &str, other: &str) -> bool {
+    let text = comparable(title);
+    captures!("^(.*?)(일[자시]?|날짜|date|at)$", &text)
+        .is_some_and(|found| is_opposite(title) || found[1] == without_whether(other))
 }
 
 /// Whether a heading only says "send". That may be about a parcel as well as a text.
 pub(super) fn only_says_send(title: &str) -> bool {
     let text = comparable(title);
-    is_match!("발송|전송|send", &text)
-        && !is_match!("수신|가능|허용|희망|allow|want|ok", &text)
-        && !is_consent(title)
+    let asks_for_wish = is_match!("수신|허용|희망|allow|want|ok", &text)
+        || text.contains("가능") && names_texts(title);
+    is_match!("발송|전송|send", &text) && !asks_for_wish && !is_consent(title)
+}
+
+/// Like [`mentions_texts`], by another word than "send".
+pub(super) fn names_texts(title: &str) -> bool {
+    let text = comparable(title);
+    mentions_texts(
+        &text
+            .replace("발송", "")
+            .replace("전송", "")
+            .replace("send", ""),
+    )
 }
 
 /// Whether a heading can only ask whether something has been sent.
@@ -128,6 +166,10 @@ pub(super) fn records_sending(title: &str) -> bool {
         "(sent|reminded|notified|texted|contacted|(발송|전송)(완료|됨|결과)(여부)?)(yn)?$",
         &comparable(title)
     ) && !is_consent(title)
+        && !is_match!(
+            "(be|get)(sent|reminded|notified|texted|contacted)",
+            &comparable(title)
+        )
 }
 
 /// Whether a heading asks either whether something has been sent, or whether it should be.
@@ -169,9 +211,14 @@ pub(crate) fn is_name(title: &str) -> bool {
         )
 }
 
-/// Whether a column plainly holds each row's status, and no notes about it.
+/// Whether a column plainly holds each row's status, and not its payment's, or notes about it.
 pub(super) fn is_status(title: &str) -> bool {
-    topic(title) == Topic::Status && !is_notes(&comparable(title))
+    let text = comparable(title);
+    let is_side_matter = is_match!(
+        "결제|입금|수납|클레임|쿠폰|보험|pay|billing|invoice|claim|coupon|insurance",
+        &text
+    );
+    topic(title) == Topic::Status && !is_notes(&text) && !is_side_matter
 }
 
 fn is_notes(comparable_title: &str) -> bool {
@@ -218,7 +265,7 @@ pub(crate) fn topic(title: &str) -> Topic {
 pub(super) fn asks_whether_void(title: &str) -> bool {
     is_void(&without_whether(title))
         && !is_match!(
-            r"(?i)\b(not|non|un|never|free)[ _-]*cancel|(미|비|무료) ?취소",
+            r"(?i)\b(not|non|un|never|free)[ _-]*cancel|(미|비|무료|[가-힣]시) ?취소",
             title
         )
 }

@@ -9,7 +9,7 @@ pub(crate) mod heading;
 
 use self::cell::{
     is_bit, is_date, is_plain_no, is_plain_yes, is_refusal, is_relative, is_unreadable, is_void,
-    says_no, says_yes,
+    mentions_cancellation, names_the_past, says_no, says_yes,
 };
 use self::heading::Heading;
 pub(crate) use self::heading::Topic;
@@ -53,7 +53,7 @@ pub(crate) struct Meaning<'a> {
     /// A yes refuses, as under `Opted out`.
     is_opposite: bool,
     pub(crate) is_about_advertising: bool,
-    /// It says nothing about a text: it is about e-mail, or records that nothing was sent yet.
+    /// It says nothing about a text: it is about e-mail or photos, or records that nothing was sent yet.
     pub(crate) is_irrelevant: bool,
     /// A yes cancels, as under `Canceled`.
     asks_whether_void: bool,
@@ -84,6 +84,7 @@ impl<'a> Meaning<'a> {
 
         let is_other_number =
             |text: &str| text.contains(char::is_numeric) && text != title && !is_bit(text);
+        let is_about_advertising = heading::is_about_advertising(title);
         let asks_whether_void = heading::asks_whether_void(title);
         // Where a no may also mean "do not send", an empty cell is a yes.
         let has_sent_nothing = if heading::records_sending(title) {
@@ -97,9 +98,9 @@ impl<'a> Meaning<'a> {
             is_consent,
             asks,
             is_opposite,
-            is_about_advertising: heading::is_about_advertising(title),
-            is_irrelevant: !has_phones && heading::names_only_email(title)
-                || has_sent_nothing && !values().any(is_refusal),
+            is_about_advertising,
+            is_irrelevant: !has_phones && heading::is_about_something_else(title)
+                || has_sent_nothing && !is_about_advertising && !values().any(is_refusal),
             asks_whether_void,
             is_binary: (asks || asks_whether_void) && !values().any(is_other_number),
             has_relatives: asks && values().any(is_relative),
@@ -126,11 +127,12 @@ impl<'a> Meaning<'a> {
             return None;
         }
 
+        let is_wish = || is_refusal(text) || !is_plain_no(text) && heading::names_texts(self.title);
         if self.is_about_advertising || refuses && heading::is_about_advertising(text) {
             Some(Objection::NoAdvertising)
         } else if !refuses {
             Some(Objection::Void)
-        } else if is_plain_no(text) && heading::only_says_send(self.title) {
+        } else if heading::only_says_send(self.title) && !is_wish() {
             Some(Objection::NotToSend)
         } else {
             Some(Objection::Refusal)
@@ -140,7 +142,9 @@ impl<'a> Meaning<'a> {
     /// How certain this cell's objection is.
     pub(crate) fn basis(&self, text: &str) -> Basis {
         let is_plain = match self.objection(text) {
-            Some(Objection::Void) => heading::is_status(self.title),
+            Some(Objection::Void) => {
+                heading::is_status(self.title) && (is_void(text) || is_plain_yes(text))
+            }
             Some(Objection::Refusal | Objection::NoAdvertising) => {
                 is_refusal(text)
                     || self.refuses(text) && heading::plainly_concerns_texts(self.title)
@@ -152,16 +156,27 @@ impl<'a> Meaning<'a> {
 
     /// Whether the cell has a written yes under a heading of consent to texts or advertising.
     pub(crate) fn plainly_consents(&self, text: &str) -> bool {
-        self.is_consent
+        (self.is_consent || is_match!("^(sms|texts?|문자)$", &comparable(self.title)))
             && !self.is_opposite
-            && !self.is_irrelevant
             && says_yes(text)
+            && self.plainly_asks()
+    }
+
+    /// Whether the column plainly says who wants texts or advertising.
+    pub(crate) fn plainly_asks(&self) -> bool {
+        self.asks
+            && !self.is_irrelevant
             && heading::plainly_concerns_texts(self.title)
+            && !heading::only_says_send(self.title)
     }
 
     /// Whether the cell says that its row no longer applies, even if the text quotes it.
     pub(crate) fn is_void(&self, text: &str) -> bool {
-        is_void(text) || self.asks_whether_void && is_plain_yes(text) && !self.is_count(text)
+        let is_ticked = self.asks_whether_void && is_plain_yes(text) && !self.is_count(text);
+        // In a status, "last week" may be when this booking was cancelled.
+        let may_say_so =
+            || mentions_cancellation(text) && (is_void(text) || heading::is_status(self.title));
+        (is_ticked || may_say_so()) && !names_the_past(self.title)
     }
 
     fn is_count(&self, text: &str) -> bool {

@@ -14,6 +14,7 @@ fn a_no_under_send_stops_its_row_and_a_no_to_consent_stops_the_number() {
     by_command_and_job(|desk| {
         for (batch, heading, expected) in [
             ("shipped", "발송여부", "3 EXCLUDED"),
+            ("today", "당일발송가능", "3 EXCLUDED"),
             ("consent", "수신동의", "2 CONSENT_DIFFERS, 3 EXCLUDED"),
         ] {
             desk.write(&format!(
@@ -33,7 +34,7 @@ fn a_no_under_send_stops_its_row_and_a_no_to_consent_stops_the_number() {
 #[test]
 fn a_cell_that_is_about_something_else_stops_no_row() {
     #[rustfmt::skip]
-    let cases: [(&str, &[&str], &str, &str); 12] = [
+    let cases: [(&str, &[&str], &str, &str); 16] = [
         ("메모", &["지난번 취소함", "Cancelled last time", "당일취소 2회", "취소 나면 연락 요청"], "", ""),
         ("메모", &["당일취소", "Cancelled 1/5", ""], "", "2 MARKED_VOID, 3 MARKED_VOID"),
         ("Cancelled Visits", &["0", "1", "3"], "", ""),
@@ -46,6 +47,10 @@ fn a_cell_that_is_about_something_else_stops_no_row() {
         ("Email Status,SMS Status", &["unsubscribed,subscribed", "subscribed,unsubscribed"], "", "3 REFUSES"),
         ("Email consent,Reminder Sent", &["No,No", "Yes,"], "", ""),
         ("발송여부", &["N", "N"], "", ""),
+        ("초상권동의,전화수신여부,우천시취소", &["N,N,Y", "Y,Y,N"], "", ""),
+        ("이메일/메시지 수신동의", &["Y", "N"], "--where=이메일/메시지 수신동의!=X", "3 REFUSES"),
+        ("예약상태", &["하루 전에 취소", "취소(타원 이전)", "예약"], "", "2 MARKED_VOID, 3 MARKED_VOID"),
+        ("수신동의,수신동의일,수신거부일", &["Y,2026-03-02,", "Y,2025-01-01,2026-06-01"], "--where=수신동의=Y", "3 REFUSES"),
     ];
     by_command_and_job(|desk| {
         for (index, (headings, cells, flags, expected)) in cases.iter().enumerate() {
@@ -120,6 +125,36 @@ fn a_note_holds_the_message_of_a_hidden_or_excluded_row_and_a_status_cancels_it(
 }
 
 #[test]
+fn a_total_does_not_make_a_count_of_a_column_of_0_and_1() {
+    let desk = Desk::new(false);
+    desk.write("Name,Phone,SMS\nA,010-2000-0001,0\nB,010-2000-0002,1\nC,010-2000-0003,1\n합계,,2");
+    let report = desk.send("a", "Sale", "--advertising");
+    assert_eq!(unsent(&report), "2 REFUSES, 5 NOT_A_CUSTOMER");
+}
+
+#[test]
+fn the_date_of_another_consent_still_needs_a_decision() {
+    let desk = Desk::new(false);
+    desk.write(&sheet("수신동의,마케팅동의일", &["Y,2026-03-02", "Y,"]));
+    let refused = desk.run("a", "Sale", "--advertising|--where=수신동의=Y");
+    says(&refused, 65, "(마케팅동의일) looks like a consent column");
+}
+
+#[test]
+fn a_no_to_advertising_in_a_sheet_of_reminders_holds_only_an_advertisement() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    desk.write(&sheet("Status", &["Booked"; 2]));
+    desk.send("sale", "Sale", "--advertising|--at=2d");
+    desk.send("week", "See you on #{Visit}", REMINDERS);
+
+    desk.write(&sheet("광고수신동의", &["N", "Y"]));
+    desk.send("fast", "Do not eat before #{Visit}", REMINDERS);
+    desk.has("sale", "HELD PENDING");
+    desk.has("week", "PENDING PENDING");
+}
+
+#[test]
 fn a_greeting_for_today_sets_no_deadline() {
     let desk = Desk::new(false);
     desk.write(&sheet("Note", &[""]));
@@ -144,8 +179,9 @@ fn the_error_offers_an_opt_out_only_for_a_refusal() {
 #[test]
 fn an_import_of_opt_outs_in_which_everybody_consents_is_refused() {
     #[rustfmt::skip]
-    let cases: [(&str, &[&str], &[&str], i64); 9] = [
+    let cases: [(&str, &[&str], &[&str], i64); 10] = [
         ("SMS consent", &["Y", "Yes"], &[], 0),
+        ("SMS", &["Y", "Y"], &[], 0),
         ("마케팅 수신동의,이메일 수신동의", &["동의,N", "동의,N"], &[], 0),
         ("SMS consent", &["Y", "Y"], &["--ignore-column=SMS consent"], 2),
         ("SMS consent", &["Y", "Y"], &["--where=SMS consent=Y"], 2),

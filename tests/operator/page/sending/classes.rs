@@ -78,6 +78,16 @@ fn no_tick_sends_an_advertisement_to_a_customer_who_plainly_refuses() {
     both.next().says("Send 2 messages now?");
     let neither = form(csv).click("광고수신동의").click("야간광고동의");
     neither.next().says(NOT_TO_REFUSERS);
+
+    // What must stay in use is a column of consent, whatever its cells are, and not a note.
+    let csv = "Name,Phone,SMS수신동의,카톡수신동의,Note\nAnn,010-2000-0001,Y,N,\nBob,010-2000-0002,Y,Y,unsubscribed\n";
+    let ignoring = form(csv).click("카톡수신동의").click("skip_invalid");
+    let noted = ignoring.clone().click("SMS수신동의").next();
+    noted.says(NOT_TO_REFUSERS);
+    ignoring
+        .click("SMS수신동의=Y")
+        .next()
+        .says("Send 1 message now?");
 }
 
 #[test]
