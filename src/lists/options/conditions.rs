@@ -18,6 +18,17 @@ impl ListOptions {
         options
     }
 
+    /// Stops ignoring the columns that the text quotes, if that only drops the batch's condition.
+    pub(crate) fn keep_quoted_columns(&mut self, batch: &Definition, variables: &[String]) {
+        let is_quoted = |name: &str| {
+            variables
+                .iter()
+                .any(|one| fold_name(one) == fold_name(name))
+        };
+        self.ignored
+            .retain(|name| !(is_quoted(name) && has_condition(batch, name)));
+    }
+
     /// Whether an update takes the batch's conditions: it has none itself, and the file has their
     /// columns, which are not ignored.
     pub(super) fn inherits_conditions(&self, batch: &Definition, mailing: &Mailing<'_>) -> bool {

@@ -23,6 +23,7 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::spreadsheet::list::filter::{Condition, RowFilter};
 use crate::spreadsheet::meaning::Objection;
+use crate::spreadsheet::meaning::cell::is_void;
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::store::outbox::sqlite::batches;
 
@@ -186,16 +187,19 @@ fn quotes_none(plan: &Plan<'_>, text: &str, mut rows: impl Iterator<Item = u32>)
 
 /// The appointments that the file has without a valid row, and that stand for the other batch:
 /// they are not struck through, do not plainly say cancelled or refuse all texts, and meet that
-/// batch's own conditions.
+/// batch's own conditions. For a batch that announces cancellations, a cancelled row stands.
 pub(super) fn standing_slots(plan: &Plan<'_>, other: &Other<'_>, slots: &Slots) -> Slots {
     let composer = plan.composer;
     let mailing = &composer.mailing;
 
     let mut filter = RowFilter::default();
+    let mut announces_cancellations = false;
     for text in other.calendar.batch.own_conditions() {
-        if let Ok(condition) = Condition::parse(text)
-            && let Ok(column) = mailing.column_titled(condition.column)
-        {
+        let Ok(condition) = Condition::parse(text) else {
+            continue;
+        };
+        announces_cancellations |= condition.is_wanted && is_void(condition.value);
+        if let Ok(column) = mailing.column_titled(condition.column) {
             filter.add(column, &condition);
         }
     }
@@ -204,14 +208,15 @@ pub(super) fn standing_slots(plan: &Plan<'_>, other: &Other<'_>, slots: &Slots) 
     let objections = &plan.objections;
     let mut standing = Slots::default();
     for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
-        if valid_rows.contains(&row.number) {
+        let is_cancelled = objections.plainly_says_cancelled(row.number);
+        if valid_rows.contains(&row.number) && !is_cancelled {
             continue;
         }
 
         let refuses_texts = objections.plainly_refuses(row.number)
             && objections.of(row.number) == Some(Objection::Refusal);
         let is_gone = refuses_texts
-            || objections.plainly_says_cancelled(row.number)
+            || is_cancelled && !announces_cancellations
             || filter.excludes(&row).is_some()
             || matches!(plan.skip_of(&row), Some(Skip::Struck | Skip::Continued));
         if !is_gone

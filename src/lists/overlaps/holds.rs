@@ -23,7 +23,7 @@ use crate::lists::plan::claims::HoldElsewhere;
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
 use crate::model::content::Number;
-use crate::model::mark::{self, fold_name};
+use crate::model::mark;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::ties::{self, TieKind};
 
@@ -92,7 +92,7 @@ pub(super) fn find_holds(
     let related = BTreeSet::from_iter(related);
     let reader = operator.read()?;
     for (key, kind, row) in found {
-        let tie = other.tie(plan, key, kind);
+        let tie = other.tie(plan, key, kind, other.members[&key].appointment);
         let earlier = ties::with_prefix(&reader, &tie.dedup_key, kind)?;
         let was_held = earlier
             .iter()
@@ -180,13 +180,16 @@ fn outdated_reminders(
             continue;
         };
         let name = known.person.name;
+        let row_at = |at| rows.find(own, at, name).next();
 
-        let (kind, row) = match (rows.find(own, at, name), rows.find(own, ANY_TIME, name)) {
+        let (kind, row) = match (row_at(at), row_at(ANY_TIME)) {
             (Some(row), _) => (TieKind::Cancelled, row),
             (None, Some(row)) if days.contains(&Some(at.date())) => (TieKind::Moved, row),
             _ => continue,
         };
-        if !slots.have(own, at, name) && !standing.have(own, at, name) {
+        // A list that announces cancellations has them as valid rows.
+        let is_booked = |row| !plan.objections.plainly_says_cancelled(row);
+        if !slots.find(own, at, name).any(is_booked) && !standing.have(own, at, name) {
             found.push((*key, kind, row));
         }
     }
@@ -214,11 +217,7 @@ pub(super) fn newly_moved_rows(
 /// Whether both batches have the same text, and share an appointment.
 fn is_same_book(plan: &Plan<'_>, operator: &Operator, other: &Other<'_>) -> Result<bool, Refusal> {
     let batch = other.calendar.batch;
-    let text = |template: &Option<String>, text: &Option<String>| {
-        (template.clone(), text.as_deref().map(fold_name))
-    };
-    let options = plan.options;
-    if text(&options.template, &options.text) != text(&batch.template, &batch.written.text) {
+    if !other.has_text_of(plan) {
         return Ok(false);
     }
 

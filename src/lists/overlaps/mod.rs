@@ -27,7 +27,7 @@ use ring::hmac;
 use self::dropped::{dropped_appointments, find_related};
 use self::duplicates::{find_overlap, leave_out_duplicates};
 use self::holds::{Statements, find_holds, newly_moved_rows};
-use self::reliance::{count_uncovered, relied_on, rely_on};
+use self::reliance::{count_uncovered, discount_cancellations, rely_on};
 use self::repeats::{find_repeats, require_same_class};
 use self::warnings::is_worth_a_warning;
 use crate::lists::options::error::ListError;
@@ -102,20 +102,28 @@ impl Other<'_> {
         RowKey::new(&self.secret, number.e164(), &[])
     }
 
+    /// Whether both batches have the same text or template, before it is filled in.
+    fn has_text_of(&self, plan: &Plan<'_>) -> bool {
+        let text = |text: &Option<String>| text.as_deref().map(mark::fold_name);
+        let batch = self.calendar.batch;
+        batch.template == plan.options.template
+            && text(&batch.written.text) == text(&plan.options.text)
+    }
+
     fn is_advertisement(&self, known: &Known) -> bool {
         self.calendar.batch.is_advertising || known.is_marked
     }
 
     /// A tie of the uploaded batch to one of this batch's messages.
-    fn tie(&self, plan: &Plan<'_>, key: RowKey, kind: TieKind) -> Tie {
+    fn tie(&self, plan: &Plan<'_>, key: RowKey, kind: TieKind, booking: Option<DateTime>) -> Tie {
         let known = &self.members[&key];
         let send_time_ms = known.timing.not_before_ms.max(plan.now_ms);
         Tie {
             dedup_key: format!("{}:{key}", self.calendar.batch.key()),
             kind,
             list: plan.calendar.batch.id(),
-            is_of_reminder: known.appointment.is_some(),
-            time: known.appointment.map_or(send_time_ms, mark::time),
+            is_of_reminder: booking.is_some(),
+            time: booking.map_or(send_time_ms, mark::time),
         }
     }
 }
@@ -137,15 +145,14 @@ impl Slots {
             .map(|(.., row)| *row)
     }
 
-    /// A row with this number, time and name. An unknown name is equal to any.
-    fn find(&self, key: RowKey, at: DateTime, name: Option<u64>) -> Option<u32> {
+    /// The rows with this number, time and name. An unknown name is equal to any.
+    fn find(&self, key: RowKey, at: DateTime, name: Option<u64>) -> impl Iterator<Item = u32> {
         self.rows(key, at, names_matching(name))
             .chain(self.rows(key, at, None..=None))
-            .next()
     }
 
     fn have(&self, key: RowKey, at: DateTime, name: Option<u64>) -> bool {
-        self.find(key, at, name).is_some()
+        self.find(key, at, name).next().is_some()
     }
 }
 
@@ -190,7 +197,7 @@ pub(super) fn compare_with_other_batches(
         let wording = &plan.composer.wording;
         let (members, marks) =
             members::load_to_compare(operator, batch, wording, has_appointments)?;
-        let other = Other {
+        let mut other = Other {
             members,
             marks,
             secret: batch.digest_key(),
@@ -200,12 +207,12 @@ pub(super) fn compare_with_other_batches(
             },
         };
 
+        discount_cancellations(plan, operator, &mut other)?;
         require_same_class(plan, &other)?;
         let overlap = if has_appointments && batch.written.before.is_some() {
             find_overlap(plan, &other, &slots, &claims, &mut duplicates)
         } else {
-            let relied_on = relied_on(plan, operator, batch)?;
-            find_repeats(plan, &other, &relied_on, &mut repeats, &mut duplicates)
+            find_repeats(plan, &other, &mut repeats, &mut duplicates)
                 .map_err(ListError::Conflict)?
         };
         if overlap.left_out > 0 {

@@ -26,43 +26,59 @@ pub(super) fn rely_on(plan: &mut Plan<'_>, other: &Other<'_>, duplicates: &BTree
         }
     };
 
-    let mut left = BTreeSet::new();
+    let mut left = BTreeMap::<_, BTreeSet<_>>::new();
     for row in plan.to_send().chain(plan.to_change()) {
         if duplicates.get(&row.row) == Some(&other.calendar.batch.name)
             && let Ok(number) = plan.composer.number(&plan.row(row.row))
         {
             let at = row.appointment.map(|own| own.at);
-            left.insert((other.key_of(&number), subject(at, Some(row.wording))));
+            let names = left.entry((other.key_of(&number), subject(at, Some(row.wording))));
+            let name = plan.composer.person(&plan.row(row.row)).name;
+            names.or_default().extend(name);
         }
     }
 
     for (key, known) in other.members.iter().filter(|(_, one)| one.may_still_go()) {
         let subject = subject(other.calendar.appointment_of(known), known.wording());
-        if left.contains(&(key.number(), subject)) {
-            let tie = other.tie(plan, *key, TieKind::ReliedOn);
+        if let Some(names) = left.get(&(key.number(), subject)) {
+            // A sibling's booking stands when this one is cancelled.
+            let own_name = known.person.name;
+            let is_shared = own_name.is_some() && names.iter().any(|name| Some(*name) != own_name);
+            let booking = if is_shared { None } else { known.appointment };
+            let tie = other.tie(plan, *key, TieKind::ReliedOn, booking);
             plan.claims.relied_on.push(tie);
         }
     }
 }
 
-/// The unsent messages of the other batch on which earlier uploads of this one have relied.
-pub(super) fn relied_on(
+/// Whoever cancels a message on which this batch relies is told to upload this one again, so the
+/// cancellation counts like that of a whole list. A job's next run is no such decision.
+pub(super) fn discount_cancellations(
     plan: &Plan<'_>,
     operator: &Operator,
-    other: &Definition,
-) -> Result<BTreeSet<RowKey>, Refusal> {
-    let prefix = format!("{}:", other.key());
-    let mut all = ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)?;
+    other: &mut Other<'_>,
+) -> Result<(), Refusal> {
+    if plan.options.is_job {
+        return Ok(());
+    }
+
+    let prefix = format!("{}:", other.calendar.batch.key());
     let id = plan.calendar.batch.id();
-    all.retain(|tie| tie.list == id);
-    Ok(all
-        .iter()
-        .filter_map(|tie| RowKey::parse(&tie.dedup_key))
-        .collect())
+    for tie in ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)? {
+        let known = RowKey::parse(&tie.dedup_key).and_then(|key| other.members.get_mut(&key));
+        if let Some(known) = known
+            && tie.list == id
+            && !tie.is_of_reminder
+            && known.content.is_some()
+        {
+            known.facts.is_cancelled_in_bulk = true;
+        }
+    }
+    Ok(())
 }
 
 /// Counts, for each of `batches`, the messages on which it relies and that this update removes or
-/// moves. A row that is cancelled or refuses wants no message from any batch.
+/// moves. A cancelled booking and a number that refuses want no message from any batch.
 pub(super) fn count_uncovered(
     plan: &mut Plan<'_>,
     operator: &Operator,
@@ -85,12 +101,15 @@ pub(super) fn count_uncovered(
 
     let composer = plan.composer;
     let mailing = &composer.mailing;
-    let mut unwanted = BTreeSet::new();
+    let objections = &plan.objections;
+    let mut cancelled = BTreeSet::new();
+    let mut refusing = BTreeSet::new();
     for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
-        let objections = &plan.objections;
-        if objections.plainly_says_cancelled(row.number) || objections.plainly_refuses(row.number) {
-            let at = composer.appointment(&row).map(|(_, own)| own.at);
-            unwanted.extend(composer.key_of(&row).map(|key| (key.number(), at)));
+        let number = || composer.key_of(&row).map(RowKey::number);
+        if objections.plainly_says_cancelled(row.number) {
+            cancelled.insert((number(), composer.appointment(&row).map(|(_, own)| own.at)));
+        } else if objections.plainly_refuses(row.number) && !composer.has_appointments() {
+            refusing.extend(number());
         }
     }
 
@@ -99,7 +118,9 @@ pub(super) fn count_uncovered(
     for tie in ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)? {
         if let Some(key) = RowKey::parse(&tie.dedup_key)
             && keys.contains(&key)
-            && !unwanted.contains(&(key.number(), plan.members[&key].appointment))
+            && !refusing.contains(&key.number())
+            && !(tie.is_of_reminder
+                && cancelled.contains(&(Some(key.number()), plan.members[&key].appointment)))
         {
             uncovered.entry(tie.list).or_default().insert(key);
         }
@@ -119,10 +140,7 @@ pub(super) fn count_uncovered(
                 ..Overlap::default()
             });
         }
-        // A job's next run sends those rows by itself.
-        if !batch.is_from_job {
-            plan.claims.uncovered.push(batch.key());
-        }
+        plan.claims.uncovered.push(batch.key());
     }
     Ok(())
 }

@@ -20,12 +20,10 @@ use jiff::civil::Date;
 use super::Other;
 use super::duplicates::{is_live, makes_a_copy_needless};
 use crate::base::text::remark::{Remark, remark};
-use crate::lists::options::key::RowKey;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
 use crate::lists::stored::repeats::Repeats;
-use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
 use crate::policy::Policy;
@@ -39,8 +37,19 @@ pub(super) fn require_same_class(plan: &Plan<'_>, other: &Other<'_>) -> Result<(
     let messages = other.members.values();
     let advertised = messages.filter(|known| other.is_advertisement(known) && is_live(known));
     let advertised = BTreeSet::from_iter(advertised.filter_map(Known::wording));
-    let is_unmarked =
-        |row: &&Checked| row.class != Class::Advertising && advertised.contains(&row.wording);
+
+    // A text that quotes only names is the same for other customers.
+    let composer = plan.composer;
+    let mut quoted = composer
+        .mailing
+        .columns()
+        .filter(|column| composer.quotes(*column));
+    let is_same_for_all = !advertised.is_empty()
+        && other.has_text_of(plan)
+        && quoted.all(|column| composer.roles(column).contains(&"name"));
+    let is_unmarked = |row: &&Checked| {
+        row.class != Class::Advertising && (is_same_for_all || advertised.contains(&row.wording))
+    };
     let Some(Checked { row, .. }) = plan.to_send().find(is_unmarked) else {
         return Ok(());
     };
@@ -54,11 +63,10 @@ pub(super) fn require_same_class(plan: &Plan<'_>, other: &Other<'_>) -> Result<(
 }
 
 /// Compares the rows to queue or change with another batch. Adds each repeat to `duplicates`,
-/// with that batch's name. `relied_on` are its messages to which earlier uploads have left rows.
+/// with that batch's name.
 pub(super) fn find_repeats(
     plan: &Plan<'_>,
     other: &Other<'_>,
-    relied_on: &BTreeSet<RowKey>,
     repeats: &mut Repeats,
     duplicates: &mut BTreeMap<u32, String>,
 ) -> Result<Overlap, Remark> {
@@ -73,16 +81,6 @@ pub(super) fn find_repeats(
     // One row must not keep an update or a job from cancelling other messages.
     let is_running = !plan.members.is_empty() && (plan.update.is_some() || plan.options.is_job);
     let mut waiting_rows = Vec::new();
-
-    // Whoever cancels a message on which this batch relies is told to upload this one again. A
-    // job's next run is no such decision.
-    let is_given_back = |key: &RowKey, known: &Known| {
-        relied_on.contains(key)
-            && known.status == Some(Status::Cancelled)
-            && known.content.is_some()
-            && !known.was_requested
-            && !plan.options.is_job
-    };
 
     let texts = BTreeSet::from_iter(other.members.values().filter_map(Known::wording));
     let mut rows = Vec::from_iter(plan.to_send().chain(plan.to_change()));
@@ -99,12 +97,7 @@ pub(super) fn find_repeats(
         let mut by_wording = BTreeMap::<_, Vec<_>>::new();
         let mut unsent = BTreeSet::new();
         let mut standing = BTreeSet::new();
-        for (key, known) in household {
-            if is_given_back(key, known) {
-                unsent.insert(known.wording());
-                continue;
-            }
-
+        for (_, known) in household {
             by_wording.entry(known.wording()).or_default().push(known);
             if makes_a_copy_needless(known) {
                 standing.insert(known.wording());

@@ -88,7 +88,7 @@ pub(crate) fn overlap_warnings(plan: &Plan<'_>) -> Vec<Remark> {
 
         let remark = remark!(
             "OVERLAP",
-            "these rows will be sent, although the list {batch} has the same text or appointment for their numbers",
+            "these rows will be sent, although the list {batch} has another reminder of their appointments, or their text on another day",
             "‘{batch}’ 명단에도 있는 고객이지만 또 발송합니다"
         );
         all.extend(plan.about_rows(&overlap.rows, &remark));

@@ -27,7 +27,7 @@ use crate::lists::preview::statuses::status_warnings;
 use crate::lists::preview::warnings::{self, dropped_condition, warnings};
 use crate::lists::preview::{confirmation, describe};
 use crate::lists::report::ListReport;
-use crate::lists::row::compose::Composer;
+use crate::lists::row::compose::{self, Composer};
 use crate::lists::stored::identity::{Batch, is_too_old, too_old};
 use crate::lists::stored::{erased_conditions, memory};
 use crate::model::message::Class;
@@ -94,7 +94,18 @@ impl ListOptions {
         let batch = Batch::open(operator, self)?;
         let given = self.without_dropped_columns(&batch.definition);
         let mut mailing = Mailing::new(&sheets, &given.choices(), agent.region)?;
-        let options = &self.continuing(&batch.definition, &mailing);
+        let mut options = self.continuing(&batch.definition, &mailing);
+        let (name, text, subject) = (
+            self.template.as_ref(),
+            self.text.as_ref(),
+            self.subject.as_ref(),
+        );
+        let template = compose::template(name, text, subject, &operator.settings)?;
+        options.keep_quoted_columns(
+            &batch.definition,
+            &Vec::from_iter(template.variable_names()),
+        );
+        let options = &options;
         if options.conditions != given.conditions {
             erased_conditions::require_intact(&options.conditions)?;
         }

@@ -35,15 +35,25 @@ impl Round<'_> {
         customers.truncate(dice.usize(1..=5));
 
         let mut csv = "Name,Phone,Visit,Status\n".to_owned();
+        // One list is only for the unconfirmed.
+        let is_for_all = !batch.ends_with('a');
+        let condition = if is_for_all {
+            "Status!=Cancelled"
+        } else {
+            "Status=Booked"
+        };
         let mut booked = BTreeSet::new();
+        let mut cancelled = BTreeSet::new();
         for customer in &customers {
             let hour = if dice.u8(..6) == 0 { 15 } else { 14 };
             let status = match dice.u8(..8) {
                 0 => "Cancelled",
-                1 => "Postponed",
+                1 | 2 => "Confirmed",
                 _ => "Booked",
             };
-            if status == "Booked" {
+            if status == "Cancelled" {
+                cancelled.insert(*customer);
+            } else if status == "Booked" || is_for_all {
                 booked.insert(*customer);
             }
             let phone = self.phone(*customer);
@@ -61,7 +71,7 @@ impl Round<'_> {
         } else {
             ""
         };
-        let flags = format!("{times}|{update}|--where=Status=Booked|--skip-invalid");
+        let flags = format!("{times}|{update}|--where={condition}|--skip-invalid");
         let done = self.desk.write(&csv).run(&batch, text, &flags);
         self.history += &format!("\n{batch} {flags}\n{csv}{}", done.text());
 
@@ -75,8 +85,7 @@ impl Round<'_> {
         wanted.extend(&booked);
 
         // The user has excluded these, whichever list has them.
-        self.alerted
-            .extend(customers.iter().filter(|one| !booked.contains(one)));
+        self.alerted.extend(cancelled);
     }
 
     fn lists_with_alert(&self) -> BTreeSet<String> {
@@ -102,9 +111,15 @@ impl Round<'_> {
                 Vec::from_iter(world.rows("inbox", &sql).lines().map(str::to_owned))
             };
             let going = texts("'PENDING', 'SENDING', 'SENT'");
-            let is_held = !texts("'HELD'").is_empty();
-            let different = BTreeSet::from_iter(&going).len();
-            assert_eq!(different, going.len(), "P{customer}: {}", self.history);
+            let held = texts("'HELD'");
+            let is_held = !held.is_empty();
+            let different = BTreeSet::from_iter(going.iter().chain(&held)).len();
+            assert_eq!(
+                different,
+                going.len() + held.len(),
+                "P{customer}: {}",
+                self.history
+            );
 
             let mut lists = self
                 .wanted
@@ -140,6 +155,8 @@ fn each_customer_gets_the_message_once_or_an_alert_is_raised() {
             history: String::new(),
         };
         for _ in 0..UPLOADS {
+            // Each loss needs an entry of its own upload.
+            let _ = desk.world.command(&["handled", "--unused"]);
             round.upload(&mut dice);
             round.check();
         }

@@ -167,20 +167,79 @@ fn a_message_cancelled_for_one_customer_is_not_brought_back_by_a_job_or_a_remind
 
 #[test]
 fn an_update_that_removes_a_shared_row_names_the_list_that_relies_on_it() {
+    by_command_and_job(|desk| {
+        let _agent = desk.world.start();
+        schedule_two_classes(desk);
+        desk.world.exits(0, &["handled", "--unused"]);
+
+        let report = desk.write(&patients(2..5)).send("a", PARCEL, UPDATE);
+        assert_eq!(codes(&report["warnings"]), [""; 0]);
+        let report = desk.write(&patients(2..4)).send("a", PARCEL, UPDATE);
+        assert_eq!(codes(&report["warnings"]), ["LEFT_TO_THIS_BATCH"]);
+        assert_eq!(desk.unused(), "batch:b");
+
+        let report = desk.write(&patients(3..7)).send("b", PARCEL, "");
+        assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
+        assert_eq!(desk.unused(), "");
+    });
+}
+
+#[test]
+fn a_condition_on_a_quoted_column_can_be_dropped() {
+    let desk = Desk::new(false);
+    let text = "Dr #{Doctor} is off";
+    desk.write("Phone,Doctor\n010-2000-0001,Kim\n010-2000-0002,Lee\n");
+    let ignore = "--ignore-column=Doctor";
+    says(&desk.run("a", text, ignore), 65, "cannot be ignored");
+
+    desk.send("a", text, "--where=Doctor=Kim");
+    says(&desk.run("a", text, ""), 65, "ignore that column");
+    assert_eq!(desk.send("a", text, ignore)["queued"], 1);
+}
+
+#[test]
+fn a_list_that_announces_a_cancellation_holds_the_reminder_and_is_not_held_itself() {
     let desk = Desk::new(false);
     let _agent = desk.world.start();
-    schedule_two_classes(&desk);
-    desk.world.exits(0, &["handled", "--unused"]);
+    desk.write(&visits(&MONDAY[..2]))
+        .send("monday", REMIND, BOOKED);
 
-    let report = desk.write(&patients(2..5)).send("a", PARCEL, UPDATE);
-    assert_eq!(codes(&report["warnings"]), [""; 0]);
-    let report = desk.write(&patients(2..4)).send("a", PARCEL, UPDATE);
-    assert_eq!(codes(&report["warnings"]), ["LEFT_TO_THIS_BATCH"]);
-    assert_eq!(desk.unused(), "batch:b");
+    desk.write(&visits(&[MONDAY[0], (2, "15 14:00", "Cancelled")]));
+    let cancelled = "--at-column=Visit|--before=2d|--where=Status=Cancelled";
+    desk.send("sorry", "Your visit is cancelled", cancelled);
+    desk.has("monday", "PENDING HELD");
 
-    let report = desk.write(&patients(3..7)).send("b", PARCEL, "");
-    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
-    assert_eq!(desk.unused(), "");
+    assert_eq!(desk.send("tuesday", REMIND, BOOKED)["contradicted"], 0);
+    desk.has("sorry", "PENDING");
+}
+
+#[test]
+fn each_plain_refusal_holds_an_advertisement_even_in_a_sheet_of_reminders() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    desk.write(&patients(1..7))
+        .send("sale", "Sale", "--advertising|--at=15:00");
+
+    for (id, (heading, cell, flags)) in (1..).zip([
+        ("광고수신동의", "N", REMINDERS),
+        ("Consent", "N", "--where=Consent=Y"),
+        (
+            "Marketing consent",
+            "N",
+            "--advertising|--where=Marketing consent=Y",
+        ),
+        ("수신거부", "Y", "--where=수신거부=N"),
+        ("Note", "unsubscribed", ""),
+    ]) {
+        let other = if heading == "수신거부" { "N" } else { "Y" };
+        let rows = format!(
+            "010-2000-000{id},2036-01-15 14:00,{cell}\n010-2000-0006,2036-01-15 14:00,{other}\n"
+        );
+        desk.write(&format!("Phone,Visit,{heading}\n{rows}"));
+        let report = desk.send(&format!("list-{id}"), &format!("{id}: #{{Visit}}"), flags);
+        assert_eq!(report["contradicted"], 1, "{heading}");
+    }
+    desk.has("sale", "HELD HELD HELD HELD HELD PENDING");
 }
 
 #[test]
@@ -360,4 +419,47 @@ fn a_cancelled_row_holds_a_reminder_in_a_shared_outbox_too() {
 
     wait("it is held", || desk.world.count("HELD") == 1);
     wait("it alerts", || desk.alerts().contains("on hold"));
+}
+
+#[test]
+fn a_siblings_reminder_is_not_lost_with_the_one_that_it_was_left_to() {
+    for is_by_update in [true, false] {
+        let desk = Desk::new(false);
+        let _agent = desk.world.start();
+        let text = "Class at #{Visit}";
+        desk.write(&visits(&MONDAY[..3])).send("a", text, BOOKED);
+        let second = visits(&MONDAY[..2]).replace("P1", "Brother");
+        assert_eq!(desk.write(&second).send("b", text, BOOKED)["duplicates"], 2);
+        desk.has("a", "PENDING PENDING PENDING");
+
+        if is_by_update {
+            let cancelled = visits(&MONDAY[..3]).replacen("Booked", "Cancelled", 2);
+            let report = desk
+                .write(&cancelled)
+                .send("a", text, &format!("{BOOKED}|{UPDATE}"));
+            assert_eq!(report["overlaps"][0]["uncovered"], 1);
+            assert_eq!(desk.unused(), "batch:b");
+        } else {
+            let cancel = |number| {
+                desk.world
+                    .exits(0, &["cancel", "--batch=a", "--to", number])
+            };
+            assert!(cancel("010-2000-0001").contains("their messages: b."));
+            assert!(!cancel("010-2000-0002").contains("their messages"));
+            assert_eq!(unsent(&desk.send("b", text, BOOKED)), "3 IN_OTHER_BATCH");
+        }
+    }
+}
+
+#[test]
+fn an_advertisement_that_quotes_only_names_is_the_same_for_other_names() {
+    let desk = Desk::new(false);
+    let [discount, form] = ["#{Name}, 20% off", "#{Name}: #{News}"];
+    desk.write("Name,Phone,News\nAnn,010-2000-0001,Sale\n");
+    desk.send("discount", discount, "--advertising");
+    desk.send("form", form, "--advertising");
+
+    desk.write("Name,Phone,News\nCho,010-2000-0003,Closed\n");
+    says(&desk.run("again", discount, ""), 65, "with --advertising");
+    assert_eq!(desk.send("notice", form, "")["queued"], 1);
 }

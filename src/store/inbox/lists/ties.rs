@@ -2,8 +2,8 @@
 //! message, or has held it.
 //!
 //! Ties are in the table `mark`, under the message's key, for the reasons in `repeats.rs`.
-//! `key_digest` is `Definition::id` of the uploaded list. A reminder's tie has its appointment, and
-//! ends with it. Any other has the message's send time.
+//! `key_digest` is `Definition::id` of the uploaded list. A tie that is about the reminder's own
+//! booking has its appointment, and ends with it. Any other has the message's send time.
 
 use rusqlite::{Connection, Result, params};
 
