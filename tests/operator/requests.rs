@@ -284,6 +284,7 @@ fn an_action_changes_what_it_fits_and_nothing_else() {
             dry_run,
             note: Some("why".into()),
             operator_hold: None,
+            is_confirmed: false,
         };
         let tried = world.ask(change(action, true));
         assert_eq!(
@@ -337,6 +338,7 @@ fn all_that_match_are_changed_in_batches() {
             dry_run: false,
             note: None,
             operator_hold: None,
+            is_confirmed: false,
         })
     };
     assert_eq!(all(Action::Cancel, json!({"kind": "OTHER"})).changed, 0);
