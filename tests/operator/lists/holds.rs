@@ -146,7 +146,15 @@ fn a_held_list_sends_no_failed_or_unknown_message_again_unless_it_is_named() {
     );
 
     world.outwait_requests();
-    run(&world, &["settle", "--not-sent", &key_of(&world, "Cleo")]);
+    run(
+        &world,
+        &[
+            "settle",
+            "--not-sent",
+            "--note=asked",
+            &key_of(&world, "Cleo"),
+        ],
+    );
     run(&world, &["resend", &key_of(&world, "Ann")]);
     wait("one is sent, and one held", || {
         (world.count("SENT"), world.count("HELD")) == (1, 1)
