@@ -495,7 +495,7 @@ fn a_nameless_customer_stays_on_hold_in_a_companions_place() {
             let world = clinic("");
             let _agent = world.start();
             update_nameless(&world, &[held]);
-            world.exits(0, &["hold", "--batch", "week"]);
+            world.exits(0, &["hold", "--batch", "week", "--to", "010-2000-0001"]);
             update_nameless(&world, &[held, other]);
             assert!(messages(&world).contains(&format!("{long} 11:00 PENDING")));
             for visits in uploads {

@@ -92,7 +92,10 @@ fn only_a_confirmed_upload_of_its_own_list_delays_a_hold() {
                 world.path("go.reached").exists()
             });
 
-            let hold = scope.spawn(|| world.exits(0, &["hold", "--batch", "week"]));
+            // With a state, it does not hold the list itself, which later rows would inherit.
+            let hold = ["hold", "--batch", "week", "--state", "PENDING"];
+            let world = &world;
+            let hold = scope.spawn(move || world.exits(0, &hold));
             if held == 1 {
                 hold.join().expect("it does not wait");
             }

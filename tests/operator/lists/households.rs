@@ -91,6 +91,11 @@ impl Desk {
             } else {
                 ""
             };
+            // A namesake in another household would count as a corrected number.
+            let name = match name {
+                "" => String::new(),
+                name => format!("{name} {household}"),
+            };
             let quoted = if lives_alone(household) {
                 ""
             } else {
