@@ -373,12 +373,13 @@ fn environment(setup: Setup) -> Environment<'static> {
     environment.add_function(rewrite::CONCAT, move |state: &State, parts: Rest<Value>| {
         values::concat(state, &parts, target)
     });
-    environment.add_function(rewrite::PLAIN, move |value: Value| {
-        values::sliceable(&value, target)
-    });
-    environment.add_function(rewrite::ALL_PLAIN, move |value: Value| {
-        values::all_plain(&value, target)
-    });
+
+    let plain = move |value: Value| values::sliceable(&value, target);
+    let all_plain = move |value: Value| values::all_plain(&value, target);
+    environment.add_function(rewrite::PLAIN, plain);
+    environment.add_filter(rewrite::PLAIN, plain);
+    environment.add_function(rewrite::ALL_PLAIN, all_plain);
+    environment.add_filter(rewrite::ALL_PLAIN, all_plain);
     environment
 }
 

@@ -1,7 +1,7 @@
 //! Rewrites a template's source where the engine has no hook.
 //!
 //! - `a ~ b` becomes a call of `values::concat`, which treats null and booleans as printing does.
-//! - A `set` block that is compared or sliced first loses its marks.
+//! - A `set` block or a result of `urlencode` that is compared or sliced first loses its marks.
 //! - A CDATA section with tags gets a mark for `xml.rs`.
 //!
 //! Lines stay where they are, and errors are mapped back to the source as it was written.
@@ -32,7 +32,7 @@ pub(super) struct Edits(Vec<Edit>);
 
 impl Edits {
     pub(super) fn of(source: &str, tree: &Tree<'_>, target: Target) -> Self {
-        Self::with_blocks(source, tree, target, possible_blocks(tree))
+        Self::with_blocks(source, tree, target, possible_blocks(source, tree, target))
     }
 
     /// `blocks` are the variables that may hold a text with marks.
@@ -45,6 +45,7 @@ impl Edits {
         let mut rewriter = Rewriter {
             source,
             blocks,
+            marks_encoded: marks_encoded(source, target),
             edits: Vec::new(),
         };
 
@@ -95,9 +96,14 @@ impl Edits {
     }
 }
 
-/// The variables that may hold the output of a `set` block.
-fn possible_blocks(tree: &Tree<'_>) -> HashSet<String> {
-    if tree.has_set_block() {
+/// Whether `urlencode` may give a text with marks. `map` can name it too.
+fn marks_encoded(source: &str, target: Target) -> bool {
+    matches!(target, Target::Form | Target::Url) && source.contains("urlencode")
+}
+
+/// The variables that may hold the output of a `set` block, or of `urlencode`.
+fn possible_blocks(source: &str, tree: &Tree<'_>, target: Target) -> HashSet<String> {
+    if tree.has_set_block() || marks_encoded(source, target) {
         tree.own_variables()
     } else {
         HashSet::new()
@@ -107,6 +113,7 @@ fn possible_blocks(tree: &Tree<'_>) -> HashSet<String> {
 struct Rewriter<'a> {
     source: &'a str,
     blocks: HashSet<String>,
+    marks_encoded: bool,
     edits: Vec<Edit>,
 }
 
@@ -139,12 +146,21 @@ impl Rewriter<'_> {
                 self.insert(span.end_offset, ")");
             }
         } else {
-            let unmark = match unmark {
+            let is_item = matches!(expression, Expr::GetItem(_) | Expr::GetAttr(_));
+            let for_operands = match unmark {
                 Some(ALL_PLAIN) => unmark,
+                Some(_) if is_item && self.marks_encoded => Some(ALL_PLAIN),
                 _ => unmark_for_operands(expression).or(unmark),
             };
             for operand in operands(expression) {
-                self.visit(operand, unmark);
+                self.visit(operand, for_operands);
+            }
+
+            if let (Expr::Filter(filter), Some(function)) = (expression, unmark)
+                && self.marks_encoded
+                && matches!(filter.name, "urlencode" | "map")
+            {
+                self.insert(span.end_offset, &format!("|{function} "));
             }
         }
     }

@@ -295,6 +295,7 @@ fn a_form_encodes_the_result_of_urlencode_only_inside_another_value() {
     let block = "{% set f %}a={{ payload.text | urlencode }}{% endset %}";
     for (printed, expected) in [
         ("d={{ payload.text | urlencode }}", "d=1%2B1"),
+        ("d={{ (payload.text | urlencode)[:] }}", "d=1%252B1"),
         ("d={{ 'a=' ~ payload.text | urlencode }}", "d=a%3D1%252B1"),
         ("{{ f }}", "a=1%2B1"),
         ("d={{ f[:] }}", "d=a%3D1%252B1"),

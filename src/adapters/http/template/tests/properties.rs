@@ -7,8 +7,10 @@ use std::process::Command;
 use fastrand::Rng;
 use serde_json::{Value, json};
 
-use super::{FORM, JSON, MULTIPART, SECRETS, URL, XML, compile, fill};
+use super::{FORM, JSON, MULTIPART, SECRETS, URL, XML, compile, fill, render};
 use crate::adapters::http::template::General;
+use crate::adapters::http::template::filters::FILTERS;
+use crate::base::text::pattern::is_match;
 
 const CASES_FOR_EACH_TEMPLATE: usize = 40;
 
@@ -217,4 +219,59 @@ fn a_parser_reads_back_exactly_the_value_or_the_message_is_refused() {
         "{}",
         String::from_utf8_lossy(&output.stderr)
     );
+}
+
+#[test]
+fn no_mark_reaches_a_request_whatever_follows_urlencode() {
+    let filters = FILTERS.iter().map(|filter| format!("X | {}", filter.name));
+    let operations = [
+        "X[:]",
+        "X[0]",
+        "X[-1]",
+        "X[::-1]",
+        "X * 2",
+        "X + 'a'",
+        "'a' ~ X",
+        "[X][0][1:]",
+        "{'k': X}.k[:]",
+        "X | default('a')",
+        "X | replace('%', '-')",
+        "X | truncate(4)",
+        "X | split('%') | join('-')",
+        "[X, X] | join(X)",
+        "'%s' | format(X)",
+        "X | md5 | hex",
+        "X if kind else 'a'",
+    ];
+    let steps = Vec::from_iter(filters.chain(operations.map(str::to_owned)));
+    let starts = [
+        "(payload.v | urlencode)",
+        "([payload.v] | map('urlencode') | list)[0]",
+        "encoded",
+        "all[0]",
+    ];
+    let variables = "{% set encoded = payload.v | urlencode %}{% set all = [encoded] %}";
+
+    let mut random = Rng::with_seed(7);
+    let mut rendered = 0;
+    for (content_type, before) in [(FORM, "v="), (URL, "/?s={{ kind | md5 | hex }}&v=")] {
+        for (start, step) in starts
+            .iter()
+            .flat_map(|start| steps.iter().map(move |step| (start, step)))
+        {
+            let once = step.replace('X', start);
+            let twice = steps[random.usize(..steps.len())].replace('X', &format!("({once})"));
+
+            for expression in [once, twice] {
+                let source = format!("{variables}{before}{{{{ {expression} }}}}");
+                let Ok(request) = render(&source, content_type, r#"{"v": "1+1 a"}"#) else {
+                    continue;
+                };
+                rendered += 1;
+                let has_mark = is_match!(r"[\x01-\x04]|%(25)*0[1-4]|u000[1-4]", &request);
+                assert!(!has_mark, "{source}: {request:?}");
+            }
+        }
+    }
+    assert!(rendered > 300, "{rendered}");
 }
