@@ -68,6 +68,14 @@ impl Body {
         })
     }
 
+    /// The field at the top of the JSON by which many APIs say that they have refused.
+    pub(super) fn false_success_field(&self) -> Option<&'static str> {
+        let json = self.json.as_ref()?;
+        ["success", "ok"]
+            .into_iter()
+            .find(|field| json.get(field) == Some(&Value::Bool(false)))
+    }
+
     pub(super) fn code(&self, pointer: Option<&str>) -> Option<String> {
         self.field(pointer).filter(|code| is_code(code))
     }

@@ -16,7 +16,7 @@
 //! - **A 403 with a web page is no refusal by default.** A firewall can replace the response to a
 //!   message that was sent.
 //! - **A web page is no acceptance by default.** A captive portal also responds with 200, so HTML
-//!   is accepted only if the settings give `accepted`.
+//!   is accepted only if the settings give `accepted`. So is JSON whose `success` or `ok` is false.
 
 use super::HttpSettings;
 use super::body::Body;
@@ -88,10 +88,14 @@ pub(super) fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
                 "the response matches both {name} and accepted; correct the rules"
             ));
         }
-        if rules.kind == RuleKind::Accepted
-            && !settings.is_written(RuleKind::Accepted)
-            && answer.is_html()
-        {
+        let is_accepted_by_default =
+            rules.kind == RuleKind::Accepted && !settings.is_written(RuleKind::Accepted);
+        if is_accepted_by_default && let Some(field) = body.false_success_field() {
+            return unknown(&format!(
+                "`{field}` is false in the response; set `accepted` and `rejected`"
+            ));
+        }
+        if is_accepted_by_default && answer.is_html() {
             return Outcome::Unknown {
                 code: Some(code),
                 reason: ReasonCode::HtmlResponse.with(format_args!(

@@ -467,6 +467,28 @@ fn the_deciding_rule_is_shown_as_it_was_written() {
 }
 
 #[test]
+fn only_a_written_rule_accepts_a_response_whose_success_is_false() {
+    let refusal = r#"{"success": false}"#;
+    for (rules, body, wanted) in [
+        ("", refusal, "unknown"),
+        ("", r#"{"ok": false, "error": "no"}"#, "unknown"),
+        ("", r#"{"success": true}"#, "accepted 200 None"),
+        (
+            "",
+            r#"{"id": 7, "preview": {"ok": false}}"#,
+            "accepted 200 None",
+        ),
+        (
+            "accepted = { status = [200] }",
+            refusal,
+            "accepted 200 None",
+        ),
+    ] {
+        check_with(&with_rules(rules), 200, body, wanted);
+    }
+}
+
+#[test]
 fn only_a_written_rule_takes_a_403_with_a_web_page_for_a_refusal() {
     let page = "<!DOCTYPE HTML PUBLIC \"-//IETF//DTD HTML 2.0//EN\">\n<html><title>403</title>";
     let denied = "not sent Denied";
