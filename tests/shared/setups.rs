@@ -59,6 +59,30 @@ fn row_security_on_the_opt_outs_stops_the_source_until_the_role_bypasses_it() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
+fn forced_row_security_stops_the_source_until_the_views_owner_bypasses_it_too() {
+    let server = Server::start();
+    let world = with_own_role(&server);
+    server.sql(
+        "CREATE ROLE keeper; GRANT USAGE ON SCHEMA onceward TO keeper; ALTER ROLE agent BYPASSRLS;
+         ALTER TABLE onceward.outbox OWNER TO keeper; ALTER VIEW onceward.waiting OWNER TO keeper;
+         ALTER TABLE onceward.outbox ENABLE ROW LEVEL SECURITY",
+    );
+    let _agent = world.start();
+    server.insert("first", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+
+    server.sql("ALTER TABLE onceward.outbox FORCE ROW LEVEL SECURITY");
+    server.insert("hidden", 1);
+    world.hurry("the source has stopped", || {
+        succeeds(&world, &["status"]).contains("with FORCE")
+    });
+
+    server.sql("ALTER ROLE keeper BYPASSRLS");
+    world.hurry("it is sent", || server.count("SENT") == 2);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
 fn row_security_on_any_other_table_of_the_outbox_stops_the_source_too() {
     let server = Server::start();
     let world = with_own_role(&server);

@@ -10,13 +10,17 @@ const LACKS_IDENTITY: &str = "
     FROM pg_class WHERE oid = to_regclass('onceward.server')
      AND (relreplident = 'n' OR relreplident = 'd' AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary))";
 
-/// The tables on which row-level security applies to this role, or NULL. Nothing shows whether a
-/// policy hides a row. They are listed, because a search of `pg_class` would slow every round.
+/// The tables on which row-level security applies to this role, or is forced on the owner of our view
+/// and triggers, which run as that role. NULL if there is none. Nothing shows whether a policy hides a
+/// row. They are listed, because a search of `pg_class` would slow every round.
 pub(super) const SECURED_TABLES: &str = "
     SELECT pg_catalog.string_agg(name, ', ') FROM pg_catalog.unnest(ARRAY[
       'onceward.agent', 'onceward.outbox', 'onceward.outbox_key', 'onceward.outbox_request', 'onceward.pause',
       'onceward.pause_confirmation', 'onceward.report', 'onceward.schema_version', 'onceward.server', 'onceward.suppress']) AS name
-     WHERE pg_catalog.row_security_active(pg_catalog.to_regclass(name))";
+     WHERE pg_catalog.row_security_active(pg_catalog.to_regclass(name))
+        OR (SELECT relrowsecurity AND relforcerowsecurity FROM pg_catalog.pg_class WHERE oid = pg_catalog.to_regclass(name))
+       AND (SELECT NOT (rolsuper OR rolbypassrls) FROM pg_catalog.pg_roles
+             WHERE oid = (SELECT relowner FROM pg_catalog.pg_class WHERE oid = pg_catalog.to_regclass('onceward.waiting')))";
 
 /// Fails if [`SECURED_TABLES`] has found any.
 pub(super) fn refuse_secured(server: &Server, tables: Option<String>) -> Result<(), DbError> {
@@ -25,7 +29,8 @@ pub(super) fn refuse_secured(server: &Server, tables: Option<String>) -> Result<
     };
     Err(server.error(format!(
         "row-level security can hide messages, cancellations or opt-outs from the agent, so this source is stopped. \
-         Give the agent's role BYPASSRLS, or run ALTER TABLE ... DISABLE ROW LEVEL SECURITY on {tables}"
+         Run ALTER TABLE ... DISABLE ROW LEVEL SECURITY on {tables}. Or give BYPASSRLS to the agent's role and, with FORCE, \
+         to the owner of the schema's view and functions"
     )))
 }
 
