@@ -2,7 +2,8 @@
 //!
 //! Before 3.41, and in some later builds, sqlite3 reads an unknown name in double quotes as a
 //! string. After a rename, `"done_at" > datetime(...)` is then true of every row. So that is turned
-//! off. A client before 3.29 lacks the option, and runs only queries without double quotes.
+//! off for a query with double quotes. Any other keeps the default, on which the application's views
+//! may rely. A client before 3.29 lacks the option, and runs only those other queries.
 //!
 //! Since 3.53, sqlite3 prints more digits of a fraction, which can change keys. A run tells the agent
 //! how its client prints one.
@@ -29,7 +30,7 @@ pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
         return Ok(run);
     }
 
-    let command = client::sqlite3(file, can_be_strict)?;
+    let command = client::sqlite3(file, has_double_quotes)?;
     let ended = program::run(command, file.prints(), file.overdue.min(TIMEOUT_MAX));
     let has_unknown_name = ended.errors.contains("no such column");
 
@@ -38,7 +39,7 @@ pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
         && has_unknown_name
         && let Err(why) = &mut run.output
     {
-        *why = "the query names an unknown column, so correct that name, or put a text in single quotes".into();
+        *why = "the query names an unknown column, so correct that name, or put a text in single quotes. If a view has such a text, remove all double quotes from the query".into();
     }
     Ok(run)
 }

@@ -96,6 +96,21 @@ fn a_text_in_double_quotes_fails_even_the_first_run() {
     assert!(shop.job(0, &["ready"]).contains("1 new"));
 }
 
+#[test]
+#[ignore = "needs sqlite3"]
+fn a_view_may_have_a_text_in_double_quotes_if_the_query_has_none() {
+    let (shop, database) = shop();
+    let view = r#"CREATE VIEW wanted AS SELECT * FROM orders WHERE phone <> "N""#;
+    database.execute_batch(view).unwrap();
+    let query = READY.replace("orders", "wanted");
+
+    write_job(&shop, &query);
+    assert!(shop.job(1, &["ready"]).contains("If a view has"));
+
+    write_job(&shop, &query.replace('"', ""));
+    assert!(shop.job(0, &["ready"]).contains("1 new"));
+}
+
 /// A shop whose job has sent order 1.
 fn established() -> (Shop, Connection) {
     let (shop, database) = shop();
