@@ -13,7 +13,9 @@ time_zone = "UTC" # the columns that end in _gmt are in UTC, wherever the shop i
 SELECT JSON_OBJECT(
   -- A restored shop uses its ids again, so the key also has a digest of the order's random key, which staff cannot edit.
   -- The digest keeps that key secret, because it opens the order to a guest.
-  'dedup_key', CONCAT('COMPLETED:', orders.id, ':', LEFT(SHA2(COALESCE(operations.order_key, ''), 256), 12)),
+  -- An order from an import or a plug-in can lack that key, and gets one when staff save it. Within three days of its completion,
+  -- its text then goes again.
+  'dedup_key', CONCAT('COMPLETED:', orders.id, ':', CONVERT(LEFT(SHA2(COALESCE(operations.order_key, ''), 256), 12) USING ascii)),
   'kind', 'COMPLETED',
   'recipient', address.phone,
   'payload', JSON_OBJECT('text', CONCAT(COALESCE(address.first_name, 'Hello'), ', your order ', orders.id, ' is on its way.')))

@@ -54,6 +54,12 @@ fn each_selects_what_its_comments_say(flavour: Flavour) {
         if name == "woocommerce" {
             database.sql("UPDATE wp_wc_orders SET date_created_gmt = '2026-02-02'");
             assert!(shop.job(0, &[name]).contains("0 new, 1 already known"));
+            for table in ["orders", "order_operational_data", "order_addresses"] {
+                database.sql(&format!(
+                    "ALTER TABLE wp_wc_{table} CONVERT TO CHARACTER SET latin1"
+                ));
+            }
+            assert!(shop.job(0, &[name]).contains("0 new, 1 already known"));
             // A restored shop gives the id to another order.
             database.sql("UPDATE wp_wc_order_operational_data SET order_key = 'wc_order_other'");
             assert!(shop.job(0, &[name]).contains("1 new"));
