@@ -39,6 +39,13 @@ pub struct Fallback {
 impl Route {
     pub(super) fn read(section: &Section<'_>, destinations: &[String]) -> Self {
         let kind = section.required("kind", "\"GRADE_*\"", some_text);
+        if kind.contains([',', ';', '|', '\u{3001}', '\u{ff0c}']) {
+            section.forbid_sending(
+                "kind",
+                "is one pattern, not a list, so the route would never apply. Write a route for each kind, or * for a comma in a kind",
+            );
+        }
+
         let destination = section.required("destination", "\"bizppurio\"", |value| {
             destination_name(value, destinations)
         });

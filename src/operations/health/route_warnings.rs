@@ -29,12 +29,6 @@ fn hidden(route: &Route, above: &[Route]) -> Option<String> {
 }
 
 fn foreign_syntax(kind: &str) -> Option<&'static str> {
-    if kind.contains([',', ';', '|', '\u{3001}', '\u{ff0c}']) {
-        return Some(
-            "probably never applies, because `kind` is one pattern, not a list. Write a route for each kind",
-        );
-    }
-
     if is_match!(r"[%?\[\]{}\\]|^\^|\$$|\.\+|(^|[_-])\.\*", kind) {
         return Some(
             "probably never applies, because the only wildcard is *. Any other character stands for itself",

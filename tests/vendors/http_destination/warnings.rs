@@ -99,7 +99,7 @@ fn each_suspect_setting_gets_one_warning_and_a_sound_one_none() {
 #[test]
 fn a_route_that_probably_never_applies_gets_a_warning() {
     let world = World::new();
-    let suspect = ["PICKUP, VISIT", "A|B", "SALE_%", "SALE_.*", "DAY_?"];
+    let suspect = ["SALE_%", "SALE_.*", "DAY_?"];
     let sound = ["ORDER_*", "*_LATE", "order.*", "v2.*", "예약 안내"];
 
     let routes = sound.iter().chain(&suspect);
@@ -115,6 +115,19 @@ fn a_route_that_probably_never_applies_gets_a_warning() {
             warning.contains(kind) && warning.contains("never applies"),
             "{warning}"
         );
+    }
+}
+
+#[test]
+fn a_list_of_kinds_in_a_route_is_an_error() {
+    for kind in ["LOGIN_CODE, LOGIN_RESET", "A|B"] {
+        let world = World::new();
+        let route =
+            format!("[[route]]\nkind = '{kind}'\ndestination = 'gateway'\nhide_text = true\n");
+        edit_settings(&world, "[[route]]\n", &format!("{route}[[route]]\n"));
+
+        let said = world.exits(78, &["run"]);
+        assert!(said.contains("is one pattern, not a list"), "{said}");
     }
 }
 
