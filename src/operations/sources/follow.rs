@@ -84,6 +84,13 @@ impl Request for FollowSource {
         )];
 
         let has_mirror = db::exists(&mirror.path)?;
+        if !has_mirror
+            && !is_forgotten
+            && let Some(why) = &table.swallowed_actions
+        {
+            return Err(Refusal::new(Kind::BadData, format!("{path} {why}")));
+        }
+
         let is_adopted = !has_mirror || adopt::served_by(&mirror)?.as_ref() == Some(&agent);
         if has_mirror {
             let is_followed = followed_file(&*operator.read()?, name)?.is_some();

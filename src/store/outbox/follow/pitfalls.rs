@@ -87,7 +87,7 @@ fn stem(name: &str) -> String {
 
 /// Warns of unique indexes on `dedup_key`. An index that includes the id or the creation time, or
 /// that is limited by `action`, is harmless, because it lets a key have several rows.
-fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
+pub(super) fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
     let mut select = table.file.prepare(
         "SELECT list.name FROM pragma_index_list(?1) AS list
           WHERE \"unique\" AND EXISTS (SELECT 1 FROM pragma_index_info(list.name) WHERE lower(name) = 'dedup_key')

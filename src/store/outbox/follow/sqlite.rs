@@ -46,6 +46,8 @@ pub(crate) struct Description {
     pub(crate) unknown_columns: Vec<String>,
     /// Likely mistakes. Each continues a sentence that begins with the file's name.
     pub(crate) warnings: Vec<String>,
+    /// That one of them which is certain to lose cancellations, if there is one.
+    pub(crate) swallowed_actions: Option<String>,
     /// The source name of an outbox that an agent has written in the same file.
     pub(crate) former_source: Option<String>,
     pub(crate) abandoned_outbox: Option<String>,
@@ -84,7 +86,14 @@ impl SqliteLog {
                 Description::ROWS_MAX
             );
 
+            let swallowed_actions = if table.has("action") {
+                pitfalls::unique_keys(&table)?.pop()
+            } else {
+                None
+            };
+
             Ok(Description {
+                swallowed_actions,
                 rows: file.query_row(&count, [], |row| row.get(0))?,
                 last_assigned_id: table.last_assigned_id()?,
                 has_autoincrement: table.has_autoincrement,

@@ -129,7 +129,11 @@ fn pitfalls_are_named_and_stop_nothing() {
             "created_at_ms in row 1 that is in seconds",
         ),
         (
-            format!("{standard}{}", include_str!("unique.sql")),
+            format!(
+                "{};{}",
+                with_default("(unixepoch() * 1000)"),
+                include_str!("unique.sql")
+            ),
             "unique index \"one_key\"",
         ),
         (with_default("CURRENT_TIMESTAMP"), "so messages are PARKED"),
@@ -151,6 +155,21 @@ fn pitfalls_are_named_and_stop_nothing() {
         &format!("{standard}{harmless}{}", insert("a", &[])),
     );
     assert!(!added.contains("shop.db has"), "{added}");
+}
+
+#[test]
+fn a_unique_key_beside_the_column_action_is_refused_unless_the_table_is_followed() {
+    let standard = include_str!("../../../../schema.follow.sql");
+    let unique = "CREATE UNIQUE INDEX one_key ON onceward_log (dedup_key)";
+    let shop = Shop(World::new());
+    std::fs::create_dir(shop.path("app")).unwrap();
+    shop.sql(&format!("{standard}{unique}"));
+    assert!(shop.add(65, &[]).contains("unique index \"one_key\""));
+
+    shop.sql("DROP INDEX one_key");
+    shop.add(0, &[]);
+    shop.sql(unique);
+    assert!(shop.add(0, &[]).contains("unique index \"one_key\""));
 }
 
 #[test]
