@@ -6,7 +6,7 @@ use crate::lists::BatchName;
 use crate::model::lifecycle::Status;
 use crate::operations::text::days;
 use crate::operations::text::moment::{Towards, moment};
-use crate::operations::{Filter, Refusal};
+use crate::operations::{Filter, Kind, Refusal};
 
 // `--source` is not in `Filters`, because it also disambiguates keys, and so must not conflict with
 // the arguments that exclude that group.
@@ -118,6 +118,15 @@ pub(super) fn narrows(selection: &Filter) -> bool {
         ..Filter::default()
     };
     *selection != everything
+}
+
+/// For a command in which any filter implies `--all`: refuses one that selects nothing in particular.
+pub(super) fn require_selection(names: &[String], is_bulk: bool) -> Result<(), Refusal> {
+    if names.is_empty() && !is_bulk {
+        let text = "specify message ids or keys, or a filter that leaves some out. For every message, use --all";
+        return Err(Refusal::new(Kind::Usage, text));
+    }
+    Ok(())
 }
 
 fn state(text: &str) -> Result<Status, String> {

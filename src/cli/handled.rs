@@ -40,6 +40,9 @@ pub(super) struct Args {
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let selection = args.filters.build(&context.settings.agent.timezone)?;
     let has_filter = filter::narrows(&selection);
+    let is_bulk = args.all || args.unused || has_filter;
+    filter::require_selection(&args.messages, is_bulk)?;
+
     let source = selection.source.clone();
     let problems = if args.unused {
         vec![ProblemKind::InputUnused]
@@ -47,7 +50,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         Vec::new()
     };
     let request = MarkHandled {
-        all: (args.all || args.unused || has_filter).then_some(selection),
+        all: is_bulk.then_some(selection),
         problems,
         source,
         dry_run: args.dry_run,

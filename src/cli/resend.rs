@@ -56,6 +56,8 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         );
     }
 
+    filter::require_selection(&args.messages, args.all || has_filter)?;
+
     let source = selection.source.clone();
     let all = (args.all || has_filter).then_some(selection);
     let request = Resend {

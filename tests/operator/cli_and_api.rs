@@ -373,3 +373,13 @@ fn the_error_for_a_value_with_a_leading_hyphen_names_the_form_that_works() {
     let stored = world.rows("outbox", "SELECT payload ->> 'text' FROM outbox");
     assert_eq!(stored, "-10% off");
 }
+
+#[test]
+fn a_filter_that_leaves_nothing_out_asks_for_all() {
+    let world = World::new();
+    for command in ["resend", "handled"] {
+        let said = world.exits(64, &[command, "--kind", "*", "--yes"]);
+        assert!(said.contains("use --all"), "{said}");
+        world.exits(0, &[command, "--all", "--kind", "*", "--yes"]);
+    }
+}
