@@ -20,7 +20,7 @@ pub(crate) fn point(name: &str) -> Result<(), Fail> {
 /// Does nothing in a release build.
 #[cfg(not(debug_assertions))]
 #[inline(always)]
-pub fn point(_name: &str) -> Result<(), Fail> {
+pub(crate) fn point(_name: &str) -> Result<(), Fail> {
     Ok(())
 }
 
