@@ -100,6 +100,12 @@ pub(super) fn open_unguarded(path: &Path, purpose: Use) -> Result<Connection, Db
     let failed = |source| DbError::new(path, source);
     let connection = Connection::open_with_flags(path, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX)
         .map_err(failed)?;
+    // SQLite falls back to reading if another file has taken this one's place since that check. It has
+    // not touched the side files yet.
+    if purpose != Use::Reading && connection.is_readonly(rusqlite::MAIN_DB).map_err(failed)? {
+        return Err(DbError::NotPermitted(path.to_owned()));
+    }
+
     side_files::prepare(&connection, path, purpose)?;
     prepare(connection, purpose).map_err(failed)
 }
