@@ -147,6 +147,11 @@ fn print_place(settings: &Settings, is_fallback_zone: bool) {
     };
     outln!("\nTime zone of send times: {}{remark}", agent.zone_name());
 
+    if settings.lacks_region() {
+        outln!("Region of phone numbers without a country code: not set");
+        return;
+    }
+
     let remark = if agent.has_region {
         ""
     } else {

@@ -23,6 +23,14 @@ impl Settings {
         })
     }
 
+    /// An error that keeps the destination with this name from sending.
+    pub(crate) fn destination_error(&self, name: &str, why: &str) -> SettingsError {
+        self.error("[[destination]]", format!("cannot send: {why}"), |file| {
+            let index = self.destinations.iter().position(|one| one.name == name)?;
+            Some(file.get("destination")?.get_ref().get(index)?.span().start)
+        })
+    }
+
     /// `find` returns the byte offset of the error in the file.
     fn error(
         &self,

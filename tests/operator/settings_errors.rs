@@ -187,7 +187,14 @@ fn a_body_template_without_accepted_closes_only_its_destination() {
         1,
     );
     for check in [&["check"][..], &["check", "gateway"]] {
-        assert!(world.exits(1, check).contains("`accepted` is not set"));
+        let said = world.exits(1, check);
+        assert_eq!(said.matches("`accepted` is not set").count(), 1, "{said}");
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+        let line = settings
+            .lines()
+            .position(|line| line.contains("[[destination]]"));
+        let place = format!("onceward.toml:{}: ", line.unwrap() + 1);
+        assert!(said.contains(&place), "{said}");
     }
     assert_eq!(
         (&*world.status(&waiting), world.requests(&waiting)),
@@ -198,4 +205,20 @@ fn a_body_template_without_accepted_closes_only_its_destination() {
     world.exits(0, &["reload"]);
     world.ends(&waiting, "SENT", 1);
     world.exits(0, &["check"]);
+}
+
+#[test]
+fn init_calls_no_region_the_default_where_one_is_required() {
+    for (vendor, region) in [("twilio", "not set"), ("solapi", "KR (the default)")] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut init = crate::support::programs::command(crate::support::programs::onceward());
+        init.args(["init", "--vendor", vendor, "--dir"])
+            .arg(folder.path());
+        let said = init.env("TZ", "Asia/Seoul").output().unwrap().stdout;
+        let said = String::from_utf8_lossy(&said);
+        assert!(
+            said.contains(&format!("a country code: {region}")),
+            "{said}"
+        );
+    }
 }

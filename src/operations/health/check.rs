@@ -16,7 +16,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::vendors::Probed;
-use crate::operations::verdicts::{Grade, Verdicts};
+use crate::operations::verdicts::{Checked, Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Request};
 use crate::service::agent::source_names;
 use crate::service::last_backup;
@@ -226,7 +226,12 @@ impl Check {
     ) -> bool {
         let what = format!("destination {}", destination.name);
         if let Some(why) = destination.capabilities().must_stay_closed {
-            verdicts.add(Grade::Bad, &what, why);
+            // The destination's problem has the same cause.
+            let is_repeated = |one: &Checked| one.what == what && one.text.contains(why);
+            verdicts.verdicts.retain(|one| !is_repeated(one));
+
+            let error = operator.settings.destination_error(&destination.name, why);
+            verdicts.add(Grade::Bad, &what, error.to_string());
             return false;
         }
         if !with_secrets {
