@@ -21,6 +21,7 @@ mod credit;
 mod daily_sheets;
 mod discount;
 mod gateway;
+mod held_list;
 mod late_clerk;
 #[path = "../support/members.rs"]
 mod members;
