@@ -115,7 +115,9 @@ fn its_holds_and_its_jobs_opt_out_still_stop_their_messages() {
     upload("flu").exited(0);
     wait("the new row is held", || count("HELD") == Some(3));
 
-    run(&world, &["release", "--operator-hold=wrong date"]);
+    for _hold in ["the list's", "the earlier one"] {
+        run(&world, &["release", "--operator-hold=wrong date"]);
+    }
     wait("the list is sent", || count("SENT") == Some(3));
     assert_eq!(world.vendor.ledger().totals().accepted, 3);
 }

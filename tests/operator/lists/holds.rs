@@ -110,6 +110,19 @@ fn a_corrected_date_continues_with_its_list_and_a_customers_own_hold_stays() {
 }
 
 #[test]
+fn a_customers_own_hold_stays_although_it_has_the_note_of_the_lists() {
+    let (world, _agent) = with_list(&[ANN, BOB]);
+    run(&world, &["hold", &key_of(&world, "Bob")]);
+    world.exits(1, &["hold", "--batch", "week"]);
+    update(&world, &[("Ann", 1, "4 14:00"), ("Bob", 2, "4 15:00")], &[]);
+    messages(&world);
+
+    let said = run(&world, &["release", "--batch", "week", "--operator-hold="]);
+    assert!(said.contains("week is no longer on hold"), "{said}");
+    assert_eq!(messages(&world), ["Ann 14:00 PENDING", "Bob 15:00 HELD"]);
+}
+
+#[test]
 fn lifting_an_earlier_hold_leaves_the_lists() {
     let (world, _agent) = with_list(&[ANN, BOB]);
     run(&world, &["hold", &key_of(&world, "Bob"), "--note", "ill"]);

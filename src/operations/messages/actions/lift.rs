@@ -50,8 +50,10 @@ impl Lift {
                 let has_note = hold.is_among(&holds);
                 let list = batches::list_key(&record.message.dedup_key);
                 let is_spared = spared.iter().any(|one| Some(one.as_str()) == list);
+                // The list's note does not stand for a message's own hold that has it too.
+                let is_own = hold.note.is_some() && holds.has(ReasonCode::ListHold) && !is_spared;
                 holds.only(|code| match code {
-                    ReasonCode::Hold => !has_note,
+                    ReasonCode::Hold => !has_note || is_own,
                     ReasonCode::ListHold => is_spared,
                     _ => true,
                 })

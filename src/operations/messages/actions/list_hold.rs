@@ -11,9 +11,10 @@ use std::collections::HashSet;
 
 use super::apply::{Changed, for_each_match};
 use super::change::{Action, Change};
-use super::lift::Lift;
+use super::lift::{Lift, OperatorHold};
 use super::stop_batch::is_impersonal;
 use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal};
 use crate::store::inbox::holds::whole_list::ListHold;
@@ -40,6 +41,56 @@ fn rows_of(list: &str) -> Filter {
     }
 }
 
+fn held_rows_of(list: &str) -> Filter {
+    Filter {
+        states: vec![Status::Held],
+        ..rows_of(list)
+    }
+}
+
+/// The list's key, if this is a `hold` of one whole list that is not on hold yet.
+fn list_to_hold<'a>(
+    operator: &Operator,
+    change: &Change,
+    filter: &'a Filter,
+) -> Result<Option<&'a str>, Refusal> {
+    let Some(list) = filter.key.as_deref().and_then(batches::list_key) else {
+        return Ok(None);
+    };
+    if change.action != Action::Hold || list.contains('*') || *filter != rows_of(list) {
+        return Ok(None);
+    }
+
+    let is_on_hold = ListHold::of(&*operator.read()?, list)?.is_some();
+    Ok((!is_on_hold).then_some(list))
+}
+
+/// Marks the earlier holds that have the note of the list's. Call this before any message gets that.
+pub(super) fn keep_own_holds(
+    operator: &Operator,
+    change: &Change,
+    filter: &Filter,
+    by: &By,
+) -> Result<(), Refusal> {
+    let (Some(list), false) = (list_to_hold(operator, change, filter)?, change.dry_run) else {
+        return Ok(());
+    };
+
+    let same_note = OperatorHold {
+        note: Some(by.note.clone().unwrap_or_default()),
+    };
+    for_each_match(operator, &held_rows_of(list), |records| {
+        let own = records
+            .iter()
+            .filter(|record| same_note.is_among(&record.holds()));
+        let ids: Vec<i64> = own.map(|record| record.id).collect();
+        if !ids.is_empty() {
+            operator.write(move |turn| turn.keep_own_holds(&ids))?;
+        }
+        Ok(())
+    })
+}
+
 /// Puts the list on hold, if this is a `hold` of one whole list.
 pub(super) fn begin(
     operator: &Operator,
@@ -48,20 +99,14 @@ pub(super) fn begin(
     by: &By,
     changed: &mut Changed,
 ) -> Result<(), Refusal> {
-    let Some(list) = filter.key.as_deref().and_then(batches::list_key) else {
+    let Some(list) = list_to_hold(operator, change, filter)? else {
         return Ok(());
     };
-    if change.action != Action::Hold || list.contains('*') || *filter != rows_of(list) {
-        return Ok(());
-    }
 
     // Another server may have started a list in a shared outbox.
-    let reader = operator.read()?;
-    let exists = changed.changed > 0 || batches::definition(&reader, name(list))?.is_some();
-    if !exists || ListHold::of(&reader, list)?.is_some() {
+    if changed.changed == 0 && batches::definition(&*operator.read()?, name(list))?.is_none() {
         return Ok(());
     }
-    drop(reader);
 
     if !change.dry_run {
         let (list, by) = (list.to_owned(), by.clone());
@@ -118,10 +163,13 @@ impl EndingHolds {
     /// keeps its list on hold.
     pub(super) fn reach(&self, record: &Record, lift: &Lift) {
         for ending in &self.0 {
-            if !ending
-                .hold
-                .is_among(&lift.remaining(record, record.holds()))
-            {
+            let remaining = lift.remaining(record, record.holds());
+            let keeps_it = if record.holds().has(ReasonCode::ListHold) {
+                remaining.has(ReasonCode::ListHold)
+            } else {
+                ending.hold.is_among(&remaining)
+            };
+            if !keeps_it {
                 ending.unreached.borrow_mut().remove(&record.id);
             }
         }
@@ -162,11 +210,7 @@ impl EndingHolds {
 impl Ending {
     /// Returns whether any message has the list's hold.
     fn read_messages(&mut self, operator: &Operator, lift: &Lift) -> Result<bool, Refusal> {
-        let held = Filter {
-            states: vec![Status::Held],
-            ..rows_of(&self.list)
-        };
-        for_each_match(operator, &held, |records| {
+        for_each_match(operator, &held_rows_of(&self.list), |records| {
             for record in &records {
                 if self.hold.is_among(&record.holds()) {
                     self.unreached.get_mut().insert(record.id);

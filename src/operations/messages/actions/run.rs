@@ -265,6 +265,8 @@ impl<'a> Run<'a> {
     fn pass(&mut self, filter: &Filter, narrower: &Filter) -> Result<(), Refusal> {
         let operator = self.operator;
 
+        list_hold::keep_own_holds(operator, self.change, filter, &self.by)?;
+
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         let mut in_outboxes = Vec::new();
         match stop_in_outbox(operator, self.change, narrower, &self.by)? {

@@ -4,6 +4,9 @@
 //! *inherits* it as `LIST_HOLD`: a new or changed row at once, and at the latest when it is claimed.
 //! Neither counts as a stop of its customer. Only a person's release, or a resend by ID, lets a
 //! message pass.
+//!
+//! A `HOLD` beside `LIST_HOLD` is the message's own. So a message that was held before its list, and
+//! with the same note, inherits at once too.
 
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
@@ -66,8 +69,8 @@ impl ListHold {
 
     /// The holds of a message apart from that of its list, if it has one.
     pub(crate) fn others<'a>(list: Option<&Self>, holds: Holds<'a>) -> Holds<'a> {
-        let holds = holds.without(ReasonCode::ListHold);
         match list {
+            _ if holds.has(ReasonCode::ListHold) => holds.without(ReasonCode::ListHold),
             Some(list) if list.is_among(&holds) => holds.without(ReasonCode::Hold),
             _ => holds,
         }
@@ -75,6 +78,11 @@ impl ListHold {
 }
 
 impl Turn<'_> {
+    /// Keeps these messages' holds apart from the one that their list is about to get.
+    pub(crate) fn keep_own_holds(&self, ids: &[i64]) -> Result<()> {
+        self.hold(ids, INHERITED)
+    }
+
     /// Puts a list on hold. A list that is on hold already keeps its note, as its messages do.
     pub(crate) fn begin_list_hold(&self, list: &str, by: &By) -> Result<()> {
         if ListHold::of(self, list)?.is_some() {
