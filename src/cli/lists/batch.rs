@@ -1,6 +1,7 @@
 //! `batch`: the progress of one list, or the names of all.
 
 use super::preview::{print_rows, when};
+use crate::base::text::shell;
 use crate::cli::print::{self, outln};
 use crate::cli::reach::Context;
 use crate::lists::{ListBatches, RowRemark, ShowBatch};
@@ -79,7 +80,13 @@ pub(in crate::cli) fn batch(context: &Context, args: BatchArgs) -> Result<(), Re
     });
     print_rows("Rows without a message", &Vec::from_iter(left_out));
 
-    if has_failures && has_invalid_numbers {
+    if let Some(note) = &progress.hold {
+        let (name, note) = (shell::quoted(name), shell::quoted(note));
+        print::command(
+            "The whole list is on hold. To continue",
+            &format!("onceward release --batch {name} --operator-hold={note}"),
+        );
+    } else if has_failures && has_invalid_numbers {
         print::command(
             "Some numbers are invalid. To see them",
             &format!("onceward queue --batch {} --csv", progress.batch.name),

@@ -393,7 +393,8 @@ pub(crate) fn stop_corrected_numbers(
     operator: &Operator,
     who: &str,
 ) -> Result<(), Refusal> {
-    for key in plan.corrected_numbers(operator)? {
+    let corrected = plan.corrected_numbers(&*operator.read()?)?;
+    for key in corrected {
         let key = plan.composer.dedup_key(key);
         let by = By::new(who, Did::SendList, None);
         operator.write(move |turn| {

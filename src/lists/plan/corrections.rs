@@ -13,13 +13,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
+use rusqlite::Connection;
 
 use super::Plan;
 use super::bookings::{Booking, Bookings};
 use crate::lists::options::key::RowKey;
 use crate::lists::row::person::Person;
 use crate::lists::stored::members::{Known, has_failed};
-use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 
 /// What a row may have in common with its old message if it has no booking. Another customer may have
@@ -89,7 +89,7 @@ impl Plan<'_> {
     }
 
     /// The messages that did not arrive, and whose customers are among the new rows.
-    pub(crate) fn corrected_numbers(&self, operator: &Operator) -> Result<Vec<RowKey>, Refusal> {
+    pub(crate) fn corrected_numbers(&self, inbox: &Connection) -> rusqlite::Result<Vec<RowKey>> {
         let is_open = |known: &Known| has_failed(known) && known.has_row;
         if self.update.is_some()
             || self.is_shared()
@@ -112,9 +112,8 @@ impl Plan<'_> {
         let added = self.additions.iter().map(|row| self.row(row.row));
         let added =
             BTreeSet::from_iter(added.map(|row| Likeness::of(&self.composer.booking(&row))));
-        let reader = operator.read()?;
         for (key, _) in self.missing().filter(|(_, known)| is_open(known)) {
-            if let Some(row) = sheet_rows::of_key(&reader, &self.composer.dedup_key(*key))?
+            if let Some(row) = sheet_rows::of_key(inbox, &self.composer.dedup_key(*key))?
                 && added.contains(&Likeness::of(&row))
             {
                 found.insert(*key);

@@ -43,7 +43,6 @@ pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, R
         waits_until_ms: first.and_then(|row| common_wait_ms(plan, row)),
         ends_with_day: first.is_some_and(|row| ends_with_day(plan, row)),
         earlier: earlier_list(plan, operator)?,
-        corrected: plan.corrected_numbers(operator)?.len(),
         opted_out: opted_out_rows(plan),
         waiting: waiting_rows(plan),
     })

@@ -52,6 +52,7 @@ pub(crate) fn warnings(
     // About the messages that it queues or changes.
     if plan.report.new > 0 || plan.to_change().next().is_some() {
         all.extend(holds(plan));
+        all.extend(corrected_numbers(plan, inbox)?);
         all.extend(limit_warnings(plan, excess));
         all.extend(unread_time(plan));
         all.extend(past_deadline(plan));
@@ -63,6 +64,18 @@ pub(crate) fn warnings(
         }
     }
     Ok(all)
+}
+
+/// Warns that the upload keeps failed messages from being resent.
+fn corrected_numbers(plan: &Plan<'_>, inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
+    let count = plan.corrected_numbers(inbox)?.len();
+    Ok((count > 0).then(|| {
+        remark!(
+            "CORRECTED_NUMBERS",
+            "corrected phone numbers: {count}. The messages that did not arrive will not be sent to the old numbers again. If the new rows are other customers, give them a list of their own",
+            "전화번호를 고친 고객이 {count}명 있습니다. 도착하지 않은 메시지를 예전 번호로 다시 보내지 않습니다. 새 행이 다른 고객이라면 다른 명단으로 보내 주세요"
+        )
+    }))
 }
 
 /// Whether the upload queues new or returning rows.

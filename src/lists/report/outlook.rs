@@ -26,8 +26,6 @@ pub(crate) struct Outlook {
     /// The messages expire at the end of their sending days.
     pub(crate) ends_with_day: bool,
     pub(crate) earlier: Option<EarlierList>,
-    /// How many messages did not arrive, and now have a row with another number.
-    pub(crate) corrected: usize,
     /// The opted-out rows without an appointment. The report names the others.
     #[serde(skip)]
     pub(crate) opted_out: Vec<RowRemark>,

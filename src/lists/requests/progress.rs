@@ -19,6 +19,7 @@ use crate::model::remark_code;
 use crate::model::reports::Delivery;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
@@ -118,6 +119,9 @@ pub(crate) struct Progress {
     /// Rows that were skipped as invalid, and appointments that were listed instead of reminded.
     #[serde(default)]
     pub(crate) left_out: Vec<LeftOutRow>,
+    /// The note of the operator's hold, while the whole list is on hold.
+    #[serde(default)]
+    pub(crate) hold: Option<String>,
     /// Messages that were rejected or reported as undelivered, and whose rows the list still has.
     #[serde(skip)]
     pub(crate) failed: u32,
@@ -264,6 +268,7 @@ impl ShowBatch {
                 _ => failed.push(known),
             }
         }
+        let hold = ListHold::of(&reader, batch_key)?.map(|hold| hold.note);
         drop(reader);
 
         let unsent = members.values().filter(|known| has_ended_unsent(known));
@@ -275,6 +280,7 @@ impl ShowBatch {
                 .filter(|(_, last_ms)| *last_ms > clock::wall_ms()),
             reasons: frequent_reasons(members.values()),
             left_out: left_out::with_prefix(&*operator.read()?, &format!("{batch_key}:"))?,
+            hold,
             failed: failed.len() as u32,
             former,
             failures: frequent_reasons(failed.into_iter().chain(unsent)),

@@ -35,7 +35,8 @@ fn new_and_changed_rows_wait_for_the_end_of_their_lists_hold() {
     update(&world, &[ANN, ("Bob", 2, "3 17:00"), CLEO], &[]);
     assert_eq!(world.count("HELD"), 3);
     let shown = world.command(&["show", &key_of(&world, "Bob")]).unwrapped();
-    assert!(shown.contains("release --operator-hold --batch"), "{shown}");
+    assert!(shown.contains("`onceward batch`"), "{shown}");
+    assert!(run(&world, &["batch", "week"]).contains(&CONTINUE.join(" ")));
 
     run(
         &world,
@@ -263,11 +264,13 @@ fn a_key_cell_identifies_a_failed_message_unless_the_cells_start_again() {
         let _agent = world.start();
         let upload = |rows: &str| {
             let flags = ["--key-column", "No", "--yes"];
-            super::upload(&world, &format!("No,Name,Phone\n{rows}"), &flags).exited(0);
+            super::upload(&world, &format!("No,Name,Phone\n{rows}"), &flags)
         };
-        upload(first);
+        upload(first).exited(0);
         wait("one is rejected", || world.count("FAILED") == 1);
-        upload(rows);
+        let said = upload(rows).unwrapped();
+        assert!(said.contains("queued"), "{said}");
+        assert_eq!(said.contains("phone numbers: 1"), !is_resent, "{said}");
 
         let plan = world.command(&["resend", "--all", "--dry-run"]);
         assert_eq!(

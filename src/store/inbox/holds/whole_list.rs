@@ -16,7 +16,7 @@ use crate::model::reason::{Holds, Reason, ReasonCode, markers};
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::{By, Fact, Meta, Record, Turn, meta, records, set_meta};
 
-const INHERITED: &str = "LIST_HOLD: its list is on hold. To end that, choose Continue sending on the list's page, or run `onceward release --operator-hold --batch` with the list's name";
+const INHERITED: &str = "LIST_HOLD: its list is on hold. To end that, choose Continue sending on the list's page, or run the release that `onceward batch` shows for the list";
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ListHold {

@@ -195,7 +195,7 @@ impl Visit<'_> {
         let probably_lost =
             lost_fallback::count(&*self.operator.read()?, &BatchName::pattern(batch)?)?;
         let is_from_job = is_kept_by_job(&*self.operator.read()?, &progress.batch.name)?;
-        let is_on_hold = self.list_hold(batch)?.is_some();
+        let is_on_hold = progress.hold.is_some();
         let mut reasons = BTreeMap::<String, u32>::new();
         for (reason, count) in &progress.failures {
             let why = self.words.reason(Some(&self.masked(reason, "")));
