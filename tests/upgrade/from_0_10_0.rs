@@ -16,7 +16,10 @@ const RELEASE: &str = "0.10.0";
 const NOW_MS: i64 = 4_105_137_600_000;
 
 pub fn rebuilt_world(release: &str) -> World {
-    stored_world(release, "rebuilt")
+    let world = stored_world(release, "rebuilt");
+    // This migrates the inbox, whatever else it finds.
+    let _ = world.command(&["check"]);
+    world
 }
 
 /// The agent in a subfolder of the fixtures, with this machine's id and this world's vendor.
