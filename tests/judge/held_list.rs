@@ -45,9 +45,7 @@ fn a_held_lists_text_goes_to_nobody_until_the_hold_ends() {
     let agent = world.start();
     upload(&world, 2, &[]);
     wait("both have failed", || world.count("FAILED") == 2);
-    world
-        .command(&["hold", "--batch=move"])
-        .exited_with_one_of(&[0, 1]);
+    world.exits(0, &["hold", "--batch=move"]);
     resend_and_upload(&world, 3);
     agent.kill();
 

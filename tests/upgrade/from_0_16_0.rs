@@ -98,7 +98,7 @@ fn its_holds_and_its_jobs_opt_out_still_stop_their_messages() {
     }
 
     // The step of the changelog, which also holds the list itself.
-    run(&world, &["hold", "--batch", "flu", "--note", "wrong date"]);
+    run(&world, &["hold", "--batch", "flu"]);
     let sheet = std::fs::read_to_string(world.path("flu.csv")).unwrap();
     world.write("flu.csv", &format!("{sheet}Dan,010-2000-0004\n"));
     let file = world.path("flu.csv").display().to_string();
@@ -115,8 +115,12 @@ fn its_holds_and_its_jobs_opt_out_still_stop_their_messages() {
     upload("flu").exited(0);
     wait("the new row is held", || count("HELD") == Some(3));
 
-    for _hold in ["the list's", "the earlier one"] {
-        run(&world, &["release", "--operator-hold=wrong date"]);
+    // The list is from another machine, so its new row is in doubt too.
+    run(&world, &["release", "--restored", "--yes"]);
+    assert_eq!(count("HELD"), Some(3));
+
+    for note in ["--operator-hold=", "--operator-hold=wrong date"] {
+        run(&world, &["release", "--batch", "flu", note]);
     }
     wait("the list is sent", || count("SENT") == Some(3));
     assert_eq!(world.vendor.ledger().totals().accepted, 3);

@@ -29,8 +29,8 @@ fn hold_prints_the_command_that_undoes_it() {
         ),
     ] {
         let held_before = branch.world.count("HELD");
-        // A filter also meets a colleague's holds.
-        let code = i32::from(hold.starts_with("--") && !hold.contains("PENDING"));
+        // A filter also meets a colleague's holds. A list's own hold outlasts those.
+        let code = i32::from(hold.starts_with("--all") && !hold.contains("PENDING"));
         let said = run(&branch.world, code, &format!("onceward hold {hold}"));
         assert!(branch.world.count("HELD") > held_before, "{said}");
 

@@ -74,17 +74,16 @@ fn utf16_without_a_mark_is_refused_with_advice() {
 }
 
 #[test]
-fn an_opt_out_file_needs_only_its_numbers_to_be_readable() {
+fn an_opt_out_file_needs_only_its_headings_and_numbers_to_be_readable() {
     let western = "name,phone\nCONCEIÇÃO,010-0000-2001\nO’Brien,010-0000-2002\n";
     let korean = "이름,휴대폰\n김민준,010-0000-2001\n";
-    let cut = [&EUC_KR.encode(korean).0[..], b"\xc0,010-0000-2002\n"].concat();
     let mixed = [
         korean.as_bytes(),
         &EUC_KR.encode("이서연,010-0000-2002\n").0,
     ]
     .concat();
 
-    for bytes in [WINDOWS_1252.encode(western).0.into_owned(), cut, mixed] {
+    for bytes in [WINDOWS_1252.encode(western).0.into_owned(), mixed] {
         let world = sms_world(false);
         let path = file(&world, bytes);
         expect(
@@ -115,12 +114,8 @@ fn a_list_with_unreadable_headings_is_refused() {
 
     send(&list, 0, &["휴대폰", "1 new"]);
     let cut = [&list[..], b"\xc0,010-2000-0002,\n"].concat();
-    send(&cut, 65, &["row 1 has unreadable", "CSV (UTF-8)"]);
-    send(
-        &[b"May\n", &cut[..]].concat(),
-        65,
-        &["row 2 has unreadable"],
-    );
+    send(&cut, 65, &["nor intact CP949", "CSV (UTF-8)"]);
+    send(&[b"May\n", &cut[..]].concat(), 65, &["nor intact CP949"]);
 
     let french = WINDOWS_1252.encode("Prénom,phone\nZoé,010-2000-0001\n").0;
     send(&french, 0, &["1 new"]);
@@ -145,12 +140,6 @@ fn an_opt_out_file_with_both_answers_under_an_unreadable_heading_is_refused() {
         .0;
     let path = file(&world, [&korean[..], b"\xc0,010-0000-2002,N\n"].concat());
 
-    expect(
-        &world,
-        &["suppress", "import", &path],
-        65,
-        &["column C", "--where"],
-    );
-    let with_condition = ["suppress", "import", &path, "--where=C=Y"];
-    expect(&world, &with_condition, 0, &["1 opt-out added"]);
+    let said = ["nor intact CP949", "Nothing was imported"];
+    expect(&world, &["suppress", "import", &path], 65, &said);
 }

@@ -82,7 +82,7 @@ fn only_a_whole_list_is_held_and_only_as_a_whole_is_it_released() {
 fn a_corrected_date_continues_with_its_list_and_a_customers_own_hold_stays() {
     let (world, _agent) = with_list(&[ANN, BOB, CLEO]);
     run(&world, &["hold", &key_of(&world, "Cleo"), "--note", "ill"]);
-    world.exits(1, HOLD);
+    run(&world, HOLD);
 
     let corrected = [
         ("Ann", 1, "4 14:00"),
@@ -114,7 +114,7 @@ fn a_corrected_date_continues_with_its_list_and_a_customers_own_hold_stays() {
 fn a_customers_own_hold_stays_although_it_has_the_note_of_the_lists() {
     let (world, _agent) = with_list(&[ANN, BOB]);
     run(&world, &["hold", &key_of(&world, "Bob")]);
-    world.exits(1, &["hold", "--batch", "week"]);
+    run(&world, &["hold", "--batch", "week"]);
     update(&world, &[("Ann", 1, "4 14:00"), ("Bob", 2, "4 15:00")], &[]);
     messages(&world);
 
@@ -127,7 +127,7 @@ fn a_customers_own_hold_stays_although_it_has_the_note_of_the_lists() {
 fn lifting_an_earlier_hold_leaves_the_lists() {
     let (world, _agent) = with_list(&[ANN, BOB]);
     run(&world, &["hold", &key_of(&world, "Bob"), "--note", "ill"]);
-    world.exits(1, HOLD);
+    run(&world, HOLD);
 
     let said = run(&world, &["release", "--operator-hold=ill"]);
     assert!(said.contains("1 message has another hold"), "{said}");
@@ -160,15 +160,9 @@ fn a_held_list_sends_no_failed_or_unknown_message_again_unless_it_is_named() {
     );
 
     world.outwait_requests();
-    run(
-        &world,
-        &[
-            "settle",
-            "--not-sent",
-            "--note=asked",
-            &key_of(&world, "Cleo"),
-        ],
-    );
+    let cleo = key_of(&world, "Cleo");
+    let said = run(&world, &["settle", "--not-sent", &cleo, "--note=asked"]);
+    assert!(said.contains("LIST_HOLD"), "{said}");
     run(&world, &["resend", &key_of(&world, "Ann")]);
     wait("one is sent, and one held", || {
         (world.count("SENT"), world.count("HELD")) == (1, 1)

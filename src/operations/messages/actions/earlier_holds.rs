@@ -23,7 +23,7 @@ pub(super) fn already_held(record: &Record, note: Option<&str>) -> Remark {
     )
 }
 
-fn with_note(note: Option<&str>) -> OperatorHold {
+pub(super) fn with_note(note: Option<&str>) -> OperatorHold {
     OperatorHold {
         note: Some(note.unwrap_or_default().to_owned()),
     }

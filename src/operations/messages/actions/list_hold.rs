@@ -11,7 +11,8 @@ use std::collections::HashSet;
 
 use super::apply::{Changed, for_each_match};
 use super::change::{Action, Change};
-use super::lift::{Lift, OperatorHold};
+use super::earlier_holds::with_note;
+use super::lift::Lift;
 use super::stop_batch::is_impersonal;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
@@ -49,7 +50,7 @@ fn held_rows_of(list: &str) -> Filter {
 }
 
 /// The list's key, if this is a `hold` of one whole list that is not on hold yet.
-fn list_to_hold<'a>(
+pub(super) fn list_to_hold<'a>(
     operator: &Operator,
     change: &Change,
     filter: &'a Filter,
@@ -69,16 +70,13 @@ fn list_to_hold<'a>(
 pub(super) fn keep_own_holds(
     operator: &Operator,
     change: &Change,
-    filter: &Filter,
-    by: &By,
+    list: &str,
 ) -> Result<(), Refusal> {
-    let (Some(list), false) = (list_to_hold(operator, change, filter)?, change.dry_run) else {
+    if change.dry_run {
         return Ok(());
-    };
+    }
 
-    let same_note = OperatorHold {
-        note: Some(by.note.clone().unwrap_or_default()),
-    };
+    let same_note = with_note(change.note.as_deref());
     for_each_match(operator, &held_rows_of(list), |records| {
         let own = records
             .iter()

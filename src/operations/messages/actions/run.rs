@@ -218,7 +218,14 @@ impl<'a> Run<'a> {
         operator.check_confirmation_of_all(&narrower)?;
 
         if change.action == Action::Hold && !wanted(filter, &[Status::Held]).is_empty() {
-            self.earlier_holds = EarlierHolds::among(operator, filter, change.note.as_deref())?;
+            match list_hold::list_to_hold(operator, change, filter)? {
+                // A list's hold outlasts the earlier ones, so nobody needs a warning of them.
+                Some(list) => list_hold::keep_own_holds(operator, change, list)?,
+                None => {
+                    let note = change.note.as_deref();
+                    self.earlier_holds = EarlierHolds::among(operator, filter, note)?;
+                }
+            }
         }
 
         if !self.awaits_ingest() {
@@ -264,8 +271,6 @@ impl<'a> Run<'a> {
     /// Steps 1 to 4. `narrower` is `filter` with only the states that the action changes.
     fn pass(&mut self, filter: &Filter, narrower: &Filter) -> Result<(), Refusal> {
         let operator = self.operator;
-
-        list_hold::keep_own_holds(operator, self.change, filter, &self.by)?;
 
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         let mut in_outboxes = Vec::new();
