@@ -24,7 +24,12 @@ pub(super) fn fail(world: &World, numbers: &[&str]) {
 
     world.exits(0, &["pause"]);
     for digits in numbers {
-        queue(world, &format!("{expected}:{digits}"), digits, TEXT);
+        queue(
+            world,
+            &format!("{expected}:{digits}"),
+            digits,
+            &of_order(expected),
+        );
     }
     wait("they are queued", || {
         world.count("PENDING") as usize == numbers.len()
@@ -193,4 +198,9 @@ fn a_copy_that_went_before_the_top_up_is_offered_again_but_only_on_the_page() {
             .get("/resend?problem=UNDELIVERED&lang=en")
             .contains("Nothing more")
     );
+}
+
+/// A text of its own, because a bulk resend copies one text to one number only once.
+pub(super) fn of_order(number: usize) -> String {
+    TEXT.replace("상품", &format!("상품 {number}"))
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Page;
-use super::balance::{RESEND, card, count, fail};
+use super::balance::{RESEND, card, count, fail, of_order};
 use super::korean_alerts::{TEXT, alert, branch, edit_settings, queue};
 use crate::named_buttons;
 use crate::support::{World, side_by_side, wait};
@@ -18,7 +18,7 @@ pub(super) fn out_of_credit() -> Page {
 
     for (minutes, failed) in [(1, 2), (2, 3), (4, 4)] {
         world.skip(Duration::from_secs(60 * minutes));
-        queue(world, &format!("trial {failed}"), "0001", TEXT);
+        queue(world, &format!("trial {failed}"), "0001", &of_order(failed));
 
         // On a busy machine, hurrying would use up the wait for the next trial.
         wait("the trial fails", || count(world, "UNDELIVERED") == failed);
