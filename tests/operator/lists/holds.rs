@@ -263,7 +263,7 @@ fn a_key_cell_identifies_a_failed_message_unless_the_cells_start_again() {
         upload(first).exited(0);
         wait("one is rejected", || world.count("FAILED") == 1);
         let said = upload(rows).unwrapped();
-        assert!(said.contains("queued"), "{said}");
+        assert!(said.contains("Added "), "{said}");
         assert_eq!(said.contains("phone numbers: 1"), !is_resent, "{said}");
 
         let plan = world.command(&["resend", "--all", "--dry-run"]);
