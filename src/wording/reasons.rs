@@ -112,7 +112,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         RowInvalid if reason.detail == RowHold::OtherList.detail() => ("The appointment was moved or removed in another list. It waits until its own list is updated", "다른 명단에서 예약이 바뀌거나 빠졌습니다. 이 명단을 다시 올려 반영할 때까지 기다립니다"),
         RefusedInList => ("Another list says that this customer refuses advertising. If so, add the opt-out and do not send it", "다른 명단에 광고 수신을 거부한 고객으로 적혀 있습니다. 맞다면 수신 거부에 등록하고 보내지 마세요"),
         RowInvalid => ("Its row in the list may be one that has a problem. It waits until the list has the corrected row", "명단에서 문제가 있는 행의 메시지일 수 있습니다. 그 행을 고친 명단이 반영될 때까지 기다립니다"),
-        ListHold => ("Its whole list is on hold. It waits for “Continue sending” on the list’s page", "명단 전체가 확인 대기 중입니다. 명단 화면에서 ‘이어서 보내기’를 누를 때까지 기다립니다"),
+        ListHold => ("Its whole list is on hold", "명단 전체가 확인 대기 중입니다"),
         Withdrawn => ("The application cancelled it", "요청한 프로그램에서 취소했습니다"),
         AlreadyStarted => ("It may already have been sent", "이미 발송되었을 수 있습니다"),
         AlreadyEnded => ("It is no longer waiting to be sent", "더 이상 발송 대기 중인 메시지가 아닙니다"),
