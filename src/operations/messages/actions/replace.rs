@@ -269,14 +269,6 @@ pub(super) fn check(
     operator: &Operator,
     vendors: &VendorCheck<'_>,
 ) -> Result<(), Remark> {
-    if record.holds().has(ReasonCode::OtherSource) && !record.is_held_conflict() {
-        return Err(remark!(
-            "VERSION_ELSEWHERE",
-            "a message of another source has its key, and --replace cannot stop that one. Cancel it first, if it still waits: `onceward show` names it. {PLAIN_RELEASE}",
-            "같은 키의 메시지가 다른 프로그램에서 접수되어 대신 보낼 수 없습니다. 그 메시지를 먼저 취소해 주세요"
-        ));
-    }
-
     let read = || -> Result<_, Refusal> { Ok(OtherVersions::of(&*operator.read()?, record)?) };
     let mut others = read().map_err(|refusal| unverified(refusal.text))?;
     require_all_here(record, &others.key, operator)?;
