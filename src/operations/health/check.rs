@@ -74,6 +74,7 @@ impl Request for Check {
                 }
                 verdicts.add_problem(&problem);
             }
+            drop_repeated_cause(&mut verdicts, known);
             settings_warnings::check_destination(&mut verdicts, known);
             settings_warnings::check_secrets_of(&mut verdicts, settings, name);
             return Ok(verdicts);
@@ -139,6 +140,7 @@ impl Request for Check {
         }
         for known in &settings.destinations {
             self.check_destination(&mut verdicts, operator, &obstacles, known, with_secrets);
+            drop_repeated_cause(&mut verdicts, known);
         }
 
         for known in &settings.destinations {
@@ -152,6 +154,17 @@ impl Request for Check {
         super::leftovers::check(&mut verdicts, settings, &*operator.read()?)?;
         super::unprotected::check(&mut verdicts, settings, &problems);
         Ok(verdicts)
+    }
+}
+
+/// Drops the warning that a destination has stopped, if its error has the same cause.
+fn drop_repeated_cause(verdicts: &mut Verdicts, destination: &DestinationSettings) {
+    if let Some(why) = destination.capabilities().must_stay_closed {
+        let what = format!("destination {}", destination.name);
+        let is_repeated = |one: &Checked| {
+            one.verdict == Grade::Warning && one.what == what && one.text.contains(why)
+        };
+        verdicts.verdicts.retain(|one| !is_repeated(one));
     }
 }
 
@@ -226,10 +239,6 @@ impl Check {
     ) -> bool {
         let what = format!("destination {}", destination.name);
         if let Some(why) = destination.capabilities().must_stay_closed {
-            // The destination's problem has the same cause.
-            let is_repeated = |one: &Checked| one.what == what && one.text.contains(why);
-            verdicts.verdicts.retain(|one| !is_repeated(one));
-
             let error = operator.settings.destination_error(&destination.name, why);
             verdicts.add(Grade::Bad, &what, error.to_string());
             return false;
