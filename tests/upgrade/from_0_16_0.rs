@@ -120,7 +120,7 @@ fn its_holds_and_its_jobs_opt_out_still_stop_their_messages() {
     assert_eq!(count("HELD"), Some(3));
 
     for note in ["--operator-hold=", "--operator-hold=wrong date"] {
-        run(&world, &["release", "--batch", "flu", note]);
+        run(&world, &["release", "--batch", "flu", note, "--yes"]);
     }
     wait("the list is sent", || count("SENT") == Some(3));
     assert_eq!(world.vendor.ledger().totals().accepted, 3);

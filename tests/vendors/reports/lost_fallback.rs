@@ -90,7 +90,8 @@ fn it_needs_attention_at_once_until_its_fallback_is_reported() {
 fn only_a_persons_answer_resends_it_and_that_waives_nothing_else() {
     let world = world(WEBHOOK);
     let _agent = world.start();
-    let ids = ["a", "b", "cancelled", "handled"].map(|key| send(&world, key, ALIMTALK));
+    let ids = ["a", "b", "cancelled", "handled"]
+        .map(|key| send(&world, key, &ALIMTALK.replace("hello", key)));
     world.exits(0, &["pause"]);
     for id in &ids {
         fail_on_kakao(&world, id, 9070);

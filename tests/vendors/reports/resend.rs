@@ -13,6 +13,11 @@ fn copy_of(world: &World, key: &str) -> Option<String> {
     )
 }
 
+/// A bulk resend skips a text that another message brings to the same number.
+fn text_of(key: &str) -> String {
+    SMS.replace("hello", key)
+}
+
 #[track_caller]
 fn succeeds(world: &World, arguments: &[&str]) -> String {
     let done = world.command(arguments);
@@ -26,7 +31,7 @@ fn only_proven_failures_are_copied_and_only_once() {
     let _agent = world.start();
     let failing = |key, fault, status| {
         world.faults(&[fault]);
-        let id = insert(&world, key, SMS);
+        let id = insert(&world, key, &text_of(key));
         wait(key, || world.status(&id) == status);
         id
     };
@@ -45,7 +50,8 @@ fn only_proven_failures_are_copied_and_only_once() {
     });
     world.faults(&[]);
     send(&world, "no report", SMS);
-    report(&world, &send(&world, "undelivered", SMS), UNDELIVERED);
+    let undelivered = send(&world, "undelivered", &text_of("undelivered"));
+    report(&world, &undelivered, UNDELIVERED);
     report(&world, &send(&world, "uncertain", SMS), 7305);
     let open = send(
         &world,
@@ -237,7 +243,7 @@ fn copies_keep_their_order_and_do_not_wait_for_a_later_message() {
     let world = world(WEBHOOK);
     let _agent = world.start();
     let in_line = |key: &str, not_before_ms: i64| {
-        let (payload, time) = (format!("'{SMS}'"), not_before_ms.to_string());
+        let (payload, time) = (format!("'{}'", text_of(key)), not_before_ms.to_string());
         let columns = [
             ("destination", "'biz'"),
             ("payload", &payload),
