@@ -123,5 +123,6 @@ fn its_holds_and_its_jobs_opt_out_still_stop_their_messages() {
         run(&world, &["release", "--batch", "flu", note, "--yes"]);
     }
     wait("the list is sent", || count("SENT") == Some(3));
-    assert_eq!(world.vendor.ledger().totals().accepted, 3);
+    world.ends("twin", "SENT", 1);
+    assert_eq!(world.vendor.ledger().totals().accepted, 4);
 }

@@ -91,7 +91,7 @@ fn only_a_persons_answer_resends_it_and_that_waives_nothing_else() {
     let world = world(WEBHOOK);
     let _agent = world.start();
     let ids = ["a", "b", "cancelled", "handled"]
-        .map(|key| send(&world, key, &ALIMTALK.replace("hello", key)));
+        .map(|key| send(&world, key, &ALIMTALK.replace("Ready", key)));
     world.exits(0, &["pause"]);
     for id in &ids {
         fail_on_kakao(&world, id, 9070);

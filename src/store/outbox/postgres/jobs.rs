@@ -40,7 +40,7 @@ pub(super) fn publish_jobs(server: &mut Server, this: &str, jobs: &[Job]) -> Res
         client.batch_execute(BEGIN).await?;
         let lacking = Lacking::among(client, names.iter().map(String::as_str)).await?;
         let names = Vec::from_iter(names.iter().map(|name| lacking.escape_in(name)));
-        let ages = Vec::from_iter(jobs.iter().map(|job| age_ms(job)));
+        let ages = Vec::from_iter(jobs.iter().map(age_ms));
 
         client.execute_typed(delete, &[(&this, Type::TEXT)]).await?;
         client
