@@ -88,7 +88,7 @@ impl Adviser<'_> {
             }
             Trouble::Held if group.code == Some(ReasonCode::OtherContent) => Advice::for_staff(Button::Compare),
             Trouble::Held if group.code == Some(ReasonCode::ListHold) => Advice {
-                english: " To end that hold, choose “Continue sending” on the list's page, or use `release --operator-hold --batch NAME`.".into(),
+                english: " To end that hold, continue sending on the list's page, or run the release that `onceward batch NAME` shows.".into(),
                 ..Advice::default()
             },
             Trouble::Held => Advice::default(),

@@ -282,7 +282,7 @@ fn a_terminal_asks_and_its_answer_does_not_outlast_a_later_run() {
 
     // `meanwhile` happens while the question is open.
     let answer = |typed: &str, meanwhile: &dyn Fn()| {
-        set_flags(&world, refusing(1..=0));
+        set_flags(&world, refusing(0..=0));
         let job = job_command(&world, &JOB);
         let words = std::iter::once(job.get_program()).chain(job.get_args());
         let line = String::from_iter(words.map(|word| format!("'{}' ", word.display())));
