@@ -80,7 +80,7 @@ fn a_held_message_can_be_rescheduled_and_a_cancellation_names_its_holds() {
 
 #[test]
 #[ignore = "needs sqlite3"]
-fn a_removal_says_that_a_job_brings_the_opt_out_back() {
+fn a_removal_says_that_only_the_shops_software_ends_a_jobs_refusal() {
     let page = shop();
     run_job(&page.world);
 
@@ -92,6 +92,7 @@ fn a_removal_says_that_a_job_brings_the_opt_out_back() {
         "ADVERTISING",
     ];
     let said = page.world.command(&remove).unwrapped();
-    assert!(said.contains("The job withdrawals adds"), "{said}");
-    assert!(!page.world.exits(0, &remove).contains("job"));
+    for words in ["0 opt-outs removed", "A refusal of the job withdrawals"] {
+        assert!(said.contains(words), "{said}");
+    }
 }
