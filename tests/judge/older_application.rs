@@ -43,6 +43,10 @@ impl Shop {
         self.log(id, "+821020001000", id, 600_000);
     }
 
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "this process has neither file open"
+    )]
     fn copy(&self, from: &str, to: &str) {
         fs::copy(self.0.path(from), self.0.path(to)).unwrap();
     }

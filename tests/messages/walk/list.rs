@@ -44,7 +44,8 @@ fn only_a_bulk_release_sends_a_list_that_is_on_hold() {
 
     shop.restore("backup");
     shop.upload(&NUMBERS, "eight", &["--update"]);
-    shop.attempt(&["release", "--restored", "--yes"]);
+    shop.wait_until_idle();
+    shop.run(&["release", "--restored", "--yes"]);
     sends_nothing(&shop, "adopt");
     let new = "SELECT message_id FROM inbox WHERE status = 'HELD'";
     let new = shop.world.rows("inbox", new);
