@@ -1,5 +1,6 @@
 //! Reads the result of a job of opt-outs: a column of numbers, and optionally the column `Consent`.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use super::run::digest_of;
@@ -67,6 +68,13 @@ impl Answers {
             }
         };
 
+        // sqlite3 prints the byte 0 as nothing, so among such flags an empty one may be a no.
+        let has_flag = |flag| {
+            let mut rows = sheet.rows_from(2);
+            rows.any(|row| consent.and_then(|column| row.text_in(column)) == Some(flag))
+        };
+        let is_empty_a_no = LazyCell::new(|| has_flag("\u{1}") && !has_flag("\0"));
+
         let mut answers = Self {
             has_consent_column: consent.is_some(),
             ..Self::default()
@@ -80,6 +88,7 @@ impl Answers {
             };
             let agrees = match consent.map(|column| row.text_in(column)) {
                 None => false,
+                Some(None) if *is_empty_a_no => false,
                 Some(None) => {
                     answers.empty += 1;
                     continue;

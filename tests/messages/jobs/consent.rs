@@ -99,6 +99,17 @@ fn only_a_yes_ends_a_refusal() {
 }
 
 #[test]
+fn a_flag_that_is_a_byte_refuses_although_sqlite3_prints_it_as_nothing() {
+    let (world, _agent) = shop();
+    read(&world, [(1, "\u{1}"), (2, "")]);
+    assert_eq!(refused(&world), "2");
+
+    // MySQL prints the byte 0, so there an empty flag is NULL.
+    read(&world, [(1, "\u{1}"), (3, ""), (4, "\0")]);
+    assert_eq!(refused(&world), "2 4");
+}
+
+#[test]
 fn a_refusal_and_an_opt_out_and_another_job_end_only_their_own() {
     let (world, _agent) = shop();
     write_job(&world, "club", "ADVERTISING");
