@@ -217,7 +217,7 @@ fn a_list_on_hold_sends_nothing_until_it_is_continued_and_then_everything() {
 
     let new = "Min,010-2000-0004,2100-01-21 17:00,1\n";
     upload(world, &format!("{lost}{}{new}", later(21)), "--yes");
-    has(&alert(world, "명단 전체가 확인 대기"), "이어서 보내기");
+    has(&alert(world, "명단 전체가 확인 대기"), "이어서 보내거나");
 
     let question = english("&do=release");
     has(&question, "2 messages");
