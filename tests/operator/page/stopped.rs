@@ -233,6 +233,25 @@ fn a_list_on_hold_sends_nothing_until_it_is_continued_and_then_everything() {
 }
 
 #[test]
+fn a_customer_who_is_released_and_held_again_stays_held_when_her_list_continues() {
+    let page = on_new_years_day();
+    let world = &page.world;
+    let rows = "Lee,010-2000-0002,2100-01-20 15:00,1\nYun,010-2000-0003,2100-01-20 16:00,1\n";
+    upload(world, rows, "--yes");
+    wait("they wait", || world.count("PENDING") == 2);
+    let id = id_of(world, "recipient LIKE '%0003'");
+
+    run(world, "hold --batch visits");
+    run(world, &format!("release {id}"));
+    run(world, &format!("hold {id}"));
+    let browser = page.log_in(&[]);
+    browser.post("/batches", "batch=visits&do=release&hold=no+reason+given");
+
+    assert_eq!(world.count("PENDING"), 1);
+    assert_eq!(world.status(&id), "HELD");
+}
+
+#[test]
 fn nobody_is_told_to_upload_a_jobs_list() {
     for (flags, is_job) in [
         ("--yes", false),

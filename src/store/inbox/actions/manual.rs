@@ -66,6 +66,9 @@ impl Turn<'_> {
             Some(to.as_str()),
         )?;
 
+        if *to == Status::Held && by.did == Did::Hold.as_str() {
+            self.keep_repeated_hold(*id)?;
+        }
         if *to == Status::Pending && from != to {
             self.overrule_doubt(*id, &change.message_id, by)?;
             if let Some(record) = &before {

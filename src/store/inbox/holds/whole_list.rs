@@ -6,7 +6,7 @@
 //! message pass.
 //!
 //! A `HOLD` beside `LIST_HOLD` is the message's own. So a message that was held before its list, and
-//! with the same note, inherits at once too.
+//! with the same note, inherits at once too. So does one that is released, and held again.
 
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
@@ -58,6 +58,12 @@ impl ListHold {
             .any(|hold| hold == self.reason() || hold.code == ReasonCode::ListHold)
     }
 
+    /// Whether a person has sent the message during this hold.
+    fn was_passed_by(&self, inbox: &Connection, message: &Message) -> Result<bool> {
+        let passed = Fact::PassedListHold.values(inbox, message.message_id.as_str())?;
+        Ok(passed.contains(&self.since_ms.to_string()))
+    }
+
     /// A message's holds, with this one among them.
     pub(crate) fn added_to<'a>(&self, holds: Holds<'a>) -> Holds<'a> {
         if self.is_among(&holds) {
@@ -81,6 +87,18 @@ impl Turn<'_> {
     /// Keeps these messages' holds apart from the one that their list is about to get.
     pub(crate) fn keep_own_holds(&self, ids: &[i64]) -> Result<()> {
         self.hold(ids, INHERITED)
+    }
+
+    /// Keeps an operator's new hold apart from the list's, if the message had been released from that.
+    pub(in crate::store::inbox) fn keep_repeated_hold(&self, id: i64) -> Result<()> {
+        if let Some(record) = records(self, &[id])?.pop()
+            && let Some(list) = ListHold::of(self, &record.message.dedup_key)?
+            && list.is_among(&record.holds())
+            && list.was_passed_by(self, &record.message)?
+        {
+            self.keep_own_holds(&[id])?;
+        }
+        Ok(())
     }
 
     /// Puts a list on hold. A list that is on hold already keeps its note, as its messages do.
@@ -141,8 +159,7 @@ impl Turn<'_> {
         let Some(list) = ListHold::of(self, &message.dedup_key)? else {
             return Ok(false);
         };
-        let passed = Fact::PassedListHold.values(self, message.message_id.as_str())?;
-        if passed.contains(&list.since_ms.to_string()) {
+        if list.was_passed_by(self, message)? {
             return Ok(false);
         }
 
