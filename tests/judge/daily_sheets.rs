@@ -74,3 +74,55 @@ fn what_a_later_sheet_has_held_stays_held_and_the_rest_goes_once() {
     assert_eq!(customers(&world, "SENT"), "1 1 3 3 4");
     assert_eq!(world.vendor.ledger().totals().accepted, 5);
 }
+
+#[test]
+fn a_later_sheet_also_stops_what_has_failed_or_has_an_unknown_outcome() {
+    for (fault, status) in [("status=400", "FAILED"), ("reset", "ERROR")] {
+        let world = World::with(SETTINGS);
+        let now: jiff::Timestamp = "2036-01-14T09:00+09:00".parse().expect("a time");
+        world.set_now_ms(now.as_millisecond());
+        world.faults(&[
+            &format!("recipient=0002,{fault}"),
+            &format!("recipient=0004,{fault}"),
+        ]);
+
+        let agent = world.start();
+        upload(&world, "monday", MONDAY, REMINDERS);
+        upload(&world, "sale", MONDAY, "--text=Sale --advertising");
+        wait("the reminders wait", || world.count("PENDING") == 4);
+        world.skip(Duration::from_secs(3_600));
+        world.hurry("all have ended", || {
+            world.count("SENT") == 4 && world.count(status) == 4
+        });
+        world.faults(&[]);
+        upload(&world, "tuesday", TUESDAY, REMINDERS);
+        wait("the new time is told", || world.count("SENT") == 5);
+        agent.kill();
+
+        // B's reminder and D's advertisement must stay. Their other messages must go.
+        let _agent = world.start();
+        world.outwait_requests();
+        let ids = format!("SELECT message_id FROM inbox WHERE status = '{status}'");
+        let ids = world.rows("inbox", &ids);
+        let mut again = match status {
+            "FAILED" => vec!["resend", "--all", "--yes"],
+            _ => vec!["settle", "--not-sent", "--note=asked"],
+        };
+        if status == "ERROR" {
+            again.extend(ids.lines());
+        }
+        let said = world.command(&again).unwrapped();
+        assert!(said.contains("REFUSED_IN_LIST"), "{said}");
+        world.hurry("the others have gone", || {
+            customers(&world, "SENT") == "1 1 2 3 3 3 4"
+        });
+        assert_eq!(customers(&world, "HELD"), "2 4");
+
+        // A person's release lasts.
+        let held = "SELECT message_id FROM inbox WHERE reason GLOB 'REFUSED_IN_LIST:*'";
+        world.exits(0, &["release", &world.rows("inbox", held)]);
+        world.hurry("it has gone", || {
+            customers(&world, "SENT") == "1 1 2 3 3 3 4 4"
+        });
+    }
+}

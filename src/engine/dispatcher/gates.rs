@@ -250,16 +250,17 @@ fn not_cancelled_in_flight(
     Ok(Decision::recorded_if(is_cancelled))
 }
 
-/// Holds a message whose number was corrected after an earlier attempt had begun.
+/// Holds a message whose number was corrected after an earlier attempt had begun, or against which
+/// another list has spoken meanwhile.
 fn not_corrected_in_flight(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
     let Waiting { id, message, .. } = &candidate.waiting;
-    let is_held = planner
-        .turn
-        .apply_late_correction(*id, &message.message_id)?;
-    Ok(Decision::recorded_if(is_held))
+    let turn = planner.turn;
+    let is_corrected = turn.apply_late_correction(*id, &message.message_id)?;
+    let is_contradicted = turn.hold_if_contradicted(*id, message)?;
+    Ok(Decision::recorded_if(is_corrected || is_contradicted))
 }
 
 /// Blocks the message while its outbox may have an unread request to cancel or reschedule it.

@@ -48,13 +48,16 @@ fn hold(operator: &Operator, holds: &[HoldElsewhere], who: &str) -> Result<(), R
         }
     } else {
         // An operator's hold fetches them, so that no other server claims them.
+        let waiting = holds.iter().filter(|one| one.waits);
         let hold = Change {
             action: Action::Hold,
-            messages: ties.iter().map(|tie| tie.dedup_key.clone()).collect(),
+            messages: waiting.map(|one| one.tie.dedup_key.clone()).collect(),
             source: Some(source.clone()),
             ..Change::default()
         };
-        hold.answer(operator, who)?;
+        if !hold.messages.is_empty() {
+            hold.answer(operator, who)?;
+        }
     }
 
     let by = By::new(who, Did::SendList, None);

@@ -8,7 +8,8 @@
 //! | A row that plainly refuses | The advertisements for that number. |
 //!
 //! A reminder stays if the file also has its appointment. Each cause holds a message only once, so
-//! a release lasts although the next day's sheet says the same.
+//! a release lasts although the next day's sheet says the same. A message that has failed, or may
+//! yet fail, is held if it is to go again.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +24,7 @@ use crate::lists::plan::claims::HoldElsewhere;
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
 use crate::model::content::Number;
+use crate::model::lifecycle::Status;
 use crate::model::mark;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::ties::{self, TieKind};
@@ -64,7 +66,7 @@ impl Statements {
     }
 }
 
-/// A waiting message of the other batch, with the row that speaks against it.
+/// A message of the other batch, with the row that speaks against it.
 type Found = (RowKey, TieKind, u32);
 
 /// Plans to hold the other batch's messages, except those that were held before for that cause.
@@ -92,30 +94,35 @@ pub(super) fn find_holds(
     let related = BTreeSet::from_iter(related);
     let reader = operator.read()?;
     for (key, kind, row) in found {
-        let tie = other.tie(plan, key, kind, other.members[&key].appointment);
-        let earlier = ties::with_prefix(&reader, &tie.dedup_key, kind)?;
-        let was_held = earlier
-            .iter()
-            .any(|one| !one.is_of_reminder || one.time == tie.time);
-        if was_held || kind != TieKind::Refused && related.contains(&tie.dedup_key) {
+        let known = &other.members[&key];
+        let tie = other.tie(plan, key, kind, known.appointment);
+        let waits = known.may_still_go();
+        let is_related = waits && kind != TieKind::Refused && related.contains(&tie.dedup_key);
+        if is_related || ties::is_stored(&reader, &tie)? {
             continue;
         }
 
-        plan.report.contradicted += 1;
+        if waits {
+            plan.report.contradicted += 1;
+        } else if known.status != Some(Status::Sent) || known.is_undelivered {
+            plan.report.new_notes += 1;
+        }
         plan.claims.holds.push(HoldElsewhere {
             batch: batch.name.clone(),
             source: batch.source.clone(),
             tie,
             row,
+            waits,
         });
     }
     Ok(())
 }
 
 fn refused_advertisements(other: &Other<'_>, statements: &Statements) -> Vec<Found> {
-    let is_waiting_advertisement =
-        |known: &Known| known.may_still_go() && other.is_advertisement(known);
-    if !other.members.values().any(is_waiting_advertisement) {
+    let is_open_advertisement = |known: &Known| {
+        (known.may_still_go() || known.may_go_again()) && other.is_advertisement(known)
+    };
+    if statements.refusing.is_empty() || !other.members.values().any(is_open_advertisement) {
         return Vec::new();
     }
 
@@ -123,7 +130,7 @@ fn refused_advertisements(other: &Other<'_>, statements: &Statements) -> Vec<Fou
     let refusing = BTreeMap::from_iter(refusing.map(|(number, row)| (other.key_of(number), *row)));
     let mut found = Vec::new();
     for (key, known) in &other.members {
-        if is_waiting_advertisement(known)
+        if is_open_advertisement(known)
             && let Some(row) = refusing.get(&key.number())
         {
             found.push((*key, TieKind::Refused, *row));
@@ -143,8 +150,12 @@ fn outdated_reminders(
     const ANY_TIME: DateTime = DateTime::MIN;
 
     let composer = plan.composer;
-    let may_be_held = |known: &Known| known.may_still_go() && !known.is_held_for_its_row();
-    if !other.members.values().any(may_be_held) {
+    let may_be_held = |known: &Known| {
+        (known.may_still_go() || known.may_go_again()) && !known.is_held_for_its_row()
+    };
+    if statements.cancelled.is_empty() && moved_rows.is_empty()
+        || !other.members.values().any(may_be_held)
+    {
         return Vec::new();
     }
 

@@ -60,7 +60,7 @@ fn may_be_a_copy(plan: &Plan<'_>, other: &Other<'_>, overlap: &Overlap) -> bool 
 
 pub(crate) fn overlap_warnings(plan: &Plan<'_>) -> Vec<Remark> {
     let mut held = BTreeMap::<_, BTreeSet<u32>>::new();
-    for hold in &plan.claims.holds {
+    for hold in plan.claims.holds.iter().filter(|hold| hold.waits) {
         let rows = held.entry((&hold.batch, hold.tie.kind)).or_default();
         rows.insert(hold.row);
     }

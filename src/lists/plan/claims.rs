@@ -27,10 +27,12 @@ pub(crate) struct Claims {
     pub(crate) holds: Vec<HoldElsewhere>,
 }
 
-/// A waiting message of another batch, against which a row of the file speaks.
+/// A message of another batch, against which a row of the file speaks.
 pub(crate) struct HoldElsewhere {
     pub(crate) batch: String,
     pub(crate) source: String,
     pub(crate) tie: Tie,
     pub(crate) row: u32,
+    /// Otherwise it has had a request, and is held only if it is to go again.
+    pub(crate) waits: bool,
 }

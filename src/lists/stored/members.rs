@@ -134,6 +134,11 @@ impl Known {
         )
     }
 
+    /// Whether a request was made for it, and a retry, `settle` or `resend` may yet make another.
+    pub(crate) fn may_go_again(&self) -> bool {
+        self.has_gone() && self.status.is_some() && !self.is_delivered
+    }
+
     /// Whether an update has cancelled it, even if it can no longer return.
     pub(crate) fn was_removed(&self) -> bool {
         self.status == Some(Status::Cancelled)

@@ -86,8 +86,8 @@ impl ReasonCode {
             // See also `Holds::OF_AGENT`.
             Hold              => hold(&[Person],                   Lifted,      UnlessCaused),
             RowChanged        => hold(&[Ingest, Recovery],         Lifted,      UnlessCaused),
-            RowInvalid        => hold(&[List],                     Lifted,      Always),
-            RefusedInList     => hold(&[List],                     Kept,        Always),
+            RowInvalid        => hold(&[List, Resend, Return, Gate], Lifted,    Always),
+            RefusedInList     => hold(&[List, Resend, Return, Gate], Kept,      Always),
             ListHold          => hold(&[List, Return, Gate],       Lifted,      Always),
             NewJob            => hold(&[Ingest],                   Lifted,      UnlessCaused),
             OtherContent      => hold(&[Ingest],                   Lifted,      UnlessCaused),

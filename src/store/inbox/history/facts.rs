@@ -52,6 +52,8 @@ crate::base::named::named_enum! {
         NoLongerPrinted = "NO_LONGER_PRINTED",
         /// A correction with another number has arrived while it could not be held, and nobody has decided on it.
         NumberCorrected = "NUMBER_CORRECTED",
+        /// Another list's upload has spoken against it while it could not be held. The value is that hold.
+        Contradicted = "CONTRADICTED",
         /// Its send time was changed. Only its history shows that: see `queue/schedule.rs`.
         Rescheduled = "RESCHEDULED",
         /// A vendor may know it by the id in the value.

@@ -23,6 +23,7 @@
 pub(crate) mod corrected_number;
 mod day_passed;
 pub(super) mod mocks;
+mod other_lists;
 mod other_region;
 pub(super) mod other_sources;
 pub(crate) mod whole_list;
@@ -141,6 +142,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<()> {
         for record in records(self, &named(self, copy.as_str(), None)?)? {
             self.hold_if_tried_at_mock(parent, record.id)?;
+            self.hold_if_contradicted(record.id, &parent.message)?;
             self.hold_if_twin(&record, Twins::All)?;
         }
         self.hold_copy_if_read_as_korean(parent, copy)
@@ -156,6 +158,7 @@ impl Turn<'_> {
         if before.status == Status::Error {
             self.add_holds(id, &before.dormant_holds())?;
             self.apply_late_correction(id, &before.message.message_id)?;
+            self.hold_if_contradicted(id, &before.message)?;
             self.hold_if_tried_at_mock(before, id)?;
             self.hold_if_twin(before, Twins::Later)?;
         }

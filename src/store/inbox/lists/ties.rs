@@ -7,12 +7,10 @@
 
 use rusqlite::{Connection, Result, params};
 
-use crate::model::lifecycle::Status;
 use crate::model::mark::Digest;
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::event_group;
+use crate::store::inbox::Turn;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{By, Did, Turn};
 
 crate::base::named::named_enum! {
     /// Each begins with `repeats::KIND`, which tells it from the marks of reminders.
@@ -55,6 +53,15 @@ pub(crate) fn with_prefix(inbox: &Connection, prefix: &str, kind: TieKind) -> Re
         .collect()
 }
 
+/// Whether any upload has stored this tie before.
+pub(crate) fn is_stored(inbox: &Connection, tie: &Tie) -> Result<bool> {
+    inbox
+        .prepare_cached(
+            "SELECT 1 FROM mark WHERE dedup_key = ?1 AND kind = ?2 AND (is_deadline OR time = ?3)",
+        )?
+        .exists(params![tie.dedup_key, tie.kind.as_str(), tie.time])
+}
+
 impl Turn<'_> {
     pub(crate) fn store_tie(&self, tie: &Tie) -> Result<()> {
         let Tie {
@@ -73,21 +80,5 @@ impl Turn<'_> {
                 list
             ])
             .map(drop)
-    }
-
-    /// Holds the waiting messages with a tie's key, and stores the tie.
-    pub(crate) fn hold_tied(&self, source: &str, tie: &Tie, reason: &str, by: &By) -> Result<()> {
-        for record in event_group::members(self, source, &tie.dedup_key)? {
-            if record.status.is_waiting() {
-                self.hold(&[record.id], reason)?;
-                self.audit(
-                    &by.doing(Did::Hold),
-                    record.message.message_id.as_str(),
-                    Some(record.status.as_str()),
-                    Some(Status::Held.as_str()),
-                )?;
-            }
-        }
-        self.store_tie(tie)
     }
 }
