@@ -57,6 +57,30 @@ fn a_file_that_the_agent_cannot_write_is_not_opened() {
 
 #[test]
 #[ignore = "needs root, mount namespaces and sqlite3"]
+fn nor_is_one_that_takes_the_files_place_after_the_check_of_its_mode() {
+    for point in ["open-after-check", "open-before-side-files"] {
+        namespace::run(&format!(
+            r#"{SETUP}
+            onceward source add shop $db
+            as_shop install -m 644 $db $db.new
+            go=/run/onceward/go
+            export ONCEWARD_WAIT_AT={point}:$go
+            timeout 120 sh -c "until [ -e $go.reached ]; do sleep 0.1; done; mv $db.new $db; touch $go" &
+            replacing=$!
+            start
+            wait $replacing
+            timeout 120 sh -c 'until onceward status --json | grep SOURCE_DENIED; do sleep 0.1; done'
+            test "$(ls /var/lib/shop)" = shop.db
+            order outbox 1
+            chmod 664 $db
+            sent 1
+            stop"#
+        ));
+    }
+}
+
+#[test]
+#[ignore = "needs root, mount namespaces and sqlite3"]
 fn a_container_must_mount_the_folder() {
     namespace::run(&format!(
         r#"{SETUP}

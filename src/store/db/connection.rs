@@ -8,7 +8,7 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags, TransactionBehavior};
 
 use super::{DbError, guard, is_busy, other, side_files};
-use crate::base::clock;
+use crate::base::{clock, kill};
 
 /// How long to wait for another connection's lock.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -97,6 +97,10 @@ pub(super) fn open_unguarded(path: &Path, purpose: Use) -> Result<Connection, Db
         _ => return Err(DbError::NotPermitted(path.to_owned())),
     };
 
+    if purpose == Use::Application {
+        let _ = kill::point("open-after-check");
+    }
+
     let failed = |source| DbError::new(path, source);
     let connection = Connection::open_with_flags(path, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX)
         .map_err(failed)?;
@@ -106,7 +110,16 @@ pub(super) fn open_unguarded(path: &Path, purpose: Use) -> Result<Connection, Db
         return Err(DbError::NotPermitted(path.to_owned()));
     }
 
+    if purpose == Use::Application {
+        let _ = kill::point("open-before-side-files");
+    }
+
     side_files::prepare(&connection, path, purpose)?;
+    // That can wait for a lock, and the first statement gives the side files the mode of whichever file
+    // has the path by then.
+    if purpose == Use::Application && !is_writable(path) {
+        return Err(DbError::NotPermitted(path.to_owned()));
+    }
     prepare(connection, purpose).map_err(failed)
 }
 
