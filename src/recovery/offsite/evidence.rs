@@ -5,6 +5,7 @@
 //! | A continued branch | Suspends | Begins another branch |
 //! | A snapshot that is ahead | Suspends | Suspends if it is older than the agent's start. A later one is a running clone's, and only alerts |
 //! | A namesake, while this server has no snapshot there | Suspends | Suspends |
+//! | A former agent's branch that is newer than the restored backup, likewise | Suspends | Suspends |
 //!
 //! # Invariants
 //!
@@ -16,7 +17,7 @@
 use std::path::Path;
 
 use super::local::Local;
-use super::snapshots::Snapshots;
+use super::snapshots::{Snapshot, Snapshots};
 use super::{ahead, continued};
 use crate::config::Settings;
 use crate::operations::maintenance::init::cannot;
@@ -64,21 +65,73 @@ impl Evidence<'_> {
         is_older.then(|| Cause::Behind(continued::find(self).unwrap_or(found)))
     }
 
-    /// The branches with this host's name, if the server probably replaces one of them.
+    /// The namesakes, if the server probably replaces one of them.
     fn unsettled_namesakes(&self) -> Option<Vec<String>> {
-        let has_stored = self
-            .snapshots
-            .all()
-            .any(|one| self.local.is_or_was(&one.label.agent));
         // Its snapshots may have expired, or be those of an agent that a rebuilt inbox does not know.
         let has_branch = self.local.continues.as_ref().is_some_and(|id| {
             self.record.is_about(self.location) || self.snapshots.find(id).is_some()
         });
+        if has_branch || self.has_own_snapshot() || self.has_suspended() {
+            return None;
+        }
+
+        // The `adopt` that follows a restore settles none of these, because nobody has been told of them.
+        let newer = self.newer_than_backup();
+        if !newer.is_empty() {
+            return Some(newer);
+        }
+
+        let mut snapshots = self.snapshots.all();
+        let has_stored = snapshots.any(|one| self.local.is_or_was(&one.label.agent));
+        let namesakes = self.namesakes();
+        let is_fine = has_stored || namesakes.is_empty() || self.are_settled(&namesakes);
+        (!is_fine).then_some(namesakes)
+    }
+
+    fn has_own_snapshot(&self) -> bool {
+        let mut snapshots = self.snapshots.all();
+        snapshots.any(|one| one.label.agent == self.local.agent)
+    }
+
+    /// Whether namesakes in this repository have suspended the server before.
+    fn has_suspended(&self) -> bool {
+        self.record.namesakes_settled_in.as_deref() == Some(self.location)
+    }
+
+    /// The branches with this host's name, and those that count as such whatever their name.
+    pub(super) fn namesakes(&self) -> Vec<String> {
+        let mut names = self.snapshots.namesakes(&self.local.host);
+        names.extend(self.newer_than_backup());
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    /// The branches of former agents that went on after the backup from which the inbox was restored.
+    fn newer_than_backup(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for newest in self.snapshots.newest_of_each() {
+            let branch = self.snapshots.of(&newest.branch).iter();
+            let backup_ms = branch.filter_map(|one| self.local.backup_ms(one)).max();
+            if backup_ms.is_some_and(|backup_ms| newest.at_ms > backup_ms) {
+                names.push(newest.branch.clone());
+            }
+        }
+        names
+    }
+
+    /// The newest snapshot of a namesake, if this server has no branch yet, and was restored from a later
+    /// backup of that agent. By continuing it, the server gets the old one suspended at its next boot.
+    pub(super) fn inherited(&self) -> Option<&Snapshot> {
+        let may_have_later = !self.snapshots.unreadable.is_empty();
+        if self.local.continues.is_some() || self.has_own_snapshot() || may_have_later {
+            return None;
+        }
 
         let namesakes = self.snapshots.namesakes(&self.local.host);
-        let is_fine =
-            has_stored || has_branch || namesakes.is_empty() || self.are_settled(&namesakes);
-        (!is_fine).then_some(namesakes)
+        self.snapshots.newest_of_each().find(|newest| {
+            namesakes.contains(&newest.branch) && Some(newest.at_ms) <= self.local.backup_ms(newest)
+        })
     }
 
     /// Whether these namesakes have suspended the server before, or existed at its last `adopt`.
@@ -87,8 +140,7 @@ impl Evidence<'_> {
             let mut snapshots = self.snapshots.of(name).iter();
             snapshots.any(|snapshot| Some(snapshot.at_ms) <= self.local.adopted_ms)
         };
-        self.record.namesakes_settled_in.as_deref() == Some(self.location)
-            || namesakes.iter().all(precedes_adopt)
+        self.has_suspended() || namesakes.iter().all(precedes_adopt)
     }
 }
 

@@ -1,9 +1,10 @@
 //! What this server knows of itself, as plain values for the comparison with a repository.
 
+use std::collections::BTreeMap;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
-use super::snapshots::Snapshots;
+use super::snapshots::{Snapshot, Snapshots};
 use super::state;
 use crate::config::Settings;
 use crate::operations::Refusal;
@@ -19,8 +20,9 @@ pub(super) struct Local {
     pub(super) host: String,
     /// A digest of the agent's id.
     pub(super) agent: String,
-    /// A digest of each id from which the inbox was adopted.
-    pub(super) former_agents: Vec<String>,
+    /// A digest of each id from which the inbox was adopted, and the time up to which the inbox has that
+    /// agent's history, if that is known.
+    pub(super) former_agents: BTreeMap<String, Option<i64>>,
     pub(super) turn: i64,
     /// When this agent last ran `adopt`.
     pub(super) adopted_ms: Option<i64>,
@@ -41,10 +43,13 @@ impl Local {
         let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
 
         // This reads every fact, and matters only beside another agent's snapshot.
-        let mut former_agents = Vec::new();
+        let mut former_agents = BTreeMap::new();
         if snapshots.all().any(|one| one.label.agent != agent) {
-            let ids = Fact::FormerAgent.subjects(&inbox)?;
-            former_agents.extend(ids.into_iter().map(|id| state::digest(&[id.into()])));
+            for id in Fact::FormerAgent.subjects(&inbox)? {
+                let times = Fact::FormerAgent.values(&inbox, &id)?;
+                let copied_ms = times.iter().filter_map(|ms| ms.parse().ok()).max();
+                former_agents.insert(state::digest(&[id.into()]), copied_ms);
+            }
         }
 
         let system = rustix::system::uname();
@@ -61,7 +66,12 @@ impl Local {
 
     /// Whether this is the digest of the agent's id, or of a former one.
     pub(super) fn is_or_was(&self, agent: &str) -> bool {
-        self.agent == agent || self.former_agents.iter().any(|former| former == agent)
+        self.agent == agent || self.former_agents.contains_key(agent)
+    }
+
+    /// When the backup of this snapshot's agent was made, if the inbox was restored from one.
+    pub(super) fn backup_ms(&self, snapshot: &Snapshot) -> Option<i64> {
+        *self.former_agents.get(&snapshot.label.agent)?
     }
 }
 

@@ -4,8 +4,9 @@
 //! A branch is restic's host name. Its snapshots are ordered by a counter and age by its running
 //! time, so their dates decide nothing.
 //!
-//! A server continues a branch after a planned move, after `restore --offsite`, and after any
-//! restore that keeps `offsite.json`. A new server that finds its host name taken is suspended
+//! A server continues a branch after a planned move, after `restore --offsite`, after any restore
+//! that keeps `offsite.json`, and after that of a backup that is newer than the branch's snapshots.
+//! A new server that finds its host name taken is suspended
 //! (`evidence.rs`). After `adopt`, it stores its snapshots as `NAME-2`. Restoring `NAME` then merges
 //! the two branches, and the next expiry deletes `NAME-2`.
 

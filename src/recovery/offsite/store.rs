@@ -242,6 +242,9 @@ impl Run<'_> {
                 self.suspension = Some(cause.suspend(&mut self.record, location, self.settings)?);
                 return Ok(local);
             }
+            if let Some(newest) = evidence.inherited().cloned() {
+                self.take_over(&newest, &mut local, location);
+            }
         }
         if is_in_service || ahead::may_be_reverted_copy(&self.record, self.state_dir)? {
             self.refuse_if_behind(&local, snapshots, location)?;
@@ -273,11 +276,16 @@ impl Run<'_> {
         } else if let Some(newest) = continued::taken_back(found, snapshots, local) {
             self.record.catch_up();
             // After a plain `adopt`, the agent has a new id, and would begin another branch.
-            let location = location.to_owned();
-            self.record
-                .continue_from(&newest.id, &newest.branch, location, self.state_dir);
-            local.continues = Some(newest.id.clone());
+            self.take_over(newest, local, location);
         }
+    }
+
+    /// Makes this server continue a branch.
+    fn take_over(&mut self, newest: &Snapshot, local: &mut Local, location: &str) {
+        let location = location.to_owned();
+        self.record
+            .continue_from(&newest.id, &newest.branch, location, self.state_dir);
+        local.continues = Some(newest.id.clone());
     }
 
     /// Fails if a snapshot is or was ahead of the inbox. It may have the only copy of some opt-outs.
@@ -314,7 +322,7 @@ impl Run<'_> {
             .filter(|id| snapshots.find(id).is_some());
         let branch = snapshots.branch_for(&local.agent, continues, &local.host);
 
-        let namesakes = snapshots.namesakes(&local.host);
+        let namesakes = self.evidence(local, snapshots, location).namesakes();
         if snapshots.of(&branch).is_empty() && continues.is_none() {
             self.warn_of_other_branches(snapshots, &namesakes);
             self.record.namesakes = namesakes;

@@ -371,7 +371,7 @@ mod a_namesake_suspends {
     #[test]
     fn not_a_server_that_stores_beside_it_or_has_done_so_under_a_former_id() {
         let mut local = newcomer();
-        local.former_agents.push("former".into());
+        local.former_agents.insert("former".into(), None);
 
         for agent in [OWN, "former"] {
             let snapshots = listed(&[(BRANCH, STRANGER, TURN), ("shop-2", agent, TURN)]);
@@ -401,6 +401,28 @@ mod a_namesake_suspends {
                 suspends(&newcomer(), &record, &stored_by(&[STRANGER])),
                 expected
             );
+        }
+    }
+
+    #[test]
+    fn also_after_adopt_if_it_went_on_after_the_restored_backup() {
+        for host in [BRANCH, "renamed"] {
+            for agents in [&["former"][..], &["former", STRANGER]] {
+                for (backup_ms, expected) in [(STORED_MS, false), (STORED_MS - 1, true)] {
+                    let local = Local {
+                        host: host.into(),
+                        former_agents: [("former".into(), Some(backup_ms))].into(),
+                        adopted_ms: Some(STORED_MS),
+                        ..newcomer()
+                    };
+                    let (record, snapshots) = (Record::default(), stored_by(agents));
+                    assert_eq!(suspends(&local, &record, &snapshots), expected);
+
+                    let evidence = evidence(&local, &record, &snapshots);
+                    let inherits = !expected && host == BRANCH && agents.len() == 1;
+                    assert_eq!(evidence.inherited().is_some(), inherits);
+                }
+            }
         }
     }
 

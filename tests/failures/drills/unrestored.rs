@@ -1,9 +1,11 @@
 //! A server that has begun anew where an earlier one had opt-outs sends nothing until `restore` or
 //! `adopt`.
 
+use std::time::Duration;
+
 use super::boot::{SUSPENDED, boot, home_page, serve_the_page};
 use super::reverted::STORE;
-use super::shop::Shop;
+use super::shop::{CUSTOMER, Shop};
 use super::{has, lacks};
 use crate::support::World;
 
@@ -90,16 +92,112 @@ fn a_run_suspends_a_running_namesake_once() {
     assert_eq!(shop.repository().branches(), [1, 1]);
 }
 
+/// A replacement is restored from a daily backup, which lacks the opt-out of the newest snapshot.
+/// The old server has a reminder, and is kept as `old`.
+fn restored_from_an_older_backup() -> Shop {
+    let mut shop = with_a_later_snapshot();
+    shop.put_aside("old");
+    shop.run("onceward restore /var/backups/monday\nonceward adopt");
+    shop
+}
+
+fn with_a_later_snapshot() -> Shop {
+    let mut shop = Shop::with_offsite();
+    shop.remind("reminder", CUSTOMER);
+    shop.run("systemctl stop onceward\nonceward backup /var/backups/monday");
+    shop.skip(Duration::from_secs(60));
+    shop.run(&format!("onceward suppress add {OPTED_OUT}\n{STORE}"));
+    shop
+}
+
+/// The replacement sends the reminder, and then the old server boots.
+#[track_caller]
+fn the_old_server_repeats_nothing(shop: &mut Shop) {
+    shop.run("onceward release reminder --now");
+    shop.reaches("reminder", "SENT");
+    has(&shop.run(STORE), &["Stored snapshot"]);
+    assert_eq!(shop.repository().branches(), [2]);
+    shop.put_aside("new");
+
+    shop.bring_back("old");
+    has(&boot(shop, 1), &["Another server has continued", SUSPENDED]);
+    shop.put_aside("old");
+    shop.bring_back("new");
+    boot(shop, 0);
+}
+
 #[test]
 #[ignore = "needs restic"]
-fn a_replacement_from_a_daily_backup_has_settled_its_namesake() {
-    let mut shop = replaced(Shop::with_offsite());
-    shop.run("onceward restore /var/backups/monday\nonceward adopt");
+fn a_replacement_from_an_older_backup_is_suspended_and_its_advice_loses_no_opt_out() {
+    const LATEST: &str = "01040000002";
+    let mut shop = restored_from_an_older_backup();
+    shop.run(&format!(
+        "onceward adopt --accounted\nonceward suppress add {LATEST}"
+    ));
+
+    let said = boot(&mut shop, 1);
+    has(&said, &[NAMESAKE, SUSPENDED]);
+    let id = text_the_opted_out(&shop);
+    alerts(&shop, NAMESAKE);
+
+    let (_, advice) = said.split_once("onceward restore ").unwrap();
+    let arguments = advice.split(" --config").next().unwrap();
+    restore_brings_the_opt_out_back(&mut shop, &id, arguments);
+    let latest = shop.insert_with("latest", &[("recipient", &format!("'{LATEST}'"))]);
+    shop.ends(&latest, "SKIPPED", 0);
+
+    the_old_server_repeats_nothing(&mut shop);
+    shop.ends_with(&["second", "reminder"]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_second_adopt_settles_the_snapshots_that_are_newer_than_the_backup() {
+    let mut shop = restored_from_an_older_backup();
+    shop.start_agent();
+    has(&shop.exits(1, &["backup", "--offsite"]), &[NAMESAKE]);
+    shop.run("onceward adopt");
 
     boot(&mut shop, 0);
     has(&shop.run(STORE), &["Stored snapshot"]);
+    boot(&mut shop, 0);
     shop.sell("second");
     lacks(&shop.exits(0, &["status"]), NAMESAKE);
+    assert_eq!(shop.repository().branches(), [1, 1]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_replacement_from_a_backup_that_is_newer_than_every_snapshot_continues_the_branch() {
+    let mut shop = with_a_later_snapshot();
+    shop.run("onceward backup /var/backups/tuesday");
+    shop.put_aside("old");
+    shop.run("onceward restore /var/backups/tuesday\nonceward adopt");
+
+    boot(&mut shop, 0);
+    the_old_server_repeats_nothing(&mut shop);
+    shop.ends_with(&["reminder"]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn an_older_backup_on_the_same_machine_a_move_and_the_newest_snapshot_suspend_nobody() {
+    for steps in [
+        "onceward restore /var/backups/monday\nonceward adopt",
+        "onceward backup --final /var/backups/move\nrm -r /var/lib/onceward /var/lib/onceward-witness
+         onceward restore /var/backups/move\nonceward adopt --moved",
+        "rm -r /var/lib/onceward /var/lib/onceward-witness
+         onceward restore /var/backups/monday\nonceward restore --offsite\nonceward adopt",
+    ] {
+        let mut shop = with_a_later_snapshot();
+        shop.run(steps);
+
+        boot(&mut shop, 0);
+        shop.ends(&text_the_opted_out(&shop), "SKIPPED", 0);
+        shop.sell("second");
+        shop.run(STORE);
+        assert_eq!(shop.repository().branches(), [2]);
+    }
 }
 
 #[test]

@@ -286,7 +286,13 @@ impl Branch {
         self.start();
     }
 
+    /// With a repository, only snapshots are restored later. An older folder would suspend the agent
+    /// once more, which `drills::unrestored` covers.
     pub fn move_to_a_new_server(&mut self) {
+        if self.repository.is_some() {
+            self.back_up();
+        }
+
         let folder = self.new_folder();
         self.stop();
         self.world.exits(0, &["backup", &folder, "--final"]);
@@ -294,7 +300,9 @@ impl Branch {
         self.world.exits(0, &["restore", &folder]);
         self.start();
         self.world.exits(0, &["adopt", "--moved"]);
-        self.remember(vec![folder]);
+        if self.repository.is_none() {
+            self.remember(vec![folder]);
+        }
     }
 
     fn adopt(&mut self) {

@@ -84,7 +84,8 @@ crate::base::named::named_enum! {
         Adopted = "ADOPTED",
         /// Of an agent: it ran `adopt --accounted` at the time in the value.
         Accounted = "ACCOUNTED",
-        /// Of an agent: this inbox has been adopted from it.
+        /// Of an agent: this inbox has been adopted from it. The value is when the backup was made, if that
+        /// is known.
         FormerAgent = "FORMER_AGENT",
     }
 }

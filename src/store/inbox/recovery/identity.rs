@@ -207,7 +207,8 @@ impl Turn<'_> {
     /// Gives the agent a new id, as the first step of `adopt`. The original agent may still be
     /// running, and a new id forces each outbox to be taken over from it.
     pub(crate) fn become_new_agent(&self, id: &str) -> rusqlite::Result<()> {
-        self.establish(Fact::FormerAgent, &agent_id(self)?, "")?;
+        let copied_at = meta(self, Meta::CopiedAt)?.unwrap_or_default();
+        self.establish(Fact::FormerAgent, &agent_id(self)?, &copied_at)?;
         set_agent_id(self, id)
     }
 
