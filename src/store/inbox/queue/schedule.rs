@@ -102,6 +102,11 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?
             .execute([release.id, self.next_change(), self.now_ms])?;
 
+        // Whoever records the vendor's answer has chosen no time.
+        if by.did == Did::Settle.as_str() {
+            return Ok(());
+        }
+
         let by = By::new(&by.who, Did::Reschedule, None);
         self.audit(&by, release.message_id.as_str(), None, None)
     }
