@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Covers, OptOutsChanged, find, record, repeats, replicate, scope, sync};
 use crate::base::clock;
-use crate::base::text::remark::remark;
+use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::model::recipient::{self, Confidence, Phone, Recipient, RecipientError};
+use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::channel;
 use crate::policy::opt_out_validity::{RecipientKind, defect};
@@ -64,7 +65,45 @@ impl Request for AddOptOuts {
             note,
             dry_run: false,
         };
-        request.answer(operator, who)
+        let mut result = request.answer(operator, who)?;
+
+        // The opt-outs are in effect, so a failure to read them back must not fail the request.
+        for remark in self.about_earlier_opt_outs(operator).unwrap_or_default() {
+            result.text += &format!(" {}", words::sentence(&remark.text));
+            result.warn(remark);
+        }
+        Ok(result)
+    }
+}
+
+impl AddOptOuts {
+    /// Where earlier opt-outs make the result differ from what was asked for.
+    fn about_earlier_opt_outs(&self, operator: &Operator) -> Result<Vec<Remark>, Refusal> {
+        let scope = scope::checked(&self.covers, operator)?;
+        let known = find(operator, &self.recipients)?;
+        let mut remarks = Vec::new();
+
+        let mut scopes = known.rows().map(|row| row.identity.scope());
+        if scopes.any(|other| other.includes(&scope) && !other.is_same(&scope)) {
+            remarks.push(remark!(
+                "WIDER_OPT_OUT",
+                "an earlier opt-out blocks more than this one, and stays in force until it is lifted",
+                "더 넓은 범위를 차단하는 수신 거부가 이미 있으며, 해제할 때까지 그대로 적용됩니다"
+            ));
+        }
+
+        let lacks_note = |text: &String| {
+            let rows = known.exact(text, &scope);
+            !rows.is_empty() && rows.iter().all(|row| row.note != self.note)
+        };
+        if self.note.is_some() && self.recipients.iter().any(lacks_note) {
+            remarks.push(remark!(
+                "NOTE_NOT_STORED",
+                "an opt-out that was already there stays as it is, without the new note",
+                "이미 등록된 수신 거부는 그대로 두므로, 새 메모는 저장하지 않았습니다"
+            ));
+        }
+        Ok(remarks)
     }
 }
 

@@ -18,7 +18,18 @@ use crate::operations::Kind;
 
 const ROWS_SHOWN: usize = 200;
 /// The fields that a form keeps after a mistake.
-const TYPED: [&str; 6] = ["number", "column", "where", "ignored", "class", "note"];
+const TYPED: [&str; 10] = [
+    "number",
+    "column",
+    "where",
+    "ignored",
+    "class",
+    "note",
+    "result_column",
+    "sent_values",
+    "failed_values",
+    "assume_sent",
+];
 
 impl Visit<'_> {
     pub(super) fn is_confirmed(&self) -> bool {
@@ -32,6 +43,14 @@ impl Visit<'_> {
             "010-1234-5678과 같이 전체 번호 하나를 입력해 주세요.",
         );
         self.form_with(problem, template, values)
+    }
+
+    /// The values with which a form carries its file after a mistake.
+    fn refused_file(&self) -> Value {
+        match self.upload() {
+            Ok(file) => context! { fields => file.fields(), kept_file => file.name.as_str() },
+            Err(_) => context! {},
+        }
     }
 
     /// A form again, with what was typed, so that a mistake costs no input.

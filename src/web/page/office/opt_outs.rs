@@ -10,7 +10,7 @@ use super::ROWS_SHOWN;
 use crate::base::text::pattern::captures;
 use crate::model::message::Class;
 use crate::model::recipient::{Recipient, strict};
-use crate::operations::opt_outs::{Covers, OptOutsChanged, Origin};
+use crate::operations::opt_outs::{AddOptOuts, Covers, OptOutPage, OptOutsChanged, Origin};
 use crate::operations::text::words::sentence;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal};
@@ -35,20 +35,21 @@ impl Visit<'_> {
             return Ok(self.ask_for_number_again("opt_outs.html", context! { number }));
         }
 
-        let names = Origin::names(self.operator)?;
-        let rows = page
-            .opt_outs
-            .iter()
-            .map(|one| self.opt_out_row(one, &names));
         let is_advertising = |class: &str| Class::parse(class) == Some(Class::Advertising);
         let values = context! {
             number,
-            rows => rows.collect::<Result<Vec<_>, _>>()?,
+            rows => self.opt_out_rows(&page)?,
             next => page.next,
             is_unknown => !page.awaited_jobs.is_empty(),
             only_advertising => page.opt_outs.iter().all(|one| is_advertising(&one.covers.class)),
         };
         Ok(self.render("opt_outs.html", values))
+    }
+
+    fn opt_out_rows(&self, page: &OptOutPage) -> Result<Vec<Value>, Refusal> {
+        let names = Origin::names(self.operator)?;
+        let rows = page.opt_outs.iter();
+        rows.map(|one| self.opt_out_row(one, &names)).collect()
     }
 
     pub(in crate::web::page) fn ask_for_opt_out(&self) -> Result<Answer, Refusal> {
@@ -67,12 +68,23 @@ impl Visit<'_> {
             return again();
         };
 
-        let done = self.run(&self.opt_out_request(vec![number.to_owned()]))?;
+        let done = self.run(&AddOptOuts {
+            recipients: vec![number.to_owned()],
+            covers: self.chosen_scope(),
+            note: self.field("note").map(Into::into),
+        })?;
         if !done.bad.is_empty() {
             return again();
         }
 
-        let values = context! { number, ..self.opt_outs_changed(&done) };
+        // The opt-out is in effect, so the result is shown even if the list is unreadable.
+        let request = ListOptOuts {
+            recipient: Some(number.to_owned()),
+            ..ListOptOuts::default()
+        };
+        let rows = self.run(&request).and_then(|page| self.opt_out_rows(&page));
+        let values =
+            context! { number, rows => rows.unwrap_or_default(), ..self.opt_outs_changed(&done) };
         Ok(self.render("opt_outs_added.html", values))
     }
 
@@ -94,7 +106,7 @@ impl Visit<'_> {
         match self.import_file() {
             Err(refusal) if matches!(refusal.kind, Kind::Usage | Kind::BadData) => {
                 let problem = self.words.refusal(&refusal);
-                let values = context! { multipart => true };
+                let values = context! { multipart => true, ..self.refused_file() };
                 Ok(self.form_with(&problem, "opt_out_form.html", values))
             }
             answer => answer,
@@ -147,8 +159,10 @@ impl Visit<'_> {
         }
 
         let done = self.run(&ImportOptOuts {
+            recipients,
+            covers: self.chosen_scope(),
+            note: self.field("note").map(Into::into),
             dry_run,
-            ..self.opt_out_request(recipients)
         })?;
         for (index, reason) in &done.bad {
             problems.push(self.rejected_opt_out(&places[*index], reason));
@@ -168,6 +182,7 @@ impl Visit<'_> {
         let has_unread = list.has_unread_numbers();
         let values = context! {
             blocks_all => self.field("class").is_none(),
+            blocks_advertising => self.field("class").and_then(Class::parse) == Some(Class::Advertising),
             dry_run, rejected, problems, has_unread, excluded, doubts, fields,
             ..self.opt_outs_changed(&done)
         };
@@ -182,16 +197,10 @@ impl Visit<'_> {
         )
     }
 
-    fn opt_out_request(&self, recipients: Vec<String>) -> ImportOptOuts {
-        let covers = Covers {
+    fn chosen_scope(&self) -> Covers {
+        Covers {
             class: self.field("class").unwrap_or_default().into(),
             ..Covers::default()
-        };
-        ImportOptOuts {
-            recipients,
-            covers,
-            note: self.field("note").map(Into::into),
-            dry_run: false,
         }
     }
 
@@ -214,7 +223,7 @@ impl Visit<'_> {
                 &parts[2]
             )
         } else {
-            format!("{place}: {}", reason.replace(" with --column", ""))
+            sentence(&format!("{place} {}", reason.replace(" with --column", "")))
         }
     }
 

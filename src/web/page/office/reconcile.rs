@@ -41,10 +41,17 @@ impl Visit<'_> {
             assume_sent: self.field("assume_sent").is_some(),
             note: None,
         };
-        let mut done = self.run(&request).map_err(|refusal| match refusal.kind {
-            Kind::BadData if self.words.ko => Refusal::new(Kind::Usage, UNUSABLE_KO),
-            _ => refusal,
-        })?;
+        let mut done = match self.run(&request) {
+            Err(refusal) if matches!(refusal.kind, Kind::Usage | Kind::BadData) => {
+                let problem = if refusal.kind == Kind::BadData && self.words.ko {
+                    UNUSABLE_KO.to_owned()
+                } else {
+                    self.words.refusal(&refusal)
+                };
+                return Ok(self.form_with(&problem, "reconcile.html", self.refused_file()));
+            }
+            done => done?,
+        };
 
         let mut fields = Vec::new();
         if done.dry_run {
