@@ -1,6 +1,7 @@
 //! The rules for the columns of a message. The outbox triggers check most of them on INSERT, but
 //! not on UPDATE, and an application can drop a trigger.
 
+use crate::base::text::format;
 use crate::model::message::{Class, Message};
 
 const TEXT_CHARS_MAX: usize = 200;
@@ -11,7 +12,7 @@ const THIRTEEN_DIGITS: std::ops::Range<i64> = 1_000_000_000_000..10_000_000_000_
 
 /// What is wrong with one field. Never repeats a recipient or a payload.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
-#[error("{field} {problem}")]
+#[error("{}", format::about(field, problem))]
 pub(crate) struct FieldError {
     /// Empty if the error concerns the whole message.
     pub(crate) field: String,

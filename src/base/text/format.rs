@@ -55,6 +55,17 @@ pub(crate) fn at(time: &str) -> String {
     }
 }
 
+/// Joins a field and what is wrong with it: `kind is empty`. A problem that has its own subject
+/// follows a colon: `payload: the text is too long`.
+pub(crate) fn about(field: &str, problem: &str) -> String {
+    let first_word = problem.split(' ').next().unwrap_or_default();
+    if !field.is_empty() && ["the", "this", "a", "an", "its", "no"].contains(&first_word) {
+        format!("{field}: {problem}")
+    } else {
+        format!("{field} {problem}")
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,9 +5,11 @@ use minijinja::{Value, context};
 
 use super::Visit;
 use super::words::{Words, say};
+use crate::base::text::format;
 use crate::base::text::pattern::captures;
 use crate::model::unused::{EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, UNCOVERED, UnusedInput};
 use crate::operations::Refusal;
+use crate::operations::text::words::sentence;
 use crate::store::inbox::lists::batches;
 
 const WRONG_NUMBER: &str = "전화번호가 없거나 올바르지 않습니다";
@@ -63,13 +65,18 @@ impl Words {
         let (origin, cause) = if self.ko {
             (korean_origin(&input.origin), korean_cause(input))
         } else {
-            (
-                input.origin.clone(),
-                format!("{} {}", input.field, input.cause),
-            )
+            (input.origin.clone(), english_cause(input))
         };
         context! { origin, cause, time => self.at(input.at_ms) }
     }
+}
+
+fn english_cause(input: &UnusedInput) -> String {
+    // The cause of a list's row is a label, such as "invalid number".
+    if input.field.is_empty() || input.field.starts_with("row ") {
+        return sentence(&input.explanation());
+    }
+    sentence(&format::about(&input.field, &input.cause))
 }
 
 fn korean_origin(origin: &str) -> String {
