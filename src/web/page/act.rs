@@ -1,18 +1,19 @@
 //! Actions on the page. A GET shows a confirmation form, which posts back to the same URL, whose
 //! query selects the messages.
 
+mod outlook;
+
 use minijinja::context;
 use minijinja::value::Serde;
 use onceward_wire::Answer;
 
 use super::all_servers::Switch;
-use super::reasons::is_fixed;
 use super::words::full_stop;
 use super::{Privacy, Visit, redirect};
 use crate::model::condition::Scope;
 use crate::model::lifecycle::Status;
 use crate::model::reason::markers;
-use crate::operations::destinations::obstacle::Obstacles;
+use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::denial::Denial;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
@@ -21,7 +22,6 @@ use crate::operations::{
     Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
     Show,
 };
-use crate::policy::Policy;
 use crate::store::inbox::Load;
 use crate::store::inbox::actions::seen::Seen;
 use crate::store::inbox::results::lost_fallback;
@@ -40,28 +40,15 @@ impl Visit<'_> {
             reveal: false,
         };
         let story = self.show(&show)?;
-        if let Err(denial) = self.check_action(id, &story) {
-            return self.denied(denial);
-        }
+        let plan = match self.dry_run(id, &story) {
+            Ok(plan) => plan,
+            Err(denial) => return self.denied(denial),
+        };
 
         let words = self.words;
         let path = self.head.path();
         let one = &story.message;
-        let is_overdue = path == "/replace" && self.replacement(id)?.action == Action::ReleaseNow;
-        let not_before_ms = if path == "/now" || is_overdue {
-            0
-        } else {
-            let policy = Policy::new(&self.operator.settings);
-            let record = self.named_record()?;
-            let due_ms = story.details.not_before_ms.max(words.now_ms);
-            let hours_ms = record.and_then(|record| policy.opens_at(&record.outgoing(), due_ms));
-            hours_ms.unwrap_or(0).max(story.details.not_before_ms)
-        };
-        let released = one.if_released(
-            not_before_ms,
-            &*self.operator.read()?,
-            &Obstacles::now(self.operator)?,
-        )?;
+        let record = self.named_record()?;
 
         let mut reason = one
             .reason
@@ -71,7 +58,7 @@ impl Visit<'_> {
             .you_can
             .iter()
             .any(|choice| choice.action == "release");
-        if is_fixed(one, can_go) {
+        if self.is_fixed(one, can_go) {
             reason = reason.map(|reason| words.fixed(&reason));
         }
         if let Some(why) = self.why_undelivered(&*self.operator.read()?, one)? {
@@ -87,7 +74,7 @@ impl Visit<'_> {
             words.label(one),
             words.day_at(self.send_time(one)?)
         );
-        let then = full_stop(&words.waits(&released, &self.overview));
+        let then = self.after_release(one, &plan)?;
         let back = self.message_url(&one.message_id);
         let to = one.recipient.as_str();
         let fate = self.field("fate");
@@ -96,6 +83,16 @@ impl Visit<'_> {
             self.conflict(&story, Privacy::Masked)?
         } else {
             None
+        };
+        let beside = match &record {
+            Some(record) if plan.has_other_versions && conflict.is_none() => {
+                Some(self.versions_beside(record)?)
+            }
+            _ => None,
+        };
+        let departures = match &record {
+            Some(record) if path == "/resend" => self.if_sent_again(record, None),
+            _ => plan.departures,
         };
         let still_waiting = if path == "/cancel" {
             self.version_still_waiting(one)?
@@ -113,7 +110,9 @@ impl Visit<'_> {
         }
 
         let values = context! {
-            still_waiting, overtaken, same_text,
+            still_waiting, overtaken, same_text, beside,
+            is_second => conflict.is_some() && plan.has_other_versions,
+            notes => self.describe_departures(&departures),
             missed_time => has_missed_its_time.then(|| words.day_at(planned_ms)),
             lost_fallbacks => u32::from(has_lost_fallback),
             may_repeat => one.in_doubt && sends,
@@ -128,61 +127,45 @@ impl Visit<'_> {
         Ok(self.render("one.html", values))
     }
 
-    /// Finds out with a dry run whether the action would be denied, because a stale page can still
-    /// have its button.
-    fn check_action(&self, id: &str, story: &Story) -> Result<(), Denial> {
-        let path = self.head.path();
+    /// The command's own dry run. It gives the plan of a release, and finds out whether an action
+    /// would be denied, because a stale page can still have its button.
+    fn dry_run(&self, id: &str, story: &Story) -> Result<Changed, Denial> {
         let who = &self.login.who;
         let messages = vec![story.message.message_id.clone()];
-        let is_offered = |action| story.you_can.iter().any(|choice| choice.action == action);
+        let is_waiting = story.message.status.is_waiting();
 
-        match path {
-            "/release" | "/now" if !is_offered("release") => {
-                let action = if path == "/now" {
-                    Action::ReleaseNow
-                } else {
-                    Action::Release
-                };
-                let change = Change {
-                    action,
-                    messages,
-                    dry_run: true,
-                    ..Change::default()
-                };
-                change.apply_to_one(self.operator, who)
-            }
-            "/hold" | "/cancel" if !story.message.status.is_waiting() => {
-                let action = if path == "/hold" {
-                    Action::Hold
-                } else {
-                    Action::Cancel
-                };
-                let change = Change {
-                    action,
-                    messages,
-                    dry_run: true,
-                    ..Change::default()
-                };
-                change.apply_to_one(self.operator, who)
-            }
+        let action = match self.head.path() {
+            "/release" => Action::Release,
+            "/now" => Action::ReleaseNow,
+            "/hold" if !is_waiting => Action::Hold,
+            "/cancel" if !is_waiting => Action::Cancel,
             "/replace" => {
                 let change = Change {
                     dry_run: true,
-                    ..self.replacement(id).map_err(Denial::Other)?
+                    ..self.replacement(id)?
                 };
-                Replace::new(change).apply_to_one(self.operator, who)
+                return Replace::new(change).apply_to_one(self.operator, who);
             }
-            "/resend" if !is_offered("resend") => {
+            "/resend" if !story.you_can.iter().any(|it| it.action == "resend") => {
                 let resend = Resend {
                     lost_fallbacks_max: Some(1),
                     messages,
                     dry_run: true,
                     ..Resend::default()
                 };
-                resend.apply_to_one(self.operator, who)
+                resend.apply_to_one(self.operator, who)?;
+                return Ok(Changed::default());
             }
-            _ => Ok(()),
-        }
+            _ => return Ok(Changed::default()),
+        };
+
+        let change = Change {
+            action,
+            messages,
+            dry_run: true,
+            ..Change::default()
+        };
+        change.apply_to_one(self.operator, who)
     }
 
     /// The URL and label of the customer's other waiting reminders. A customer who cancels by phone

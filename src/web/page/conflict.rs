@@ -12,6 +12,7 @@ use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 use crate::operations::messages::queries::story::Choice;
+use crate::operations::opt_outs::verdict;
 use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::event_group;
@@ -190,6 +191,7 @@ impl Visit<'_> {
         }
 
         let original = self.original(message, Privacy::Masked)?;
+        let original = original.filter(|story| !story.message.opted_out);
         let original = original.map(|story| (story.message.status, story.message.message_id));
         let (id, english, korean) = match (original, self.queued_version(message)?) {
             (Some((Status::Pending, id)), _) => (
@@ -236,7 +238,10 @@ impl Visit<'_> {
         };
 
         let mut others = OtherVersions::of(&reader, &record)?.all.into_iter();
-        let queued = others.find(|(other, _)| other.status == Status::Pending);
+        let queued = others.find(|(other, _)| {
+            other.status == Status::Pending
+                && verdict::opted_out(self.operator, &[&other.message]) != [true]
+        });
         Ok(queued.map(|(other, _)| other.message.message_id.to_string()))
     }
 
@@ -376,6 +381,10 @@ impl Visit<'_> {
             Some(Status::Sent | Status::Sending) => self.words.say(
                 "The original has been sent. If you send this one too, both will have gone out.",
                 "원본은 이미 발송되었습니다. 이 메시지도 보내면 둘 다 발송됩니다.",
+            ),
+            Some(Status::Pending) if certain.is_some_and(|one| one.opted_out) => self.words.say(
+                "The original will not be sent: its customer has opted out.",
+                "수신 거부 고객이므로 원본은 발송하지 않습니다.",
             ),
             Some(Status::Pending) => self.words.say(
                 "If you send this one too, both will go out.",

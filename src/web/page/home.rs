@@ -11,7 +11,6 @@ use super::Visit;
 use super::causes::all_but;
 use super::conflict::is_conflict;
 use super::filters::states_of;
-use super::reasons::is_fixed;
 use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
@@ -275,7 +274,7 @@ impl Visit<'_> {
                 let way = way.filter(|_| !message.opted_out);
                 let can_go = way.is_some();
                 cause.can_go |= can_go;
-                cause.is_fixed &= is_fixed(&message, can_go);
+                cause.is_fixed &= self.is_fixed(&message, can_go);
 
                 let (of_correction, corrected) = if code.is_some_and(messages::needs_correction) {
                     (

@@ -64,6 +64,7 @@ impl Visit<'_> {
             cancels_corrections => cancels && first.messages.iter().any(is_conflict),
             causes => self.describe_holds(holds, selection)?,
             overrules => !cancels,
+            notes => self.describe_departures(&plan.departures),
             count => plan.changed,
             left => plan.left - plan.passed_over,
             passed_over => plan.passed_over,

@@ -1,6 +1,7 @@
 //! Shows stored reasons with the sentences of `crate::wording`. Details are in English, so the
 //! Korean page shows none except for notes that people wrote.
 
+use super::Visit;
 use super::words::{Words, say};
 use crate::base::text::pattern::captures;
 use crate::model::lifecycle::Status;
@@ -12,17 +13,25 @@ use crate::store::inbox::KeptReport;
 use crate::store::inbox::actions::versions;
 use crate::wording::{notes, reasons, rejections};
 
-/// Whether a message was parked for something that the settings have since supplied. Whether it
-/// `can_go` is decided by testing those causes again.
-pub(super) fn is_fixed(message: &Summary, can_go: bool) -> bool {
-    use ReasonCode::{
-        AdvertisingMarks, MissingVariable, NoDestination, NoRoute, NoTemplate, TooLong,
-    };
-    let is_tested_again = matches!(
-        message.reason_code,
-        Some(NoTemplate | NoRoute | NoDestination | MissingVariable | AdvertisingMarks | TooLong)
-    );
-    can_go && is_tested_again && message.status == Status::Parked && message.attempts == 0
+impl Visit<'_> {
+    /// Whether a message was parked for something that the settings have since supplied. Whether it
+    /// `can_go` is decided by testing those causes again.
+    pub(super) fn is_fixed(&self, message: &Summary, can_go: bool) -> bool {
+        use ReasonCode::{
+            AdvertisingMarks, MissingVariable, NoDestination, NoRoute, NoTemplate, TooLong,
+        };
+        let is_supplied = match message.reason_code {
+            Some(NoTemplate | NoRoute | MissingVariable | AdvertisingMarks | TooLong) => true,
+            // Without its destination it can go too, by its route.
+            Some(NoDestination) => self
+                .operator
+                .settings
+                .destination(&message.destination)
+                .is_some(),
+            _ => false,
+        };
+        can_go && is_supplied && message.status == Status::Parked && message.attempts == 0
+    }
 }
 
 /// Whether this is the note that a replacement leaves, which is English and ends with an id.
@@ -31,7 +40,7 @@ pub(super) fn names_replacement(reason: Reason<'_>) -> bool {
 }
 
 impl Words {
-    /// Replaces the sentence `reason` if [`is_fixed`] holds.
+    /// Replaces the sentence `reason` if [`Visit::is_fixed`] holds.
     pub(super) fn fixed(&self, reason: &str) -> String {
         say!(
             self,

@@ -120,9 +120,13 @@ impl Visit<'_> {
     }
 
     /// Redirects after an action, or says why it was refused.
-    pub(super) fn go_to(&self, outcome: Result<(), Denial>, path: &str) -> Result<Answer, Refusal> {
+    pub(super) fn go_to<T>(
+        &self,
+        outcome: Result<T, Denial>,
+        path: &str,
+    ) -> Result<Answer, Refusal> {
         match outcome {
-            Ok(()) => Ok(redirect(path)),
+            Ok(_) => Ok(redirect(path)),
             Err(denial) => self.denied(denial),
         }
     }

@@ -4,14 +4,12 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use super::reasons::is_fixed;
 use super::words::{full_stop, has_generated_key, key_of, say};
 use super::{Privacy, Visit, resend};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::{Reason, ReasonCode, Settlement};
 use crate::model::reports::Delivery;
-use crate::operations::messages::actions::settle::NeverReceived;
 use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
@@ -50,7 +48,7 @@ impl Visit<'_> {
             .is_some_and(|deadline_ms| deadline_ms <= words.now_ms);
 
         let mut why = full_stop(&words.reason(one.reason.as_deref()));
-        if is_fixed(one, can("release")) {
+        if self.is_fixed(one, can("release")) {
             why = words.fixed(&why);
         }
         let is_corrected = story
@@ -91,19 +89,11 @@ impl Visit<'_> {
 
         let doubt = self.doubt_about(one);
         let why_undelivered = self.why_undelivered(&*self.operator.read()?, one)?;
-        let never_received = match self.in_inbox(&one.message_id)? {
-            Some(record) if one.status == Status::Error => {
-                NeverReceived::of(&*self.operator.read()?, &record)
-            }
-            _ => NeverReceived::IsRefused,
-        };
 
         let values = context! {
             why_undelivered => why_undelivered.map(|why| full_stop(&why)),
             no_resend => story.no_resend.as_ref().map(|why| self.remark(why)),
             never_arrived => never_arrived(one),
-            can_deny => never_received != NeverReceived::IsRefused,
-            denial_fails => never_received != NeverReceived::Sends,
             id => one.message_id.as_str(),
             meant => self.query(&one.message_id, self.shown()),
             batch => one.batch(),
@@ -146,6 +136,7 @@ impl Visit<'_> {
             send_time => words.day_at(self.send_time(one)?),
             steps => self.timeline(&story),
             doubt,
+            ..self.offer_never_received(one)?
         };
         Ok(self.render("story.html", values))
     }
@@ -184,6 +175,11 @@ impl Visit<'_> {
                 words,
                 "A {what} may have been sent.",
                 "{what}가 발송되었을 수 있습니다."
+            ),
+            (Status::Pending, _) if message.opted_out => say!(
+                words,
+                "The {what} will not be sent: its customer has opted out.",
+                "수신 거부 고객이므로 {what}는 발송하지 않습니다."
             ),
             (Status::Pending, _) => say!(
                 words,

@@ -16,6 +16,7 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 
 use super::correction::Caution;
+use super::departures::Departures;
 use super::lift::LiftedHold;
 use super::vendor_check::{can_be_verified, note_unwarned};
 use super::versions::{VersionRule, Versions};
@@ -114,6 +115,9 @@ pub struct Changed {
     /// Whether rows of a list were released. `text` says that they are not rendered again.
     #[serde(skip)]
     pub has_list_rows: bool,
+    /// When and where the queued messages go. `text` says what is unusual about that.
+    #[serde(skip)]
+    pub(crate) departures: Departures,
     /// Number of whole lists that were put on hold, or whose hold has ended.
     #[serde(default)]
     pub lists: u32,

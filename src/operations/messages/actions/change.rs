@@ -98,7 +98,7 @@ impl Change {
     }
 
     /// Applies the action for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
         self.apply(operator, who, Lift::All)?.explain()
     }
 

@@ -7,6 +7,7 @@ pub(crate) mod change;
 pub(crate) mod confirmation;
 pub(crate) mod correction;
 pub(crate) mod denial;
+pub(crate) mod departures;
 mod earlier_holds;
 mod early;
 mod edit_check;

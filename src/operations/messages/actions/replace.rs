@@ -63,7 +63,7 @@ impl Replace {
     }
 
     /// Runs the request for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
         self.run(operator, who)?.explain()
     }
 

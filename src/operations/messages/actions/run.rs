@@ -24,6 +24,7 @@ use super::cancel::Canceller;
 use super::catch_up::Stuck;
 use super::change::{Action, Change, with_holds};
 use super::denial::{Denial, Reasons, unfitting};
+use super::departures::Departures;
 use super::earlier_holds::EarlierHolds;
 use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
@@ -37,6 +38,7 @@ use super::vendor_check::VendorCheck;
 use super::versions::{VersionRule, Versions};
 use crate::base::text::remark::Remark;
 use crate::base::{clock, kill};
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::operations::messages::queries::queue::nothing_selected;
@@ -62,8 +64,7 @@ pub(super) struct Run<'a> {
     edits: EditCheck,
     reasons: Reasons,
     early: EarlyReminders,
-    /// The advertisements that `release --now` leaves waiting for their hours.
-    outside_hours: RefCell<HashSet<i64>>,
+    departures: RefCell<Departures>,
     earlier_holds: EarlierHolds,
     ending_holds: EndingHolds,
     versions: Versions,
@@ -100,7 +101,7 @@ impl<'a> Run<'a> {
             edits,
             reasons: Reasons::default(),
             early: EarlyReminders::default(),
-            outside_hours: RefCell::default(),
+            departures: RefCell::default(),
             earlier_holds: EarlierHolds::default(),
             ending_holds: EndingHolds::default(),
             versions,
@@ -472,7 +473,7 @@ impl<'a> Run<'a> {
             edits,
             reasons,
             early,
-            outside_hours,
+            departures,
             ending_holds,
             versions,
             changed,
@@ -499,12 +500,12 @@ impl<'a> Run<'a> {
             }
             if planned.at_once {
                 early.note(record, operator);
-                if policy
-                    .opens_at(&record.outgoing(), clock::wall_ms())
-                    .is_some()
-                {
-                    outside_hours.borrow_mut().insert(record.id);
-                }
+            }
+            if planned.to == Status::Pending {
+                let rerouted_to = planned.destination.as_deref();
+                departures
+                    .borrow_mut()
+                    .note(record, planned.at_once, rerouted_to, &policy);
             }
             Ok(planned)
         };
@@ -518,14 +519,15 @@ impl<'a> Run<'a> {
         work(&changes, versions, changed)
     }
 
-    /// Fails with the reason, if the only message was refused.
-    pub(super) fn explain(&self) -> Result<(), Denial> {
+    /// Like [`Self::finish`], but fails with the reason if the only message was refused.
+    pub(super) fn explain(self) -> Result<Changed, Denial> {
         let action = self.change.action;
         let fits = |record: &Record| action.states().contains(&record.status);
         self.reasons
             .explain(&self.changed, self.operator, |record| {
                 (!fits(record)).then(|| unfitting(action, record))
-            })
+            })?;
+        Ok(self.finish())
     }
 
     /// Completes the response with its summary.
@@ -533,6 +535,7 @@ impl<'a> Run<'a> {
         let states = self.states();
         self.canceller.finish(&mut self.changed);
         self.earlier_holds.refuse(&mut self.changed);
+        self.changed.departures = self.departures.take();
 
         let Changed {
             changed,
@@ -552,10 +555,9 @@ impl<'a> Run<'a> {
                 };
                 self.changed.text.insert_str(0, &text);
             }
-            _ => {
-                let outside_hours = self.outside_hours.borrow().len() as u32;
-                self.change.summarize(&mut self.changed, outside_hours)
-            }
+            _ => self
+                .change
+                .summarize(&mut self.changed, &self.operator.settings),
         }
 
         if self.change.action == Action::Hold && self.changed.lists > 0 {
@@ -576,9 +578,9 @@ fn wanted(filter: &Filter, states: &[Status]) -> Vec<Status> {
 }
 
 impl Change {
-    fn summarize(&self, changed: &mut Changed, outside_hours: u32) {
+    fn summarize(&self, changed: &mut Changed, settings: &Settings) {
         let action = match self.action {
-            Action::ReleaseNow if outside_hours > 0 => Action::Release,
+            Action::ReleaseNow if changed.departures.outside_hours > 0 => Action::Release,
             action => action,
         };
         match (action, self.dry_run) {
@@ -594,10 +596,7 @@ impl Change {
             (Action::Cancel, true) => changed.say("would be cancelled", "would be cancelled"),
         }
 
-        if outside_hours > 0 {
-            let many = words::count(outside_hours, "advertisement waits", "advertisements wait");
-            changed.text += &format!(" {many} for the advertising hours, even with --now.");
-        }
+        changed.text += &changed.departures.in_words(settings);
         if changed.oldest_days > 0 {
             changed.text += &format!(
                 " The oldest was due {} ago.",

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::{Changed, Changes};
 use super::denial::{Denial, Reasons, unverified};
+use super::departures::Departures;
 use super::edit_check::EditCheck;
 use super::sendable::{check_expiry, check_sendable};
 use super::vendor_check::VendorCheck;
@@ -134,6 +135,7 @@ impl Settle {
         let failing = Cell::new(0);
         let inconclusive = Cell::new(0_u32);
         let requeued = RefCell::new(Vec::new());
+        let departures = RefCell::new(Departures::default());
         let changes = Changes {
             operator,
             by: By::new(who, Did::Settle, self.note.clone()),
@@ -152,6 +154,10 @@ impl Settle {
                     expiring.set(expiring.get() + 1);
                 } else if change.to == Status::Pending {
                     requeued.borrow_mut().push(record.id);
+                    let rerouted_to = change.destination.as_deref();
+                    departures
+                        .borrow_mut()
+                        .note(record, true, rerouted_to, &policy);
                     inconclusive
                         .set(inconclusive.get() + u32::from(vendors.is_inconclusive(record)));
                 }
@@ -180,6 +186,7 @@ impl Settle {
             changed.text += " Nothing will be sent again, so tell each customer another way.";
         }
         if changed.changed > 0 {
+            changed.text += &departures.borrow().in_words(&operator.settings);
             changed.warn_of_overtaken(overtaken::count(&*operator.read()?, &requeued.borrow())?);
         }
         if expiring.get() > 0 {
@@ -266,12 +273,13 @@ impl Settle {
     }
 }
 
-/// Fails while a request that got no response may still be on its way. Until it arrives, the vendor
-/// truthfully denies having it.
-fn check_cannot_arrive(record: &Record, operator: &Operator) -> Result<(), Remark> {
-    let read = || -> Result<_, Refusal> { Ok(inbox::attempts(&*operator.read()?, record.id)?) };
-    let attempts = read().map_err(|refusal| unverified(refusal.text))?;
-
+/// Until when a request that got no response may still be on its way, or `None` if none is. Until it
+/// arrives, the vendor truthfully denies having it.
+pub(crate) fn may_arrive_until(
+    inbox: &Connection,
+    record: &Record,
+) -> rusqlite::Result<Option<i64>> {
+    let attempts = inbox::attempts(inbox, record.id)?;
     let unanswered = attempts
         .iter()
         .filter(|one| one.outcome == "UNKNOWN" && one.http_status.is_none())
@@ -283,13 +291,22 @@ fn check_cannot_arrive(record: &Record, operator: &Operator) -> Result<(), Remar
     // An end far in the future only shows that the clock has been corrected since.
     let now_ms = clock::wall_ms();
     let recent = ends.filter(|end_ms| (now_ms - end_ms).abs() < LATE_ARRIVAL_MS);
-    let Some(end_ms) = recent.max() else {
+
+    // Times are shown to the minute, so round up.
+    Ok(recent.max().map(|end_ms| end_ms + LATE_ARRIVAL_MS + 59_999))
+}
+
+fn check_cannot_arrive(record: &Record, operator: &Operator) -> Result<(), Remark> {
+    let read = || -> Result<_, Refusal> { Ok(may_arrive_until(&*operator.read()?, record)?) };
+    let Some(until_ms) = read().map_err(|refusal| unverified(refusal.text))? else {
         return Ok(());
     };
 
-    // Times are shown to the minute, so round up.
-    let until_ms = end_ms + LATE_ARRIVAL_MS + 59_999;
-    let time = format::time(until_ms, now_ms, &operator.settings.agent.timezone);
+    let time = format::time(
+        until_ms,
+        clock::wall_ms(),
+        &operator.settings.agent.timezone,
+    );
     Err(remark!(
         "MAY_STILL_ARRIVE",
         "its request got no response, and can still reach the vendor. Ask the vendor again after {time}, and then repeat this",

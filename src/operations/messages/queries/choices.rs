@@ -10,7 +10,7 @@ use crate::model::message::{Class, MessageId};
 use crate::operations::messages::actions::change::{Action, way_to_send};
 use crate::operations::messages::actions::replace;
 use crate::operations::messages::actions::resend::offers;
-use crate::operations::messages::actions::settle::NeverReceived;
+use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_until};
 use crate::policy::Policy;
 use crate::store::inbox::actions::resend::Proof;
 use crate::store::inbox::actions::skips::SameTexts;
@@ -143,8 +143,15 @@ impl Telling<'_> {
                     NeverReceived::Fails => "If the vendor never received it (nothing is sent):",
                     NeverReceived::IsUnwanted | NeverReceived::IsRefused => return all,
                 };
+                let text = match may_arrive_until(self.reader, self.record) {
+                    Ok(Some(until_ms)) => {
+                        let time = self.obstacles.time(until_ms);
+                        format!("Its request can still arrive, so ask again after {time}. {text}")
+                    }
+                    _ => text.to_owned(),
+                };
                 all.push(choice(
-                    text,
+                    &text,
                     "settle",
                     " --not-sent --note \"HOW YOU KNOW\"",
                 ));

@@ -224,8 +224,13 @@ impl Show {
         let message = &record.outgoing();
 
         let (mut happened, mut next) = telling.sentences()?;
-        let successor = Successor::of(reader, record)?;
-        if let Some(successor) = &successor {
+        let mut successor = Successor::of(reader, record)?;
+        if let Some(successor) = &mut successor {
+            let rows = inbox::named(reader, &successor.message.message_id, None)?;
+            for next in inbox::records(reader, &rows)? {
+                successor.message =
+                    with_opt_out(operator, successor.message.clone(), &next.message);
+            }
             happened = successor.lead(&happened);
         }
 

@@ -128,12 +128,18 @@ impl Telling<'_> {
                 format!("It has been on hold since {since}: {why}."),
                 self.waits_for_you(),
             ),
-            Status::Parked => match self.can_go() {
-                Ok(()) if record.attempts == 0 => (
+            Status::Parked => match can_go(record, self.operator) {
+                Ok(Some(name)) => (
+                    format!(
+                        "It was parked {at}: {why}. A release sends it by its route, to {name}."
+                    ),
+                    self.waits_for_you(),
+                ),
+                Ok(None) if record.attempts == 0 => (
                     format!("It was parked {at}: {why}. The current settings can send it."),
                     self.waits_for_you(),
                 ),
-                Ok(()) => (format!("Not sent: {why}."), self.waits_for_you()),
+                Ok(None) => (format!("Not sent: {why}."), self.waits_for_you()),
                 Err(why) => (format!("Not sent: {why}."), self.keeps_others()),
             },
             Status::Expired if record.is_copy() => (

@@ -81,6 +81,9 @@ impl Successor {
             (Status::Sending, _) => "is being sent",
             (Status::Error, _) => "has an unknown outcome",
             _ if self.message.in_doubt => "may have been sent",
+            (Status::Pending, _) if self.message.opted_out => {
+                "will be SKIPPED, because its recipient has opted out"
+            }
             (Status::Pending, _) => "is waiting to be sent",
             (Status::Held | Status::Parked, _) => "needs attention",
             (Status::Cancelled | Status::Expired | Status::Skipped, _) => "was not sent",

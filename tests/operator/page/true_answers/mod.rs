@@ -5,6 +5,7 @@ mod actions;
 mod commands;
 mod counts;
 mod opt_outs;
+mod questions;
 mod search;
 mod words;
 

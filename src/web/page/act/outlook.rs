@@ -1,0 +1,130 @@
+//! What a button that sends would really do: when and where the message goes, and which other
+//! versions of it stay.
+
+use minijinja::{Value, context};
+
+use crate::model::lifecycle::Status;
+use crate::operations::Refusal;
+use crate::operations::destinations::obstacle::Obstacles;
+use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::actions::departures::Departures;
+use crate::operations::messages::actions::sendable::can_go;
+use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_until};
+use crate::operations::messages::queries::queue::Summary;
+use crate::policy::Policy;
+use crate::store::inbox::Record;
+use crate::store::inbox::actions::versions::{OtherVersions, Standing};
+use crate::web::page::Visit;
+use crate::web::page::words::{full_stop, say};
+
+impl Visit<'_> {
+    /// When the message goes after the release whose dry run is `plan`.
+    pub(super) fn after_release(&self, one: &Summary, plan: &Changed) -> Result<String, Refusal> {
+        let words = self.words;
+        if plan.still_held > 0 {
+            return Ok(say!(
+                words,
+                "It will keep waiting for another reason.",
+                "다른 사유가 있어 계속 확인 대기로 남습니다."
+            ));
+        }
+
+        let mut routed = one.clone();
+        if let Some(name) = plan.departures.rerouted.keys().next() {
+            routed.destination.clone_from(name);
+        }
+        let obstacles = Obstacles::now(self.operator)?;
+        let not_before_ms = plan.departures.first_ms.unwrap_or(0);
+        let released = routed.if_released(not_before_ms, &*self.operator.read()?, &obstacles)?;
+        Ok(full_stop(&words.waits(&released, &self.overview)))
+    }
+
+    pub(in crate::web::page) fn describe_departures(&self, departures: &Departures) -> Vec<String> {
+        let words = self.words;
+        let mut sentences = Vec::new();
+        if let Some(begin_ms) = departures.hours_begin_ms {
+            let at = words.at(begin_ms);
+            sentences.push(say!(
+                words,
+                "Advertising waits for its sending hours, which begin at {at}.",
+                "광고는 발송 가능 시간이 시작되는 {at}까지 기다립니다."
+            ));
+        }
+
+        for name in departures.rerouted.keys() {
+            sentences.push(say!(
+                words,
+                "A message whose destination is not in the settings goes through {name} instead.",
+                "설정에 없는 발송 업체의 메시지는 {name} 업체로 대신 발송합니다."
+            ));
+        }
+        sentences
+    }
+
+    /// When a message or its copy goes if it is sent again now.
+    pub(super) fn if_sent_again(&self, record: &Record, rerouted_to: Option<&str>) -> Departures {
+        let mut departures = Departures::default();
+        let policy = Policy::new(&self.operator.settings);
+        departures.note(record, true, rerouted_to, &policy);
+        departures
+    }
+
+    /// The warning for an original that is sent beside other versions, and the links to those.
+    pub(super) fn versions_beside(&self, record: &Record) -> Result<Value, Refusal> {
+        let mut others = OtherVersions::of(&*self.operator.read()?, record)?.all;
+        others.retain(|(_, standing)| *standing != Standing::Failed);
+
+        let warning = if others.iter().any(|(other, _)| other.is_conflict()) {
+            self.words.say(
+                "This message has been corrected. It goes with the old number and text, and does not replace the correction.",
+                "고친 메시지가 따로 있습니다. 이 메시지는 고치기 전의 번호와 내용으로 발송되며, 고친 메시지는 그대로 남습니다.",
+            )
+        } else {
+            self.words.say(
+                "This message has another version, so the customer can get both.",
+                "이 메시지의 다른 버전이 있어 고객이 둘 다 받을 수 있습니다.",
+            )
+        };
+
+        let newest = others.iter().rev().take(super::OTHERS_SHOWN as usize);
+        let links = newest.map(|(other, _)| self.version_link(other));
+        Ok(context! { warning, links => links.collect::<Result<Vec<_>, _>>()? })
+    }
+
+    /// Whether the message's page has the button "Never received", and what that would do.
+    pub(in crate::web::page) fn offer_never_received(
+        &self,
+        one: &Summary,
+    ) -> Result<Value, Refusal> {
+        let (Status::Error, Some(record)) = (one.status, self.in_inbox(&one.message_id)?) else {
+            return Ok(context! {});
+        };
+        let effect = NeverReceived::of(&*self.operator.read()?, &record);
+        if effect == NeverReceived::IsRefused {
+            return Ok(context! { denial_fails => true });
+        }
+
+        let until_ms = may_arrive_until(&*self.operator.read()?, &record)?;
+        if let Some(until_ms) = until_ms {
+            let at = self.words.at(until_ms);
+            let note = say!(
+                self.words,
+                "The request can still reach the vendor. If the vendor has no record of it, ask again after {at}.",
+                "요청이 아직 업체에 도착할 수 있습니다. 업체에 내역이 없다면 {at} 이후에 다시 확인해 주세요."
+            );
+            return Ok(context! { denial_notes => vec![note] });
+        }
+
+        let mut departures = Departures::default();
+        if effect == NeverReceived::Sends && !one.opted_out {
+            let rerouted_to = can_go(&record, self.operator).unwrap_or_default();
+            departures = self.if_sent_again(&record, rerouted_to.as_deref());
+        }
+        Ok(context! {
+            can_deny => true,
+            denial_fails => effect != NeverReceived::Sends,
+            goes_later => departures.outside_hours > 0,
+            denial_notes => self.describe_departures(&departures),
+        })
+    }
+}
