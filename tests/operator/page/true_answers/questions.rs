@@ -122,11 +122,17 @@ fn never_received_is_offered_once_the_request_cannot_arrive() {
 
 #[test]
 fn never_received_on_a_late_message_is_no_change_of_its_time() {
-    let page = Page::with(|world| world.faults(&["status=500,first=1"]));
+    let page = Page::with(|world| {
+        let route = "destination = 'gateway'";
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+        let limited = settings.replace(route, &format!("{route}\nmax_age = '1h'"));
+        world.write("onceward.toml", &limited);
+        world.faults(&["status=500,first=1"]);
+    });
     let world = &page.world;
     let id = world.insert("late");
     world.ends(&id, "ERROR", 1);
-    world.skip(Duration::from_secs(3 * 86_400));
+    world.skip(Duration::from_secs(2 * 3_600));
 
     let browser = page.log_in(&[]);
     let answer = browser.post("/settle?id=late", "fate=not_sent&asked=yes");
