@@ -768,10 +768,11 @@ CREATE TABLE unused_input (
   id        INTEGER PRIMARY KEY,
   at_ms     INTEGER NOT NULL,
   source    TEXT NOT NULL,
-  dedup_key TEXT,                             -- NULL if it had none, and after `erase`
+  dedup_key TEXT,                             -- NULL if it had none, or can be an erased customer's
   origin    TEXT NOT NULL,                    -- API, enqueue, send, job NAME or source NAME
   field     TEXT NOT NULL,
   cause     TEXT NOT NULL,
+  recipient_clue TEXT NOT NULL DEFAULT '',    -- for `erase`: four characters of the recipient, or empty if it can be anybody
   UNIQUE (source, dedup_key)
 ) STRICT;
 

@@ -146,6 +146,7 @@ fn unused_row(input: &UnusedInput) -> Vec<String> {
         origin,
         field,
         cause,
+        ..
     } = input.clone();
     vec![
         dedup_key.unwrap_or_else(|| "(no key)".into()),

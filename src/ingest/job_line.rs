@@ -64,7 +64,7 @@ pub(crate) fn parse(line: &Line) -> Option<Parsed> {
         }
         (Action::None, _) => {
             let error = message_error;
-            return Some(Parsed::Message(Err(Invalid { key, error })));
+            return Some(Parsed::Message(Err(Invalid::new(key, error))));
         }
         (Action::Cancel, Err(error)) => error,
         (Action::Cancel | Action::Other, _) => FieldError::new(
@@ -72,7 +72,7 @@ pub(crate) fn parse(line: &Line) -> Option<Parsed> {
             "can only be cancel, so to move or change a message, cancel it and use a new key",
         ),
     };
-    Some(Parsed::InvalidAction(Invalid { key, error }))
+    Some(Parsed::InvalidAction(Invalid::new(key, error)))
 }
 
 fn resembles_action(field: &str) -> bool {
@@ -90,7 +90,7 @@ fn broken_line(text: &str) -> Option<Parsed> {
     let key = start.key;
     start
         .has_action
-        .then_some(Parsed::InvalidAction(Invalid { key, error }))
+        .then_some(Parsed::InvalidAction(Invalid::new(key, error)))
 }
 
 /// What a line has before its syntax error.

@@ -24,19 +24,36 @@ pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
 #[derive(Debug)]
 pub(crate) struct Invalid {
     pub(crate) key: Option<String>,
+    /// Empty if it is not known.
+    pub(crate) recipient: String,
     pub(crate) error: FieldError,
+}
+
+impl Invalid {
+    pub(super) fn new(key: Option<String>, error: FieldError) -> Self {
+        Self {
+            key,
+            recipient: String::new(),
+            error,
+        }
+    }
 }
 
 fn message_or_key(text: &str) -> Result<NewMessage, Invalid> {
     message(text).map_err(|error| Invalid {
         key: key_in(text),
+        recipient: field_in(text, "recipient").unwrap_or_default(),
         error,
     })
 }
 
 pub(super) fn key_in(text: &str) -> Option<String> {
-    match serde_json::from_str::<Value>(text).ok()?.get("dedup_key")? {
-        Value::String(key) => Some(key.clone()),
+    field_in(text, "dedup_key")
+}
+
+fn field_in(text: &str, name: &str) -> Option<String> {
+    match serde_json::from_str::<Value>(text).ok()?.get(name)? {
+        Value::String(value) => Some(value.clone()),
         Value::Number(number) => Some(number.to_string()),
         _ => None,
     }
@@ -47,10 +64,10 @@ pub(crate) fn line(line: &Line) -> Option<Result<NewMessage, Invalid>> {
     match line.text.as_deref().map(str::trim) {
         Ok("") => None,
         Ok(text) => Some(message_or_key(text)),
-        Err(error) => Some(Err(Invalid {
-            key: None,
-            error: FieldError::new("", error.to_string()),
-        })),
+        Err(error) => Some(Err(Invalid::new(
+            None,
+            FieldError::new("", error.to_string()),
+        ))),
     }
 }
 

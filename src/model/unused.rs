@@ -7,6 +7,7 @@ use regex_lite::Regex;
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
+use crate::model::recipient;
 
 /// The maximum number of records that are kept. Newer ones replace the oldest.
 pub(crate) const KEPT_MAX: usize = 1_000;
@@ -32,18 +33,22 @@ pub(crate) const NEEDS_UPDATE: &str =
 /// The cause of the one entry that all empty request bodies share.
 pub(crate) const EMPTY_BODY: &str = "the request's body is empty";
 
-/// Input that was not used. Apart from the key, it quotes no value.
+/// Input that was not used. Apart from the key, it shows no value.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct UnusedInput {
     /// UTC milliseconds.
     pub(crate) at_ms: i64,
-    /// Null if the input had no key, and after `erase`.
+    /// Null if the input had no key, or if it can be from a customer who was erased.
     pub(crate) dedup_key: Option<String>,
     /// `API`, `enqueue`, `send`, `suppress import`, `job NAME` or `source NAME`.
     pub(crate) origin: String,
     /// Empty if the cause concerns the whole input.
     pub(crate) field: String,
     pub(crate) cause: String,
+    /// See [`recipient::clue`]. It is stored for `erase`, and is in no answer.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schemars(skip)]
+    pub(crate) recipient_clue: String,
 }
 
 impl UnusedInput {
@@ -63,7 +68,14 @@ impl UnusedInput {
             origin: origin.to_owned(),
             field: shortened(field),
             cause: without_values(error),
+            recipient_clue: String::new(),
         }
+    }
+
+    /// Notes whom the input was for, so that erasing another customer leaves its key.
+    pub(crate) fn for_recipient(mut self, recipient: &str) -> Self {
+        self.recipient_clue = recipient::clue(recipient);
+        self
     }
 }
 

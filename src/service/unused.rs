@@ -71,6 +71,9 @@ fn uncollected(state_dir: &Path, now_ms: i64) -> Option<Vec<UnusedInput>> {
     };
 
     let notes = Notes::read(&outbox).ok()?.notes;
-    let latest_first = notes.into_iter().rev().map(|note| note.input);
+    let latest_first = notes.into_iter().rev().map(|note| UnusedInput {
+        recipient_clue: String::new(),
+        ..note.input
+    });
     Some(latest_first.filter(is_open).collect())
 }

@@ -120,7 +120,8 @@ pub(super) fn put(
     };
     let done = done.inspect_err(|refusal| {
         for message in &request.messages {
-            unused.add(refusal.as_unused(ORIGIN, Some(&message.dedup_key)));
+            let input = refusal.as_unused(ORIGIN, Some(&message.dedup_key));
+            unused.add(input.for_recipient(&message.recipient));
         }
     })?;
 
@@ -207,12 +208,8 @@ pub(super) fn put(
                 print_at_line(line, Refusal::new(Kind::No, text));
             }
             Put::Bad { field, why } => {
-                unused.add(UnusedInput::new(
-                    ORIGIN,
-                    Some(&message.dedup_key),
-                    &field,
-                    &why,
-                ));
+                let input = UnusedInput::new(ORIGIN, Some(&message.dedup_key), &field, &why);
+                unused.add(input.for_recipient(&message.recipient));
                 tally.bad += 1;
                 print_at_line(line, Refusal::in_field(Kind::BadData, &field, why));
             }

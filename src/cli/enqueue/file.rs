@@ -51,13 +51,13 @@ pub(super) fn from_file(
         match ingest::json::line(&line) {
             None => {}
             Some(Ok(message)) => batch.push((line.number, message)),
-            Some(Err(Invalid { key, error })) => {
-                unused.add(UnusedInput::new(
-                    ORIGIN,
-                    key.as_deref(),
-                    &error.field,
-                    &error.problem,
-                ));
+            Some(Err(Invalid {
+                key,
+                recipient,
+                error,
+            })) => {
+                let input = UnusedInput::new(ORIGIN, key.as_deref(), &error.field, &error.problem);
+                unused.add(input.for_recipient(&recipient));
                 tally.bad += 1;
                 bar.suspend(|| print_at_line(Some(line.number), error.into()));
             }

@@ -158,8 +158,10 @@ fn enqueue(
         result?;
     } else if let Some(key) = args.key.clone() {
         let yes = args.yes || dry_run;
-        let message = from_flags(context, args)
-            .inspect_err(|refusal| unused.add(refusal.as_unused(ORIGIN, Some(&key))))?;
+        let to = args.to.clone().unwrap_or_default();
+        let message = from_flags(context, args).inspect_err(|refusal| {
+            unused.add(refusal.as_unused(ORIGIN, Some(&key)).for_recipient(&to))
+        })?;
         other_sources::confirm(context, &key, yes)?;
 
         let due = match message.not_before_ms {

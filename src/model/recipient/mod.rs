@@ -28,7 +28,7 @@ pub(crate) use self::payload::{
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
 pub(crate) use self::region::Region;
-pub(crate) use self::search::RecipientSearch;
+pub(crate) use self::search::{RecipientSearch, clue};
 
 /// Maximum length of a recipient in characters, as in the schema.
 const CHARS_MAX: usize = 200;

@@ -11,6 +11,8 @@ use super::{
 const WHOLE_NUMBER_DIGITS: usize = 9;
 /// The length of the needle. No country code or trunk prefix reaches into so few final digits.
 const NEEDLE_CHARS: usize = 6;
+/// The maximum length of a number in E.164.
+const DIGITS_MAX: usize = 15;
 
 #[derive(Clone)]
 pub(crate) struct RecipientSearch {
@@ -110,6 +112,12 @@ impl RecipientSearch {
         })
     }
 
+    /// Whether input with this [`clue`] can be the recipient's. The clue need not be the end of the
+    /// number, because the input may have lost its last digits.
+    pub(crate) fn fits_clue(&self, clue: &str) -> bool {
+        self.keys.iter().any(|key| folded(key).contains(clue))
+    }
+
     pub(crate) fn tail(&self) -> &str {
         &self.tail
     }
@@ -134,6 +142,19 @@ impl RecipientSearch {
             ranges.push([format!("{start}:"), format!("{start}{}", char::MAX)]);
         }
         ranges
+    }
+}
+
+/// Four characters that tell a recipient, also an invalid one, from most others without naming it.
+/// Empty if it can be anybody, as with words, or with several numbers in one field.
+pub(crate) fn clue(recipient: &str) -> String {
+    let plain = folded(recipient);
+    let is_number = plain.len() <= DIGITS_MAX && plain.bytes().all(|byte| byte.is_ascii_digit());
+
+    match Vec::from_iter(recipient.split('@')).as_slice() {
+        [mailbox, _] => last(&folded(mailbox), 4),
+        [_] if is_number => last(&plain, 4),
+        _ => String::new(),
     }
 }
 

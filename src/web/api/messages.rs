@@ -81,24 +81,29 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     // A valid message has `None` here until the agent has answered.
     let mut results: Vec<Option<Put>> = Vec::new();
     let mut messages = Vec::new();
-    let mut keys = Vec::new();
+    let mut addresses = Vec::new();
     for message in parsed {
         match message {
             Ok(message) => {
-                keys.push(Some(message.dedup_key.clone()));
+                addresses.push((Some(message.dedup_key.clone()), message.recipient.clone()));
                 messages.push(message);
                 results.push(None);
             }
-            Err(Invalid { key, error }) => {
-                keys.push(key);
+            Err(Invalid {
+                key,
+                recipient,
+                error,
+            }) => {
+                addresses.push((key, recipient));
                 results.push(Some(error.into()));
             }
         }
     }
 
     let done = call.ask(&Enqueue { messages }).inspect_err(|refusal| {
-        let keys = keys.iter().take(BATCH_NOTED_MAX);
-        let unused = keys.map(|key| refusal.as_unused(ORIGIN, key.as_deref()));
+        let noted = addresses.iter().take(BATCH_NOTED_MAX);
+        let unused =
+            noted.map(|(key, to)| refusal.as_unused(ORIGIN, key.as_deref()).for_recipient(to));
         if refusal.kind == Kind::TryAgain {
             // The disk may have stalled, and the inbox is usually on it too.
             call.operator.note_unused_later(unused.collect());
@@ -114,9 +119,11 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
 
     let refused = results
         .iter()
-        .zip(&keys)
-        .filter_map(|(put, key)| match put {
-            Put::Bad { field, why } => Some(UnusedInput::new(ORIGIN, key.as_deref(), field, why)),
+        .zip(&addresses)
+        .filter_map(|(put, (key, to))| match put {
+            Put::Bad { field, why } => {
+                Some(UnusedInput::new(ORIGIN, key.as_deref(), field, why).for_recipient(to))
+            }
             _ => None,
         });
     call.note_unused(refused.take(BATCH_NOTED_MAX).collect());

@@ -166,11 +166,49 @@ fn a_refusal_without_an_agent_is_kept_until_an_erasure() {
 
     world.exits(65, &enqueue("01020000001:d", "010-12"));
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
-    assert_eq!(keys(&world), "-");
+    assert_eq!(keys(&world), "b");
     for database in ["inbox", "outbox"] {
         assert!(
             !String::from_utf8_lossy(&std::fs::read(world.database(database)).unwrap())
                 .contains("01020000001")
+        );
+    }
+}
+
+#[test]
+fn an_erasure_removes_only_the_keys_that_can_be_the_customers() {
+    let world = World::with(SOLAPI);
+    let line = |key: &str, to: &str| message(key, to).replace("\"K\"", "7");
+    // Without an agent, these wait in the outbox.
+    world.write(
+        "lines",
+        &(line("kim:file", "01020000001") + &line("lee:file", "01020000002")),
+    );
+    world.exits(65, &["enqueue", world.path("lines").to_str().unwrap()]);
+    world.exits(65, &enqueue("lee:typo", "010-3777-88"));
+    assert!(!world.command(&["status", "--json"]).out.contains("clue"));
+
+    let _agent = world.start();
+    for body in [
+        line("kim:api", "+82 10-2000-0001"),
+        line("kim:second", "010-2000-0001 or 010-3000-0003"),
+        message("kim:short", "010-2000-0"),
+        message("kim:none", ""),
+        line("lee:api", "01020000002"),
+    ] {
+        assert_eq!(post(&world, &body), 422, "{body}");
+    }
+    slowly("the agent has all", || keys(&world).split(' ').count() == 8);
+
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    let kept = "SELECT dedup_key FROM unused_input WHERE dedup_key NOTNULL OR recipient_clue <> '' ORDER BY 1";
+    assert_eq!(world.rows("inbox", kept), "lee:api\nlee:file\nlee:typo");
+    assert_eq!(keys(&world).split(' ').count(), 8);
+    for database in ["inbox", "outbox"] {
+        let bytes = std::fs::read(world.database(database)).unwrap();
+        assert!(
+            !String::from_utf8_lossy(&bytes).contains("kim:"),
+            "{database}"
         );
     }
 }

@@ -76,7 +76,7 @@ impl Fault {
 }
 
 fn entry(row: &Row<'_>) -> Result<UnusedInput> {
-    from_row!(row => UnusedInput { at_ms, dedup_key, origin, field, cause })
+    from_row!(row => UnusedInput { at_ms, dedup_key, origin, field, cause, recipient_clue: String::new() })
 }
 
 /// The entries that somebody has dealt with.
@@ -115,9 +115,9 @@ impl Turn<'_> {
 
             if has_one_entry && let Some(id) = repeated {
                 self.prepare_cached(
-                    "UPDATE unused_input SET at_ms = ?2, origin = ?3 WHERE id = ?1",
+                    "UPDATE unused_input SET at_ms = ?2, origin = ?3, recipient_clue = ?4 WHERE id = ?1",
                 )?
-                .execute(params![id, input.at_ms, input.origin])?;
+                .execute(params![id, input.at_ms, input.origin, input.recipient_clue])?;
             } else if self.insert_unused(source, input, last_new_id)? && repeated.is_none() {
                 last_new_id = self.last_insert_rowid();
             }
@@ -161,16 +161,17 @@ impl Turn<'_> {
             origin,
             field,
             cause,
+            recipient_clue,
         } = input;
 
         let inserted = self
             .prepare_cached(
-                "INSERT OR REPLACE INTO unused_input (id, at_ms, source, dedup_key, origin, field, cause)
-                 SELECT 1 + max(?7, ifnull((SELECT max(id) FROM unused_input), 0)), ?1, ?2, ?3, ?4, ?5, ?6
+                "INSERT OR REPLACE INTO unused_input (id, at_ms, source, dedup_key, origin, field, cause, recipient_clue)
+                 SELECT 1 + max(?7, ifnull((SELECT max(id) FROM unused_input), 0)), ?1, ?2, ?3, ?4, ?5, ?6, ?8
                   WHERE NOT (?2 = 'outbox' AND NOT (?4 GLOB 'job *' AND ?5 IN ('action', 'dedup_key'))
                              AND EXISTS (SELECT 1 FROM inbox WHERE source = ?2 AND dedup_key = ?3))",
             )?
-            .execute(params![at_ms, source, dedup_key, origin, field, cause, after_id])?;
+            .execute(params![at_ms, source, dedup_key, origin, field, cause, after_id, recipient_clue])?;
         Ok(inserted > 0)
     }
 
@@ -244,24 +245,33 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// Erases a customer from the entries. An entry has no recipient, so any key may be the
-    /// customer's. Those that do not name the customer stay without their keys. A job's keys stay,
-    /// because its next run has them again.
+    /// Erases a customer from the entries, after the customer's messages were wiped. An entry whose
+    /// key names the customer is deleted, and any other that can be the customer's loses its key.
+    ///
+    /// A list's name is no customer's key, and neither is that of a message that still has its
+    /// recipient. A job's keys stay, because its next run has them again.
     pub(crate) fn erase_unused(&self, customer: &RecipientSearch) -> Result<()> {
         self.delete_ended_unused()?;
 
-        for input in open(self, self.now_ms)? {
-            if let Some(key) = input.dedup_key
-                && customer.occurs_in(&key)
-            {
-                self.execute("DELETE FROM unused_input WHERE dedup_key = ?1", [key])?;
+        let entries: Vec<(i64, Option<String>, String, bool)> = self
+            .prepare(&format!(
+                "SELECT id, dedup_key, recipient_clue, origin GLOB 'job *' OR recipient_clue = '' AND dedup_key IS NOT NULL AND dedup_key GLOB '{PREFIX}*'
+                        OR EXISTS (SELECT 1 FROM inbox WHERE inbox.source = unused_input.source AND inbox.dedup_key = unused_input.dedup_key AND recipient <> '')
+                   FROM unused_input"
+            ))?
+            .query_map([], |row| row.try_into())?
+            .collect::<Result<_>>()?;
+
+        for (id, key, clue, keeps_key) in entries {
+            if key.is_some_and(|key| customer.occurs_in(&key)) {
+                self.execute("DELETE FROM unused_input WHERE id = ?1", [id])?;
+            } else if !keeps_key && customer.fits_clue(&clue) {
+                self.execute(
+                    "UPDATE unused_input SET dedup_key = NULL, recipient_clue = '' WHERE id = ?1",
+                    [id],
+                )?;
             }
         }
-
-        self.execute(
-            "UPDATE unused_input SET dedup_key = NULL WHERE origin NOT GLOB 'job *'",
-            [],
-        )
-        .map(drop)
+        Ok(())
     }
 }

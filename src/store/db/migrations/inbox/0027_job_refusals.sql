@@ -18,5 +18,7 @@ CREATE TABLE refusing_job (
   awaited_scopes TEXT
 ) STRICT;
 
+ALTER TABLE unused_input ADD COLUMN recipient_clue TEXT NOT NULL DEFAULT '';
+
 -- The wait for a job has its own reason code now. The gate decides again.
 UPDATE inbox SET due_ms = not_before_ms, reason = NULL WHERE status = 'PENDING' AND reason GLOB 'OUTBOX: waiting for the first run *';
