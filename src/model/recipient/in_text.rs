@@ -12,6 +12,7 @@ const OWN_CHARS_MIN: usize = 7;
 /// So many digits in a row can be a number that is joined to a date.
 const RUN_MIN: usize = 13;
 const GROUPS_MAX: usize = 5;
+const YEARS: Range<u32> = 2020..2100;
 
 /// Masks `own`, a message's recipient, in any spelling, and whatever else is written as a phone
 /// number. `own` is empty if it is not known, and bare digits that can be a number then count too.
@@ -48,6 +49,7 @@ fn mask(text: &str, own: &str, region: Region) -> String {
         }
     }
 
+    let own_numbers = numbers.clone();
     let least = if own.is_empty() {
         Confidence::Likely
     } else {
@@ -67,7 +69,41 @@ fn mask(text: &str, own: &str, region: Region) -> String {
             text.replace_range(span, &mask);
         }
     }
+
+    // The mask shows how a number begins, so its other digits would complete it.
+    let ends = if own.is_empty() {
+        local_numbers(&text)
+    } else {
+        own_numbers.iter().flat_map(|own| ends_of(own)).collect()
+    };
+    for end in ends {
+        while let Some(span) = find(&text, &end) {
+            text.replace_range(span, &format!("****{}", &end[end.len() - 2..]));
+        }
+    }
     text
+}
+
+/// A number without its first digits, the longest end first.
+fn ends_of(number: &str) -> Vec<String> {
+    let lengths = (OWN_CHARS_MIN..number.len()).rev();
+    Vec::from_iter(lengths.map(|length| number[number.len() - length..].to_owned()))
+}
+
+/// The digits of whatever is written like a number without its prefix, as `5551-0003` is. A year
+/// with a serial number does not count.
+fn local_numbers(text: &str) -> Vec<String> {
+    let mut numbers = Vec::new();
+    for word in text.split(|character: char| !character.is_ascii_digit() && character != '-') {
+        if let Some((first, last)) = word.trim_matches('-').split_once('-')
+            && [first, last].map(str::len) == [4, 4]
+            && !last.contains('-')
+            && !first.parse().is_ok_and(|year| YEARS.contains(&year))
+        {
+            numbers.push(format!("{first}{last}"));
+        }
+    }
+    numbers
 }
 
 fn is_separator(character: char) -> bool {
@@ -142,6 +178,11 @@ mod tests {
             ("u01022225678:1", "", "u010****78:1"),
             ("WELCOME:010-2222-567", "010-2222-567", "WELCOME:010****67"),
             ("mail:kim@example.com", "Kim@example.com", "mail:****"),
+            ("W:2222-5678", own, "W:****78"),
+            ("W:22225678:1", own, "W:****78:1"),
+            ("W:2222-5678", "", "W:****78"),
+            ("W:3333-5678", own, "W:3333-5678"),
+            ("ORD-2027-0042", "", "ORD-2027-0042"),
             ("ORD-20270105-0001234", own, "ORD-20270105-0001234"),
             ("ORDER:1000000001", own, "ORDER:1000000001"),
             ("2027-01-05 14:30", "", "2027-01-05 14:30"),

@@ -1,5 +1,5 @@
-//! Keeps full numbers from a read-only login where applications and staff have written them: in keys
-//! and notes. Any other login can reveal a number anyway.
+//! Masks full numbers where applications and staff have written them: in keys and notes. A login
+//! that can act sees them, because it can reveal a number anyway, but not once that is erased.
 
 use super::Visit;
 use crate::model::fingerprint::original_key;
@@ -8,7 +8,8 @@ use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 
 impl Visit<'_> {
-    /// A text as this login may see it. `own` is the recipient that it is about, or empty.
+    /// A text as this login may see it, unless it is a message's. `own` is the recipient that it is
+    /// about, or empty.
     pub(super) fn masked(&self, text: &str, own: &str) -> String {
         if self.login.may_act {
             return text.to_owned();
@@ -23,6 +24,20 @@ impl Visit<'_> {
     ) {
         for text in texts.into_iter().flatten() {
             *text = self.masked(text, own);
+        }
+    }
+
+    /// A text of the message to `own`, which is empty once the message is wiped.
+    pub(super) fn masked_for(&self, text: &str, own: &str) -> String {
+        if own.is_empty() {
+            return recipient::masked_in(text, own, self.operator.settings.agent.region);
+        }
+        self.masked(text, own)
+    }
+
+    fn mask_all_for<'t>(&self, texts: impl IntoIterator<Item = &'t mut Option<String>>, own: &str) {
+        for text in texts.into_iter().flatten() {
+            *text = self.masked_for(text, own);
         }
     }
 
@@ -48,12 +63,12 @@ impl Visit<'_> {
         if message.batch().is_none() {
             let whole = &message.dedup_key;
             let key = original_key(whole).unwrap_or(whole);
-            message.dedup_key = self.masked(key, own) + &whole[key.len()..];
+            message.dedup_key = self.masked_for(key, own) + &whole[key.len()..];
         }
 
-        self.mask_all([&mut message.reason], own);
+        self.mask_all_for([&mut message.reason], own);
         if let Some(row) = &mut message.sheet_row {
-            self.mask_all([&mut row.key_cell, &mut row.name], own);
+            self.mask_all_for([&mut row.key_cell, &mut row.name], own);
         }
     }
 
@@ -61,8 +76,8 @@ impl Visit<'_> {
         self.mask_summary(&mut story.message);
 
         let own = &story.message.full_recipient;
-        self.mask_all(story.audit.iter_mut().map(|one| &mut one.note), own);
-        self.mask_all(story.attempts.iter_mut().map(|one| &mut one.reason), own);
-        self.mask_all(story.reports.iter_mut().map(|one| &mut one.text), own);
+        self.mask_all_for(story.audit.iter_mut().map(|one| &mut one.note), own);
+        self.mask_all_for(story.attempts.iter_mut().map(|one| &mut one.reason), own);
+        self.mask_all_for(story.reports.iter_mut().map(|one| &mut one.text), own);
     }
 }
