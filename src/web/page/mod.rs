@@ -14,7 +14,8 @@
 //!   and the choice of language are exempt.
 //! - A form that sends, settles or cancels acts only on what its question showed (`confirm.rs`).
 //! - No login gets the content of a message whose route has `hide_text` (`hidden.rs`).
-//! - A read-only login gets no full number, also not in a key or a note (`masking.rs`).
+//! - A read-only login gets no full number, also not in a key or a note. No login gets an erased
+//!   one (`masking.rs`).
 
 mod account_failures;
 mod act;
@@ -36,6 +37,7 @@ mod lists;
 mod login;
 mod many;
 mod masking;
+mod names;
 mod offers;
 mod office;
 mod other_site;

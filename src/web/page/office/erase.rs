@@ -7,6 +7,9 @@ use crate::erase::{Erase, Erased, Leftover, Remainder};
 use crate::operations::{Kind, Refusal};
 use crate::web::page::Visit;
 
+/// The command's text names the messages by their IDs. Here, links follow.
+const WAITING_VERSIONS: &str = "Other versions of the customer’s messages have another number, so they are not erased and can still be sent. They may name the customer. Open each one, and press “Do not send” unless it should go.";
+
 impl Visit<'_> {
     pub(in crate::web::page) fn erase_form(&self) -> Result<Answer, Refusal> {
         Ok(self.render("erase.html", context! {}))
@@ -40,12 +43,16 @@ impl Visit<'_> {
         };
 
         let leftovers = leftovers.iter().map(|leftover| {
+            let names_messages = leftover.code == Remainder::WaitingVersions;
             let text = if self.words.ko {
                 korean(leftover)
+            } else if names_messages {
+                WAITING_VERSIONS.into()
             } else {
                 leftover.text.clone()
             };
-            context! { text, is_urgent => leftover.code.needs_repeat() }
+            let links = names_messages.then(|| self.message_links(leftover.detail.split(", ")));
+            context! { text, links, is_urgent => leftover.code.needs_repeat() }
         });
         let leftovers = Vec::from_iter(leftovers);
 
@@ -102,7 +109,7 @@ fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
         Remainder::Jobs => {
             "복원 뒤 아직 실행되지 않은 자동 작업이나 명단 때문에 이 고객의 메시지가 다시 생길 수 있습니다. 실행한 뒤 다시 삭제해 주세요.".into()
         }
-        Remainder::WaitingVersions => format!("키는 같고 받는 번호가 다른 메시지는 삭제되지 않으며, 아직 발송될 수 있습니다: {detail}. 이 고객의 이름이 들어 있을 수 있으니, 보내면 안 되는 메시지는 검색해서 ‘보내지 않기’를 눌러 주세요."),
+        Remainder::WaitingVersions => "키는 같고 받는 번호가 다른 메시지는 삭제되지 않으며, 아직 발송될 수 있습니다. 이 고객의 이름이 들어 있을 수 있으니, 보내면 안 되는 메시지는 열어서 ‘보내지 않기’를 눌러 주세요.".into(),
         Remainder::Replica => {
             "Litestream 등의 복제본에는 정보가 그대로 남아 있습니다. 서버 담당자가 복제를 중지한 상태에서 다시 삭제한 뒤, 복제본을 지우고 새로 만들어야 합니다.".into()
         }
