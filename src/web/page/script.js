@@ -198,7 +198,8 @@ function resume(emptyForm, fields) {
 const step = find("[data-resumes]");
 if (step && location.search === RESUME && history.state?.fields) {
   resume(step, history.state.fields);
-} else if (step?.dataset.resumes === "never") {
+} else if (step ? step.dataset.resumes === "never" : find("[data-posted]") && !find("[data-goes-on]")) {
+  // Back leads to the empty form. The history keeps nothing that was posted, such as an erased customer's number.
   history.replaceState(null, "", location.href);
 } else if (step) {
   let typing;

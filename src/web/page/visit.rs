@@ -186,6 +186,7 @@ impl<'a> Visit<'a> {
             zone => self.words.zone(),
             version => env!("CARGO_PKG_VERSION"),
             at_path => path,
+            is_posted => self.head.method == "POST",
             here => format!("{path}?{query}lang="),
             ..values
         };

@@ -121,3 +121,33 @@ fn a_read_only_login_finds_no_number_in_a_key_or_a_note() {
     let staff = Staff::at(&page);
     staff.open("/list").sees("VISIT:01020000001");
 }
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn back_after_an_erasure_leads_to_the_empty_form() {
+    let page = shop();
+    let staff = Staff::at(&page);
+    report(&page.world, "order", "0001");
+
+    staff.open("/erase").write("[name=number]", "01020000001");
+    staff.press("Find messages").press("Erase permanently");
+    staff.sees("Erased.").browser.go_back();
+    staff.browser.wait_for("input[name=number][required]");
+    staff.sees("Erase a customer").lacks("01020000001");
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn a_finger_can_hit_the_korean_link_to_the_home_page() {
+    let page = shop();
+    let staff = Staff::at(&page);
+    let size =
+        serde_json::json!({"width": 320, "height": 640, "deviceScaleFactor": 1, "mobile": true});
+    staff.browser.set("setDeviceMetricsOverride", size);
+    staff.open("/list?lang=ko");
+    assert!(
+        staff
+            .browser
+            .is("document.querySelector('.jobs a').offsetWidth >= 44")
+    );
+}
