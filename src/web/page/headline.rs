@@ -1,9 +1,10 @@
 //! The headings of the message list. For a search, the heading counts what was sent. It never says
 //! "Yes", because a message with a mistyped number is not found under the right one.
 
+use std::collections::HashSet;
+
 use super::Visit;
 use super::conflict::is_conflict;
-use super::list::successor;
 use super::search::{Match, last_two};
 use super::words::say;
 use crate::model::lifecycle::Status;
@@ -104,15 +105,16 @@ impl Visit<'_> {
     /// a copy that another has replaced is left out, and so is one that was dropped.
     fn without_replaced(&self, page: &Page) -> Result<Page, Refusal> {
         let reader = self.operator.read()?;
-        let is_listed = |id: &str| page.messages.iter().any(|one| one.message_id == id);
+        let listed = HashSet::<_>::from_iter(page.messages.iter().map(|one| &one.message_id));
 
         let mut current = Vec::new();
         for one in &page.messages {
             let is_dropped = matches!(one.status, Status::Cancelled | Status::Skipped)
                 && !one.in_doubt
                 && (is_conflict(one) || is_copy_id(&MessageId::new(&one.message_id)));
-            let is_replaced =
-                successor(&reader, one)?.is_some_and(|next| is_listed(&next.message.message_id));
+            let is_replaced = self
+                .successor(&reader, one)?
+                .is_some_and(|next| listed.contains(&next.message.message_id));
             if !is_dropped && !is_replaced {
                 current.push(one.clone());
             }
@@ -125,8 +127,8 @@ impl Visit<'_> {
         Ok(page)
     }
 
-    /// A heading that says whether the messages were sent.
-    pub(super) fn headline(&self, page: &Page) -> Result<String, Refusal> {
+    /// A heading that says whether the messages were sent. `page` must have all matches.
+    pub(super) fn headline(&self, page: &Page, is_number: bool) -> Result<String, Refusal> {
         let words = &self.words;
         let page = &self.without_replaced(page)?;
         let went = count(page, |one| {
@@ -137,16 +139,15 @@ impl Visit<'_> {
         });
         let undelivered = count(page, Summary::is_undelivered);
 
-        let more = if page.next.is_some() { "+" } else { "" };
-        let all = format!("{}{}", page.messages.len(), more);
+        let all = page.messages.len();
         let waiting = match waits {
             0 => String::new(),
             1 => say!(words, ", 1 waiting", ", 1건 대기 중"),
             _ => say!(words, ", {waits} waiting", ", {waits}건 대기 중"),
         };
 
-        let are_all_sent = went == page.messages.len();
-        let headline = if are_all_sent && all == "1" {
+        let are_all_sent = went == all;
+        let headline = if are_all_sent && all == 1 {
             say!(words, "1 message was sent.", "1건을 발송했습니다.")
         } else if are_all_sent {
             say!(
@@ -154,7 +155,7 @@ impl Visit<'_> {
                 "{all} messages were sent.",
                 "{all}건을 발송했습니다."
             )
-        } else if went == 0 && self.are_all_corrected(page)? {
+        } else if went == 0 && self.are_all_corrected(page, is_number)? {
             say!(
                 words,
                 "A correction was sent instead.",
@@ -194,16 +195,19 @@ impl Visit<'_> {
         Ok(headline)
     }
 
-    /// Whether a correction has gone in place of each of these messages.
-    fn are_all_corrected(&self, page: &Page) -> Result<bool, Refusal> {
+    /// Whether a correction has gone in place of each of these messages. One that went to another
+    /// number is no answer about a number.
+    fn are_all_corrected(&self, page: &Page, is_number: bool) -> Result<bool, Refusal> {
         let reader = self.operator.read()?;
         for one in &page.messages {
-            let next = successor(&reader, one)?;
-            if !next.is_some_and(|next| next.is_correction && next.has_gone()) {
+            let Some(next) = self.successor(&reader, one)? else {
+                return Ok(false);
+            };
+            if !next.is_correction || !next.has_gone() || is_number && next.has_other_recipient {
                 return Ok(false);
             }
         }
-        Ok(page.next.is_none())
+        Ok(true)
     }
 
     /// A sentence on the page's `troubled` messages that need attention, if there are any.

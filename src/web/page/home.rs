@@ -1,6 +1,6 @@
 //! The home page: the sending state, the messages that need attention, and the destinations.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use minijinja::context;
 use minijinja::value::{Serde, Value};
@@ -17,14 +17,15 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::{ProblemKind, Severity};
 use crate::model::reason::ReasonCode;
 use crate::operations::destinations::status::DestinationStatus;
-use crate::operations::{Action, Filter, Queue, Refusal};
+use crate::operations::messages::queries::queue::Page;
+use crate::operations::{Action, Refusal};
 use crate::store::inbox::Load;
+use crate::store::inbox::queries::attention::{self, Undecided};
 use crate::store::inbox::queries::usage::Results;
+use crate::store::inbox::queries::views::COUNT_MAX;
 use crate::wording::buttons::Button;
 use crate::wording::messages::{self, Trouble};
 
-/// Maximum messages read per state.
-const SCAN_LIMIT: u32 = 200;
 const ROWS_PER_CAUSE: usize = 3;
 /// Maximum causes per state. Further ones are merged, because operators' notes can all differ.
 const CAUSES_MAX: usize = 5;
@@ -41,7 +42,7 @@ struct Cause {
     /// `None` if the messages have various reasons.
     code: Option<ReasonCode>,
     advice: String,
-    /// The ids of the messages that correct another.
+    /// The ids of the messages that may correct a waiting one.
     #[serde(skip)]
     corrections: Vec<String>,
     /// That their originals go unless somebody decides.
@@ -49,7 +50,7 @@ struct Cause {
     /// The correction whose original goes first, if `rows` may omit it.
     most_urgent: Option<String>,
     count: usize,
-    /// The count for display, such as `200+`.
+    /// The count for display, such as `10000+`.
     shown: String,
     can_go: bool,
     /// Whether the settings have since been corrected for all of `rows`.
@@ -206,70 +207,83 @@ impl Visit<'_> {
         Ok(causes)
     }
 
-    /// Groups the newest messages with this status by their reason.
+    /// Groups messages by the id of their cause. The group after [`CAUSES_MAX`] has all the rest.
+    fn by_cause<'m>(&self, messages: &'m [Undecided]) -> Vec<(String, Vec<&'m Undecided>)> {
+        let mut ids = HashMap::new();
+        let mut groups: Vec<(String, Vec<_>)> = Vec::new();
+        for one in messages {
+            let id = ids
+                .entry((&one.kind, &one.reason))
+                .or_insert_with(|| self.cause_id(&one.kind, &one.reason));
+
+            let known = groups.iter().position(|(known, _)| known == id);
+            let index = known.unwrap_or(groups.len()).min(CAUSES_MAX);
+            if index == groups.len() {
+                let id = if index == CAUSES_MAX {
+                    all_but(groups.iter().map(|(id, _)| id.as_str()))
+                } else {
+                    id.clone()
+                };
+                groups.push((id, Vec::new()));
+            }
+            groups[index].1.push(one);
+        }
+        groups
+    }
+
+    /// Counts the messages with this status by their cause, and shows the newest of each.
     fn causes_of(&self, status: Status) -> Result<Vec<Cause>, Refusal> {
         let words = self.words;
-        let filter = Filter {
-            states: vec![status],
-            ..Filter::default()
+        let all = attention::undecided(&*self.operator.read()?, status, COUNT_MAX)?;
+        let more = if all.len() == COUNT_MAX as usize {
+            "+"
+        } else {
+            ""
         };
-        let page = self.run(&Queue {
-            filter,
-            after: None,
-            limit: SCAN_LIMIT,
-        })?;
-        let more = if page.next.is_some() { "+" } else { "" };
 
-        let ids = page
-            .messages
-            .iter()
-            .map(|one| self.cause_id(&one.kind, one.reason.as_deref().unwrap_or_default()));
-        let ids = Vec::from_iter(ids);
+        let mut causes = Vec::new();
+        for (index, (id, members)) in self.by_cause(&all).into_iter().enumerate() {
+            let ids = Vec::from_iter(members.iter().map(|one| one.id));
+            let page = Page::of_ids(self.operator, &ids, None, ROWS_PER_CAUSE as u32)?;
+            let mut messages = self.concealed(page).messages;
+            // Somebody may have decided since they were counted.
+            messages.retain(|one| one.status == status);
+            let Some(newest) = messages.first() else {
+                continue;
+            };
 
-        let mut causes: Vec<Cause> = Vec::new();
-        for (mut id, message) in ids.into_iter().zip(self.concealed(page).messages) {
-            let mut reason = full_stop(&words.reason(message.reason.as_deref()));
-            let mut code = message.cause();
-            let is_known = causes.iter().any(|cause| cause.id == id);
-            if !is_known && causes.len() >= CAUSES_MAX {
-                id = all_but(causes[..CAUSES_MAX].iter().map(|cause| cause.id.as_str()));
-                code = None;
-                reason = words
-                    .say("There are other reasons.", "기타 사유입니다.")
-                    .into();
-            }
+            let (reason, code) = if index == CAUSES_MAX {
+                (
+                    say!(words, "There are other reasons.", "기타 사유입니다."),
+                    None,
+                )
+            } else {
+                (
+                    full_stop(&words.reason(newest.reason.as_deref())),
+                    newest.cause(),
+                )
+            };
+            let corrections = members.iter().filter(|one| one.corrects_pending);
+            let (icon, state) = words.state(status, None);
+            let mut cause = Cause {
+                id,
+                status,
+                icon,
+                state: state.to_lowercase(),
+                reason,
+                code,
+                advice: String::new(),
+                corrections: corrections.map(|one| one.message_id.clone()).collect(),
+                warning: String::new(),
+                most_urgent: None,
+                count: members.len(),
+                shown: format!("{}{more}", members.len()),
+                can_go: false,
+                is_fixed: true,
+                rows: Vec::new(),
+            };
 
-            let known = causes.iter().position(|cause| cause.id == id);
-            let index = known.unwrap_or(causes.len());
-            if known.is_none() {
-                let (icon, state) = words.state(status, None);
-                causes.push(Cause {
-                    id,
-                    status,
-                    icon,
-                    state: state.to_lowercase(),
-                    reason,
-                    code,
-                    advice: String::new(),
-                    corrections: Vec::new(),
-                    warning: String::new(),
-                    most_urgent: None,
-                    count: 0,
-                    shown: String::new(),
-                    can_go: false,
-                    is_fixed: true,
-                    rows: Vec::new(),
-                });
-            }
-
-            let cause = &mut causes[index];
-            cause.count += 1;
-            cause.shown = format!("{}{}", cause.count, more);
-            if is_conflict(&message) {
-                cause.corrections.push(message.message_id.clone());
-            }
-
-            if cause.rows.len() < ROWS_PER_CAUSE {
+            for message in messages {
                 let way = self.way_to_send(&message.message_id)?;
                 let way = way.filter(|_| !message.opted_out);
                 let can_go = way.is_some();
@@ -307,6 +321,7 @@ impl Visit<'_> {
                     can_go,
                 });
             }
+            causes.push(cause);
         }
 
         // A stable order keeps buttons from moving on refresh.

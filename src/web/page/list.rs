@@ -1,5 +1,8 @@
 //! The message list: a search by number, name or key, headed by whether the customer was notified,
 //! or the messages that match some filters. `filters.rs` has those, and `headline.rs` the headings.
+//!
+//! A search's heading and tabs count all its matches, of which the table shows one screen. If there
+//! are too many to count, the heading gives no answer, and the tabs have no numbers.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +21,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::Reason;
 use crate::operations::messages::queries::queue::{Page, Summary};
 use crate::operations::messages::queries::successor::Successor;
-use crate::operations::{Queue, Refusal};
+use crate::operations::{Filter, Queue, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
 use crate::store::inbox::actions::handled::is_result_handled;
@@ -26,6 +29,10 @@ use crate::store::inbox::queries::record::meant_ms;
 use crate::store::inbox::queries::search::kind_named;
 
 const PAGE_SIZE: u32 = 100;
+/// Maximum messages that a search by number counts.
+const COUNTED_MAX: u32 = 5_000;
+/// The same for other searches. A pattern of keys can match the whole history.
+const COUNTED_BY_KEY_MAX: u32 = 1_000;
 
 impl Visit<'_> {
     pub(super) fn list(&self) -> Result<Answer, Refusal> {
@@ -35,9 +42,10 @@ impl Visit<'_> {
         let show = self.shown();
         let after = self.field("after").and_then(|after| after.parse().ok());
 
-        let mut filter = self.listed()?;
+        let listed = self.listed()?;
+        let mut filter = listed.clone();
         let is_number = filter.to.is_some();
-        // A customer has few messages, so fetch all states and count them for the tabs.
+        // A search fetches all states, and counts them for the tabs.
         if is_search {
             filter.states.clear();
             filter.undelivered = false;
@@ -57,20 +65,23 @@ impl Visit<'_> {
             None
         };
 
-        let page = if let Some(kind) = problem {
-            let ids = self.with_problem(kind, &filter)?;
-            Page::of_ids(self.operator, &ids, after, PAGE_SIZE)?
-        } else if let Some(found) = &customers {
-            Page::of_ids(self.operator, &found.ids, after, PAGE_SIZE)?
-        } else {
-            self.run(&Queue {
-                filter,
-                after,
-                limit: PAGE_SIZE,
-            })?
+        let ids = match problem {
+            Some(kind) => Some(self.with_problem(kind, &filter)?),
+            None => customers.as_ref().map(|found| found.ids.clone()),
         };
-        let page = self.concealed(self.with_inferred_losses(page)?);
+        let (start, limit) = if !is_search {
+            (after, PAGE_SIZE)
+        } else if is_number || customers.is_some() {
+            (None, COUNTED_MAX)
+        } else {
+            (None, COUNTED_BY_KEY_MAX)
+        };
+        let page = self.fetch(filter, ids.as_deref(), start, limit)?;
+
         let is_partial = customers.as_ref().is_some_and(|found| found.is_partial);
+        let has_uncounted =
+            is_partial || page.next.is_some() || page.messages.len() >= limit as usize;
+        let more = if has_uncounted { "+" } else { "" };
         let matched = is_search.then(|| self.matched(q, customers.is_some()));
 
         // An id or a key leads straight to its message, unless it can also mean a customer.
@@ -79,7 +90,7 @@ impl Visit<'_> {
         if !may_be_customer && self.operator.find(&*self.operator.read()?, q, None).is_ok() {
             return Ok(redirect(&format!("/message?id={}", url_encode(q))));
         }
-        let with_key = if is_search && may_be_customer && after.is_none() {
+        let with_key = if is_search && may_be_customer {
             self.with_key(q, &page)?
         } else {
             Vec::new()
@@ -93,10 +104,17 @@ impl Visit<'_> {
             }
         }
 
-        let troubled = if is_search {
-            self.troubled(&page)?
+        let has_several_screens = after.is_some() || page.messages.len() > PAGE_SIZE as usize;
+        let screen = if is_search && has_several_screens {
+            &self.screen_of_search(listed, ids.as_deref(), after)?
         } else {
-            BTreeSet::new()
+            &page
+        };
+
+        let troubled = match (is_search, has_uncounted) {
+            (false, _) => BTreeSet::new(),
+            (true, false) => self.troubled(&page)?,
+            (true, true) => self.troubled(screen)?,
         };
         let is_shown = |one: &Summary, tab: &str| match tab {
             "needs" => troubled.contains(&one.message_id),
@@ -106,7 +124,7 @@ impl Visit<'_> {
         let has_filters = problem.is_none() && self.field("cause").is_none();
         let count = |tab: &str| {
             let in_tab = page.messages.iter().filter(|one| is_shown(one, tab));
-            is_search.then(|| in_tab.count())
+            (is_search && !has_uncounted).then(|| in_tab.count())
         };
         let tabs = if has_filters {
             self.tabs(count)
@@ -117,7 +135,7 @@ impl Visit<'_> {
             .iter()
             .map(|one| self.list_row(one))
             .collect::<Result<_, _>>()?;
-        let rows: Vec<_> = page
+        let rows: Vec<_> = screen
             .messages
             .iter()
             .filter(|one| !is_search || is_shown(one, show))
@@ -191,23 +209,16 @@ impl Visit<'_> {
         } else if !is_search {
             self.state_heading(show).to_owned()
         } else if is_number && page.recipients > 1 {
-            let many = page.recipients;
+            let many = format!("{}{more}", page.recipients);
             say!(
                 words,
                 "{many} customers match these digits.",
                 "고객 {many}명의 번호가 일치합니다."
             )
-        } else if may_be_customer && matched != Some(Match::WholeNumber) {
-            // These may be another customer's, so the heading does not say who was notified.
-            let (many, has_more) = match &customers {
-                Some(found) => (found.ids.len(), found.is_partial),
-                None => (page.messages.len(), page.next.is_some()),
-            };
-            let many = format!(
-                "{}{}",
-                many + with_key.len(),
-                if has_more { "+" } else { "" }
-            );
+        } else if has_uncounted || may_be_customer && matched != Some(Match::WholeNumber) {
+            // These may be another customer's, or not all, so the heading does not say who was
+            // notified.
+            let many = format!("{}{more}", page.messages.len() + with_key.len());
             say!(
                 words,
                 "{many} found for “{q}”.",
@@ -215,7 +226,7 @@ impl Visit<'_> {
             )
         } else {
             subtitle.extend(self.need_attention(&page, troubled.len()));
-            self.headline(&page)?
+            self.headline(&page, is_number)?
         };
 
         let has_remarks = !rows.is_empty() && unread.is_none();
@@ -232,7 +243,7 @@ impl Visit<'_> {
             remarks = vec!["아직 접수되지 않은 메시지 중 일부는 여기에 없습니다.".into()];
         }
 
-        let next = page
+        let next = screen
             .next
             .map(|next| format!("/list?{}&after={next}", self.query("", show)));
         let destination = destination.map(|one| {
@@ -250,8 +261,16 @@ impl Visit<'_> {
                 .map(|one| one.kind.as_str()),
         );
         let filters = has_filters.then(|| self.filter_form(Vec::from_iter(kinds)));
+        // The home page counts that input too, but it has no messages to list.
+        let has_all_trouble = show == "needs" && self.query("", "").is_empty();
+        let unused = if has_all_trouble {
+            self.unused_heading()?
+        } else {
+            None
+        };
+
         let values = context! {
-            narrowed, deleted,
+            narrowed, deleted, unused,
             filters => filters.transpose()?,
             title, tabs, rows, number, next, days, remarks, destination,
             may_resend, may_release, is_partial, key_rows,
@@ -266,6 +285,45 @@ impl Visit<'_> {
             many => many_go.then(|| self.query("", show)),
         };
         Ok(self.render("list.html", values))
+    }
+
+    /// The messages with these values of `inbox.id`, or else those that `filter` selects.
+    fn fetch(
+        &self,
+        filter: Filter,
+        ids: Option<&[i64]>,
+        after: Option<i64>,
+        limit: u32,
+    ) -> Result<Page, Refusal> {
+        let queue = Queue {
+            filter,
+            after,
+            limit,
+        };
+        let page = match ids {
+            Some(ids) => Page::of_ids(self.operator, ids, after, limit)?,
+            None => queue.up_to(self.operator, limit)?,
+        };
+        Ok(self.concealed(self.with_inferred_losses(page)?))
+    }
+
+    /// One screen of a search's open tab. `named` are the matches of a name or of two digits.
+    fn screen_of_search(
+        &self,
+        mut listed: Filter,
+        named: Option<&[i64]>,
+        after: Option<i64>,
+    ) -> Result<Page, Refusal> {
+        let Some(named) = named else {
+            return self.fetch(listed, None, after, PAGE_SIZE);
+        };
+
+        listed.key = None;
+        let region = self.operator.settings.agent.region;
+        let in_tab = listed
+            .for_listing()
+            .among(region, &*self.operator.read()?, named)?;
+        self.fetch(listed, Some(&in_tab), after, PAGE_SIZE)
     }
 
     /// Each tab's value of `show`, and its name.
@@ -325,13 +383,14 @@ impl Visit<'_> {
         let has_failed = is_undelivered || one.status == Status::Failed;
         let may_be_corrected = has_failed || one.status == Status::Cancelled;
         let successor = if may_be_corrected {
-            successor(&reader, one)?
+            self.successor(&reader, one)?
         } else {
             None
         };
         if let Some(Successor {
             message,
             is_correction,
+            has_other_recipient,
             ..
         }) = successor
         {
@@ -339,7 +398,13 @@ impl Visit<'_> {
             if names_replacement(Reason::parse(one.reason.as_deref().unwrap_or_default())) {
                 happened.clear();
             }
-            happened = if is_correction {
+            happened = if has_other_recipient {
+                say!(
+                    words,
+                    "Corrected to another number since: {result}. {happened}",
+                    "다른 번호로 고친 메시지: {result}. {happened}"
+                )
+            } else if is_correction {
                 say!(
                     words,
                     "Corrected since: {result}. {happened}",
@@ -414,18 +479,19 @@ impl Visit<'_> {
         let meant = meant_ms(&*self.operator.read()?, &one.message_id)?;
         Ok(meant.unwrap_or(one.updated_at_ms))
     }
-}
 
-/// The correction or the resent copy that has taken the message's place.
-pub(super) fn successor(
-    reader: &rusqlite::Connection,
-    one: &Summary,
-) -> rusqlite::Result<Option<Successor>> {
-    let ids = inbox::named(reader, &one.message_id, Some(&one.source))?;
-    let Some(record) = inbox::records(reader, &ids)?.pop() else {
-        return Ok(None);
-    };
-    Successor::of(reader, &record)
+    /// The correction or the resent copy that has taken the message's place.
+    pub(super) fn successor(
+        &self,
+        reader: &rusqlite::Connection,
+        one: &Summary,
+    ) -> rusqlite::Result<Option<Successor>> {
+        let ids = inbox::named(reader, &one.message_id, Some(&one.source))?;
+        let Some(record) = inbox::records(reader, &ids)?.pop() else {
+            return Ok(None);
+        };
+        Successor::of(reader, &record, self.operator.settings.agent.region)
+    }
 }
 
 /// Whether a message belongs to a tab or a state name.

@@ -13,6 +13,7 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::lift::Lift;
 use crate::operations::{Action, Change, Filter, Queue, Refusal};
+use crate::store::inbox::queries::views::COUNT_MAX;
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
@@ -33,17 +34,21 @@ impl Visit<'_> {
         };
         let plan = self.run(&change)?;
 
-        let first = self.run(&Queue {
+        let queue = Queue {
             filter: selection.clone(),
-            after: None,
-            limit: STEP,
-        })?;
-        let kinds: BTreeSet<&str> = first
+            ..Queue::default()
+        };
+        let selected = queue.up_to(self.operator, COUNT_MAX)?;
+        let kinds: BTreeSet<&str> = selected
             .messages
             .iter()
             .map(|one| self.words.kind(one))
             .collect();
-        let more = if kinds.len() > 3 { ", ..." } else { "" };
+        let more = if kinds.len() > 3 || selected.next.is_some() {
+            ", ..."
+        } else {
+            ""
+        };
         let kinds = kinds.into_iter().take(3).collect::<Vec<_>>().join(", ") + more;
 
         let cancels = action == Action::Cancel;
@@ -61,7 +66,7 @@ impl Visit<'_> {
         let values = context! {
             cancels, kinds, fields,
             doubt => self.field("q").filter(|q| self.is_number(q)).and_then(|q| self.explain_match(self.matched(q, false), q)),
-            cancels_corrections => cancels && first.messages.iter().any(is_conflict),
+            cancels_corrections => cancels && selected.messages.iter().any(is_conflict),
             causes => self.describe_holds(holds, selection)?,
             overrules => !cancels,
             notes => self.describe_departures(&plan.departures),

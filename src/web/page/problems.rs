@@ -40,8 +40,10 @@ impl Visit<'_> {
         let mut card = words.problem(problem);
         card.advice += &self.point_to(problems::button(problem));
 
-        if problem.kind == ProblemKind::InputUnused {
-            card.title = words.unused_heading(problem.count.unwrap_or(0), &all.unused_input);
+        if problem.kind == ProblemKind::InputUnused
+            && let Some(heading) = self.unused_heading()?
+        {
+            card.title = heading;
         }
 
         if problem.kind == ProblemKind::OutageEnded

@@ -4,6 +4,7 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use super::search::is_digits;
 use super::words::{full_stop, has_generated_key, key_of, say};
 use super::{Privacy, Visit, resend};
 use crate::model::lifecycle::Status;
@@ -145,7 +146,11 @@ impl Visit<'_> {
     fn describe_successor(&self, successor: &Successor, is_uncertain: bool) -> Value {
         let words = self.words;
         let message = &successor.message;
-        let what = if successor.is_correction {
+        let is_elsewhere = successor.has_other_recipient;
+        let yes = if is_elsewhere { "A" } else { "Yes, a" };
+        let what = if is_elsewhere {
+            words.say("correction to another number", "다른 번호로 고친 메시지")
+        } else if successor.is_correction {
             words.say("correction", "고친 메시지")
         } else {
             words.say("resent copy", "재발송한 메시지")
@@ -157,11 +162,11 @@ impl Visit<'_> {
             }
             (Status::Sent, Some(Delivery::Delivered)) => say!(
                 words,
-                "Yes, a {what} was delivered.",
+                "{yes} {what} was delivered.",
                 "{what}가 고객에게 도착했습니다."
             ),
             (Status::Sent, None) if successor.has_gone() => {
-                say!(words, "Yes, a {what} was sent.", "{what}가 발송되었습니다.")
+                say!(words, "{yes} {what} was sent.", "{what}가 발송되었습니다.")
             }
             (Status::Sent | Status::Failed, _) => say!(
                 words,
@@ -198,8 +203,13 @@ impl Visit<'_> {
             ),
         };
 
+        // Whoever has searched for this number gets this message's own result as the answer.
+        let is_about_number = self
+            .field("q")
+            .is_some_and(|q| is_digits(q) || self.is_number(q));
         context! {
             title,
+            answers => !(is_elsewhere && is_about_number),
             id => message.message_id.as_str(),
             is_correction => successor.is_correction,
             to => message.recipient.as_str(),

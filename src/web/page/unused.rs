@@ -10,12 +10,21 @@ use crate::base::text::pattern::captures;
 use crate::model::unused::{EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, UNCOVERED, UnusedInput};
 use crate::operations::Refusal;
 use crate::operations::text::words::sentence;
+use crate::service::unused;
 use crate::store::inbox::lists::batches;
 
 const WRONG_NUMBER: &str = "전화번호가 없거나 올바르지 않습니다";
 const UNFIT_CHARACTER: &str = "이모지처럼 문자로 보낼 수 없는 글자가 있습니다";
 
 impl Visit<'_> {
+    /// The heading for all unused input, if there is any.
+    pub(super) fn unused_heading(&self) -> Result<Option<String>, Refusal> {
+        let operator = self.operator;
+        let state_dir = &operator.settings.agent.state_dir;
+        let inputs = unused::all(&*operator.read()?, state_dir, operator.dispatcher.as_ref())?;
+        Ok((!inputs.is_empty()).then(|| self.words.unused_heading(&inputs)))
+    }
+
     pub(super) fn unused_rows(&self, inputs: &[UnusedInput]) -> Result<Vec<Value>, Refusal> {
         let reader = self.operator.read()?;
 
@@ -40,11 +49,11 @@ fn list_name(input: &UnusedInput) -> Option<&str> {
 }
 
 impl Words {
-    /// The heading for `count` entries, of which `newest` are shown.
-    pub(super) fn unused_heading(&self, count: u32, newest: &[UnusedInput]) -> String {
+    fn unused_heading(&self, inputs: &[UnusedInput]) -> String {
+        let count = inputs.len();
         let plural = if count == 1 { "" } else { "s" };
         // A followed table's row can be a request about a message that is already queued.
-        if newest
+        if inputs
             .iter()
             .any(|input| input.origin.starts_with("source "))
         {

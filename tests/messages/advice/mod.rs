@@ -3,9 +3,11 @@
 //! `branch.rs` builds that branch. `manual.rs` runs the manual's procedures on it, `page.rs` the
 //! page's bulk buttons, and `holds.rs` and `versions.rs` test the rules behind them.
 //! `notified.rs` asks whether a customer was notified, and `payments.rs` resends beside charges.
+//! `counts.rs` checks the page's headings, counts and masks.
 
 mod again;
 mod branch;
+mod counts;
 mod holds;
 mod manual;
 mod notified;

@@ -22,7 +22,7 @@ fn a_key_answers_with_the_result_of_its_correction() {
     assert!(
         branch
             .run("onceward show order")
-            .starts_with("A correction is waiting to be sent")
+            .starts_with("A correction to another number is waiting to be sent")
     );
     branch.run("onceward resume");
     branch.reaches(&correction, "DELIVERED");
@@ -30,7 +30,7 @@ fn a_key_answers_with_the_result_of_its_correction() {
     let shown = branch.run("onceward show order");
     assert!(
         shown.starts_with(&format!(
-            "A correction was delivered: see `onceward show {correction}`"
+            "A correction to another number was delivered: see `onceward show {correction}`"
         )),
         "{shown}"
     );
@@ -47,7 +47,7 @@ fn a_key_answers_with_the_result_of_its_correction() {
     assert_has(
         &html,
         &[
-            "<h1>Yes, a correction was delivered.",
+            "<h1>A correction to another number was delivered.",
             "See the correction",
             &correction[3..],
             "replaced it with a correction",
@@ -57,11 +57,11 @@ fn a_key_answers_with_the_result_of_its_correction() {
     assert!(!html.contains("asked to cancel"), "{html}");
     assert_has(
         &browser.get("/list?show=undelivered"),
-        &["Corrected since: Delivered."],
+        &["Corrected to another number since: Delivered."],
     );
     assert_has(
         &browser.get("/message?id=order&lang=ko"),
-        &["<h1>고친 메시지가 고객에게 도착했습니다."],
+        &["<h1>다른 번호로 고친 메시지가 고객에게 도착했습니다."],
     );
 }
 
@@ -79,7 +79,7 @@ fn a_replaced_version_follows_its_correction_and_that_ones_copy() {
     assert_has(
         &html,
         &[
-            "<h1>The correction did not arrive either.",
+            "<h1>The correction to another number did not arrive either.",
             "replaced it with a correction",
         ],
     );
@@ -204,8 +204,60 @@ fn the_old_number_finds_the_correction_even_while_that_is_held() {
     branch.reaches(&correction, "DELIVERED");
     assert_has(
         &branch.log_in().get(&format!("/list?q={wrong}")),
-        &["A correction was sent instead."],
+        &[
+            "<h1>1 of 1 not delivered.",
+            "Corrected to another number since: Delivered.",
+        ],
     );
+}
+
+#[test]
+fn an_answer_about_a_number_speaks_only_of_messages_to_it() {
+    let branch = Branch::quiet("K");
+    branch.run("onceward pause");
+    // Both numbers have the same mask.
+    let original = branch.order("moved", "01040000001", "Ready");
+    let moved = branch.order("moved", "01050000001", "Ready");
+    let respelt = branch.order("reworded", "01060000002", "Ready");
+    let reworded = branch.order("reworded", "+82 10-6000-0002", "Ready now");
+    for correction in [&moved, &reworded] {
+        branch.run(&format!("onceward release --replace {correction}"));
+    }
+    branch.run("onceward resume");
+    branch.reaches(&moved, "DELIVERED");
+    branch.reaches(&reworded, "DELIVERED");
+
+    let browser = branch.log_in();
+    for (path, heading) in [
+        ("/list?q=01040000001".into(), "No, nothing was sent."),
+        (
+            "/list?q=01040000001&lang=ko".into(),
+            "아니요, 발송되지 않았습니다.",
+        ),
+        (
+            format!("/message?id={original}&q=01040000001"),
+            "Cancelled. It will not be sent.",
+        ),
+        (
+            "/message?id=moved".into(),
+            "A correction to another number was delivered.",
+        ),
+        ("/list?q=01050000001".into(), "1 message was sent."),
+        ("/list?q=01060000002".into(), "1 message was sent."),
+        (
+            format!("/message?id={respelt}&q=01060000002"),
+            "Yes, a correction was delivered.",
+        ),
+    ] {
+        assert_has(&browser.get(&path), &[&format!("<h1>{heading}")]);
+    }
+
+    for (key, is_elsewhere) in [("moved", true), ("reworded", false)] {
+        assert_eq!(
+            from_api(&branch, key)["successor"]["has_other_recipient"],
+            is_elsewhere
+        );
+    }
 }
 
 #[test]

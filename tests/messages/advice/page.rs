@@ -31,12 +31,16 @@ impl Branch {
     }
 
     pub fn log_in(&self) -> Browser<'_> {
+        self.log_in_by(&["page"])
+    }
+
+    pub fn log_in_by(&self, command: &[&str]) -> Browser<'_> {
         let mut browser = Browser {
             branch: self,
             headers: format!("Host: {}\r\n", self.address),
         };
 
-        let link = support::run(&self.world, &["page"]);
+        let link = support::run(&self.world, command);
         let path = link
             .trim()
             .strip_prefix(&format!("http://{}", self.address));
@@ -60,6 +64,14 @@ impl Browser<'_> {
 
     pub fn get(&self, path: &str) -> String {
         self.send(&format!("GET {path}"), "")
+    }
+
+    /// Posts the form at `path` with these fields.
+    pub fn post(&self, path: &str, fields: &str) -> String {
+        let html = self.get(path);
+        let token = Regex::new(r#"name="token" value="([^"]*)""#).unwrap();
+        let token = &token.captures(&html).unwrap()[1];
+        self.send(&format!("POST {path}"), &format!("token={token}&{fields}"))
     }
 
     /// Presses a button on the page at `path`, and confirms. Returns the confirmation form.

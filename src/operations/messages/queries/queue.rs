@@ -61,6 +61,13 @@ impl Request for Queue {
         } else {
             self.limit.min(LIMIT_MAX)
         };
+        self.up_to(operator, limit)
+    }
+}
+
+impl Queue {
+    /// A page of `limit` messages, which may be more than a request can ask for.
+    pub(crate) fn up_to(&self, operator: &Operator, limit: u32) -> Result<Page, Refusal> {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
         let mut page = Page {

@@ -224,7 +224,7 @@ impl Show {
         let message = &record.outgoing();
 
         let (mut happened, mut next) = telling.sentences()?;
-        let mut successor = Successor::of(reader, record)?;
+        let mut successor = Successor::of(reader, record, operator.settings.agent.region)?;
         if let Some(successor) = &mut successor {
             let rows = inbox::named(reader, &successor.message.message_id, None)?;
             for next in inbox::records(reader, &rows)? {

@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::summary::Summary;
 use crate::base::text::shell;
 use crate::model::lifecycle::Status;
+use crate::model::recipient::Region;
 use crate::model::reports::Delivery;
+use crate::policy::consent;
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::{event_group, versions};
 use crate::store::inbox::results::lost_fallback;
@@ -18,6 +20,10 @@ use crate::store::inbox::results::lost_fallback;
 pub struct Successor {
     /// True for a correction or its copy, and false for a copy of the same text.
     pub is_correction: bool,
+    /// True if it is a correction to another recipient. Its result then says nothing about this
+    /// message's recipient.
+    #[serde(default)]
+    pub has_other_recipient: bool,
     /// The successor, with its own status and delivery.
     pub message: Summary,
     /// Unlike `message`, this knows of a lost fallback.
@@ -27,7 +33,7 @@ pub struct Successor {
 
 impl Successor {
     /// Of several successors, the one that has come closest to the customer, and then the newest.
-    pub(crate) fn of(inbox: &Connection, record: &Record) -> Result<Option<Self>> {
+    pub(crate) fn of(inbox: &Connection, record: &Record, region: Region) -> Result<Option<Self>> {
         if !versions::may_have_others(inbox, record)? || progress(inbox, record)? > Progress::Failed
         {
             return Ok(None);
@@ -58,9 +64,16 @@ impl Successor {
         let best = ranked
             .into_iter()
             .max_by_key(|(progress, one, _)| (*progress, one.id));
+        let own = consent::keys(&record.message, region);
+        let is_elsewhere = |other: &Record| {
+            let keys = consent::keys(&other.message, region);
+            !record.wiped && !keys.iter().any(|key| own.contains(key))
+        };
+
         Ok(best.map(|(progress, best, is_correction)| Self {
             has_failed: progress == Progress::Failed,
             is_correction,
+            has_other_recipient: is_correction && is_elsewhere(&best),
             message: Summary::from(&best),
         }))
     }
@@ -89,7 +102,9 @@ impl Successor {
             (Status::Cancelled | Status::Expired | Status::Skipped, _) => "was not sent",
         };
 
-        let role = if self.is_correction {
+        let role = if self.has_other_recipient {
+            "correction to another number"
+        } else if self.is_correction {
             "correction"
         } else {
             "resent copy"

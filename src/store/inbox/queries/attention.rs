@@ -4,9 +4,10 @@
 use rusqlite::{Connection, Result};
 
 use super::views::troubled_messages;
+use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::Reason;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::problems::causes::{ACCOUNT_IS_BLAMED, AccountFailures, REPORTED_CAUSE};
 
 /// One problem of one message.
@@ -57,6 +58,39 @@ pub(crate) fn reasons(inbox: &Connection) -> Result<Vec<(String, String)>> {
              UNION SELECT kind, ifnull(reason, '') FROM inbox WHERE status = 'PARKED'",
         )?
         .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+        .collect()
+}
+
+/// What the home page needs to count a message that waits for a decision.
+pub(crate) struct Undecided {
+    /// `inbox.id`.
+    pub(crate) id: i64,
+    pub(crate) message_id: String,
+    pub(crate) kind: String,
+    pub(crate) reason: String,
+    /// Whether it is a correction, and another version may be waiting to be sent.
+    pub(crate) corrects_pending: bool,
+}
+
+/// The newest `limit` messages with this status, which must be ERROR, HELD or PARKED.
+pub(crate) fn undecided(inbox: &Connection, status: Status, limit: u32) -> Result<Vec<Undecided>> {
+    let sql = format!(
+        "SELECT id, message_id, kind, ifnull(reason, '') AS reason,
+                role IS 'SHARED_CONFLICT' OR role IS 'CONFLICT' AND (
+                  EXISTS (SELECT 1 FROM inbox AS parent WHERE parent.source = inbox.source AND parent.dedup_key = inbox.parent
+                             AND (+parent.status = 'PENDING' OR parent.role IS NOT NULL))
+                  OR EXISTS (SELECT 1 FROM inbox AS version INDEXED BY inbox_derived
+                              WHERE version.source = inbox.source AND version.role IN ('CONFLICT', 'COPY') AND version.role IS NOT NULL
+                                AND version.status = 'PENDING' AND version.dedup_key >= inbox.parent AND version.dedup_key < inbox.parent || '$')
+                ) AS corrects_pending
+           FROM inbox INDEXED BY inbox_not_sent WHERE status = '{status}' ORDER BY id DESC LIMIT ?1"
+    );
+    inbox
+        .prepare_cached(&sql)?
+        .query_map(
+            [limit],
+            |row| from_row!(row => Undecided { id, message_id, kind, reason, corrects_pending }),
+        )?
         .collect()
 }
 

@@ -1,0 +1,168 @@
+//! The page's headings and counts speak of all matches, and its masks hide whole numbers.
+
+use serde_json::json;
+
+use super::branch::{Branch, INVALID};
+use super::{assert_has, run};
+use crate::support::wait;
+
+/// Queues a message to each number, with keys that begin with `prefix`. Those for later wait a day.
+fn enqueue(branch: &Branch, prefix: &str, numbers: &[String], is_for_later: bool) {
+    let not_before_ms = is_for_later.then(|| branch.world.now_ms() + 86_400_000);
+    let mut lines = String::new();
+    for (index, number) in numbers.iter().enumerate() {
+        let key = format!("{prefix}:{index}");
+        let line = json!({"dedup_key": key, "kind": "K", "recipient": number, "payload": {"text": key}, "not_before_ms": not_before_ms});
+        lines += &format!("{line}\n");
+    }
+    branch.world.write("lines", &lines);
+    branch.run("onceward enqueue lines");
+
+    let sql = format!("SELECT count(*) FROM inbox WHERE dedup_key GLOB '{prefix}:*'");
+    wait("all are ingested", || {
+        branch.world.rows("inbox", &sql) == numbers.len().to_string()
+    });
+}
+
+fn customers(count: usize) -> Vec<String> {
+    Vec::from_iter((0..count).map(|index| format!("010{}5678", 3000 + index)))
+}
+
+fn rows(html: &str) -> usize {
+    html.matches(r#"<td class="time">"#).count()
+}
+
+#[test]
+fn a_search_counts_the_matches_on_all_screens() {
+    let branch = Branch::quiet("K");
+    enqueue(&branch, "flood", &vec!["01040000001".into(); 125], false);
+    let world = &branch.world;
+    world.hurry("the limit holds the rest", || {
+        world.count("SENT") == 20 && world.count("HELD") == 105
+    });
+
+    let browser = branch.log_in();
+    let search = |more: &str| browser.get(&format!("/list?q=01040000001{more}"));
+    assert_has(&search(""), &["105 need attention.", "Needs attention 105"]);
+    assert_eq!(rows(&search("&show=needs")), 100);
+
+    branch.run("onceward cancel --all --state HELD --yes");
+    let first = search("");
+    let (_, older) = first.split_once("after=").unwrap();
+    let second = search(&format!("&after={}", older.split('"').next().unwrap()));
+    for (html, count) in [(first, 100), (second, 25), (search("&show=sent"), 20)] {
+        assert_has(&html, &["<h1>20 of 125 sent.", "All 125", "Sent 20"]);
+        assert_eq!(rows(&html), count);
+    }
+    assert_has(&search("&lang=ko"), &["<h1>125건 중 20건 발송."]);
+    assert_has(&browser.get("/list?q=flood:*"), &["<h1>20 of 125 sent."]);
+
+    let by_two_digits = browser.get("/list?q=01&show=sent");
+    assert_has(&by_two_digits, &["<h1>125 found", "Sent 20"]);
+    assert_eq!(rows(&by_two_digits), 20);
+}
+
+#[test]
+fn a_search_with_too_many_matches_gives_no_answer() {
+    let branch = Branch::quiet("K");
+    branch.reaches(
+        &branch.order("many:first", "01040000001", "Ready"),
+        "DELIVERED",
+    );
+    enqueue(&branch, "many:later", &customers(1_005), true);
+
+    let browser = branch.log_in();
+    assert_has(
+        &browser.get("/list?q=5678"),
+        &["<h1>1005 customers match", "Waiting 1005"],
+    );
+    assert_has(
+        &browser.get("/list?q=many:*"),
+        &["<h1>1000+ found", ">Sent</a>"],
+    );
+    assert_eq!(rows(&browser.get("/list?q=many:*&show=sent")), 1);
+}
+
+#[test]
+fn the_home_page_counts_each_cause_and_says_what_its_tab_leaves_out() {
+    let branch = Branch::quiet("K");
+    branch.schedule("old", 120);
+    branch.run("onceward hold old --note 'ask Kim'");
+    enqueue(&branch, "sale", &customers(205), true);
+    branch.run("onceward hold --all --key 'sale:*' --note 'wrong price'");
+
+    let browser = branch.log_in();
+    assert!(!browser.get("/list?show=needs").contains("Not in this list"));
+    run(
+        &branch.world,
+        65,
+        "onceward enqueue --key typo --kind K --to 010-12 --text Hello",
+    );
+    assert_has(
+        &browser.get("/"),
+        &[
+            "207 messages need attention.",
+            "Show all 205 messages",
+            "ask Kim",
+        ],
+    );
+    assert_has(
+        &browser.get("/list?show=needs"),
+        &["Not in this list: 1 message could not be queued."],
+    );
+}
+
+#[test]
+fn no_login_sees_an_erased_number_and_a_reader_sees_no_end_of_one() {
+    let branch = Branch::quiet("K");
+    branch.run("onceward pause");
+    let whole = branch.order("W:01055510003", "01055510003", "Ready");
+    let end = branch.order("W:5551-0003", "01055510003", "Ready now");
+    branch.run(&format!(
+        "onceward hold {whole} --note 'call 010-5551-0003 first'"
+    ));
+    let other = branch.order("W:01055520004", "01055520004", "Ready");
+
+    let staff = branch.log_in();
+    let reader = branch.log_in_by(&["page", "--read-only"]);
+    let paths = [
+        "/list".into(),
+        "/download".into(),
+        format!("/message?id={whole}"),
+        format!("/message?id={end}"),
+    ];
+    let has_number = |html: String| html.contains("5551-0003") || html.contains("55510003");
+    for path in &paths {
+        assert!(has_number(staff.get(path)), "{path}");
+        assert!(!has_number(reader.get(path)), "{path}");
+    }
+
+    branch.run("onceward erase --to 01055510003 --yes");
+    for path in &paths {
+        assert!(!has_number(staff.get(path)), "{path}");
+        assert!(!has_number(reader.get(path)), "{path}");
+    }
+    assert_has(
+        &staff.get(&format!("/message?id={other}")),
+        &["W:01055520004"],
+    );
+}
+
+#[test]
+fn questions_name_messages_by_their_number_and_key() {
+    let branch = Branch::quiet("K");
+    let original = branch.insert("order", "01040000001", &json!({"text": "Hello"}), Some(120));
+    branch.order("order", "01040000002", "Hello");
+    let invalid = branch.order("typo", &branch.customer(INVALID), "Ready");
+    branch.reaches(&invalid, "UNDELIVERED");
+
+    let browser = branch.log_in();
+    for path in ["/erase", "/erase?lang=ko"] {
+        let preview = browser.post(path, "number=01040000002");
+        assert_has(&preview, &[">010****01 · K order</a>", &original[3..]]);
+    }
+    assert_has(
+        &browser.get("/resend?show=undelivered"),
+        &["Left for you to decide: 1", ">010****10 · K typo</a>"],
+    );
+}
