@@ -208,6 +208,31 @@ fn a_body_template_without_accepted_closes_only_its_destination() {
 }
 
 #[test]
+fn a_form_that_would_encode_a_value_twice_stays_closed_until_it_is_corrected() {
+    let world = World::with(
+        "content_type = 'application/x-www-form-urlencoded'\nbody = 'kind={{ kind | urlencode | upper }}'",
+    );
+    let agent = world.start();
+    let waiting = world.insert("waiting");
+    world.hurry("the alert", || {
+        agent
+            .log()
+            .contains("alert: gateway has incomplete settings")
+    });
+
+    // The agent's probes must not open it.
+    world.skip(std::time::Duration::from_secs(600));
+    let said = world.exits(1, &["check", "gateway"]);
+    assert_eq!(said.matches("encode a value twice").count(), 1, "{said}");
+    world.exits(1, &["drain", "--timeout=1s"]);
+    assert_eq!(world.requests(&waiting), 0);
+
+    edit(&world, "urlencode | upper", "upper");
+    world.exits(0, &["reload"]);
+    world.ends(&waiting, "SENT", 1);
+}
+
+#[test]
 fn init_calls_no_region_the_default_where_one_is_required() {
     for (vendor, region) in [("twilio", "not set"), ("solapi", "KR (the default)")] {
         let folder = tempfile::tempdir().unwrap();

@@ -288,7 +288,7 @@ impl Vendor for Http {
 
     fn ready(&self) -> Result<(), Box<Reply>> {
         // A login would be in vain. The probe that follows names the cause.
-        if self.settings.missing_rule().is_some() {
+        if self.settings.why_closed().is_some() {
             return Ok(());
         }
 
@@ -302,7 +302,7 @@ impl Vendor for Http {
     fn is_ready(&self) -> bool {
         let can_test_link = self.session.is_some() || self.settings.lookup.is_some();
         let is_logged_in = self.session.as_ref().is_none_or(Session::is_ready);
-        self.settings.missing_rule().is_none()
+        self.settings.why_closed().is_none()
             && is_logged_in
             && !(can_test_link && self.link.is_suspect())
     }
@@ -357,7 +357,7 @@ impl Vendor for Http {
     }
 
     fn probe(&self) -> Result<String, String> {
-        if let Some(why) = self.settings.missing_rule() {
+        if let Some(why) = self.settings.why_closed() {
             return Err(ReasonCode::Misconfigured.with(why));
         }
 

@@ -39,10 +39,14 @@ const ENCODES_TWICE: &str = "`body` would encode a value twice, because a form e
     run `onceward reload`";
 
 impl HttpSettings {
-    /// A `body` template is written for a vendor's API, many of which refuse with status 200. So
-    /// its success must be written too.
-    pub(super) fn missing_rule(&self) -> Option<&'static str> {
-        (self.body.is_some() && !self.is_written(RuleKind::Accepted)).then_some(LACKS_ACCEPTED)
+    /// Why no message may be sent with these settings.
+    pub(super) fn why_closed(&self) -> Option<&'static str> {
+        // A `body` template is written for a vendor's API, many of which refuse with status 200. So
+        // its success must be written too.
+        if self.body.is_some() && !self.is_written(RuleKind::Accepted) {
+            return Some(LACKS_ACCEPTED);
+        }
+        self.encodes_twice.then_some(ENCODES_TWICE)
     }
 }
 
@@ -68,9 +72,7 @@ impl Adapter for HttpSettings {
                 .lookup
                 .as_ref()
                 .map(|lookup| lookup.never_received_after),
-            must_stay_closed: self
-                .missing_rule()
-                .or(self.encodes_twice.then_some(ENCODES_TWICE)),
+            must_stay_closed: self.why_closed(),
             reveals_exchange: true,
             idempotency: Some(Idempotency {
                 header: self.idempotency_header.clone(),
