@@ -115,10 +115,12 @@ impl<'a> List<'a> {
             if let Some(column) = sheet.column_with_refusals_and(Some(true)) {
                 return Err(ListError::BothAnswers(place(column)));
             }
-            if options.conditions.is_empty()
-                && let Some(column) = sheet.column_where_all_consent()
-            {
-                return Err(ListError::AllConsent(place(column)));
+            if let Some(column) = sheet.column_where_all_consent() {
+                let place = place(column);
+                return Err(match sheet.condition_for_refusals(column) {
+                    Some(condition) => ListError::SelectsConsent { place, condition },
+                    None => ListError::AllConsent(place),
+                });
             }
         }
 
@@ -210,7 +212,8 @@ impl<'a> SelectedSheet<'a> {
         rows.filter(move |row| has_recipient(row) && self.filter.excludes(row).is_none())
     }
 
-    /// A column in which every imported row consents, provided that no other column refuses.
+    /// A column in which every imported row consents, provided that no other column refuses. A
+    /// condition on another column, such as a status, has its own reason to select those rows.
     fn column_where_all_consent(&self) -> Option<u32> {
         self.imported_rows().next()?;
         let cells = |column: u32| {
@@ -220,11 +223,26 @@ impl<'a> SelectedSheet<'a> {
 
         let (consenting, _) = self
             .other_columns()
+            .filter(|(column, _)| {
+                self.options.conditions.is_empty() || self.meanings.contains_key(column)
+            })
             .find(|(column, meaning)| cells(*column).all(|text| meaning.plainly_consents(text)))?;
         let has_refusal = self.other_columns().any(|(column, meaning)| {
             cells(column).any(|text| meaning.objection(text).is_some_and(Objection::is_refusal))
         });
         (!has_refusal).then_some(consenting)
+    }
+
+    /// The condition that selects the refusals which a column's own condition has left out.
+    fn condition_for_refusals(&self, column: u32) -> Option<String> {
+        let meaning = self.meanings.get(&column)?;
+        let mut rows = self.layout.sheet.rows_from(self.layout.heading_row);
+        let heading = rows.next()?.text_in(column)?.to_owned();
+
+        rows.find_map(|row| {
+            let text = row.text_in(column)?;
+            (meaning.answer(text) == Some(false)).then(|| format!("{heading}={text}"))
+        })
     }
 
     /// A column in which some of the imported rows refuse messages, and others give this answer.

@@ -47,6 +47,10 @@ pub(crate) enum ListError {
         "{0} says that every customer accepts messages, so this may be the wrong file. To block them all the same, add --ignore-column COLUMN"
     )]
     AllConsent(String),
+    #[error(
+        "the condition on {place} selects only customers who accept messages. Select those who refuse with --where '{condition}'"
+    )]
+    SelectsConsent { place: String, condition: String },
     #[error("{UNKNOWN_ENCODING}")]
     UnknownEncoding,
 }

@@ -254,6 +254,11 @@ impl Visit<'_> {
                     "{name} 열을 보면 모든 고객이 수신에 동의했습니다. 맞는 파일인지 확인해 주세요. 그래도 모두 차단하려면 그 열을 무시할 열에 적습니다."
                 )
             }
+            ListError::SelectsConsent { condition, .. } => say!(
+                self.words,
+                "The condition selects only customers who accept messages. To block those who refuse, enter {condition}",
+                "조건에 맞는 고객은 모두 수신에 동의한 고객입니다. 거부한 고객을 차단하려면 조건을 ‘{condition}’(으)로 적어 주세요."
+            ),
             ListError::UnknownEncoding => say!(
                 self.words,
                 "{error}",
