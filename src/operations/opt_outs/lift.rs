@@ -13,7 +13,7 @@ use crate::store::outbox::suppress;
 pub(crate) struct Lifting {
     /// With its full number.
     pub(crate) opt_out: Listed,
-    /// The recipient's opt-outs with other scopes, which stay.
+    /// The recipient's opt-outs with other scopes, and the refusals of jobs, which stay.
     pub(crate) remaining: Vec<Listed>,
     pub(crate) ways_back: Vec<Remark>,
     /// Changes whenever somebody may have asked for an opt-out of this recipient.
@@ -29,9 +29,20 @@ impl Lifting {
         };
 
         let matches = find(operator, &[&opt_out.recipient])?;
-        let (lifted, remaining): (Vec<_>, Vec<_>) = suppress::newest(&matches, i64::MAX, u32::MAX)
-            .into_iter()
-            .partition(|other| other.covers.is_same(&opt_out.covers));
+        let (lifted, mut remaining): (Vec<_>, Vec<_>) =
+            suppress::newest(&matches, i64::MAX, u32::MAX)
+                .into_iter()
+                .partition(|other| other.covers.is_same(&opt_out.covers));
+        let recipient = Some(opt_out.recipient.as_str());
+        let inbox = operator.read()?;
+        remaining.extend(of_jobs::list(
+            operator,
+            &inbox,
+            recipient,
+            i64::MAX,
+            u32::MAX,
+        )?);
+        drop(inbox);
 
         let notes = lifted.iter().chain([&opt_out]);
         let notes = BTreeSet::from_iter(notes.filter_map(|one| one.note.clone()));
