@@ -3,6 +3,7 @@
 
 use super::Visit;
 use super::words::{Words, say};
+use crate::base::text::language::Language;
 use crate::base::text::pattern::captures;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode};
@@ -69,7 +70,12 @@ impl Words {
             return "메모는 숨겨져 있습니다".to_owned();
         }
         if let Some(note) = reason.note() {
+            // The agent's own notes begin in lower case. A person's stays as it was written.
+            let is_own = notes::translate(Language::Ko, note) != note;
             let note = notes::translate(self.language(), note);
+            if is_own {
+                return words::sentence(note).trim_end_matches('.').to_owned();
+            }
             return note.trim_end_matches('.').to_owned();
         }
 

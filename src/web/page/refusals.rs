@@ -27,7 +27,7 @@ fn without_commands(remark: &Remark) -> Option<&'static str> {
         "VERSION_IN_DOUBT" => "another version may have reached the customer, so this one cannot be sent instead. Open the message to send it as well, or to drop it",
         "VERSION_ELSEWHERE" => "another version is not on this server, so this one cannot be sent instead. Contact your administrator",
         "OVERDUE" => "it has waited too long. To send it anyway, open the message and choose “Send now”",
-        "PAST_DEADLINE" => "its deadline has passed, so it cannot be sent",
+        "PAST_DEADLINE" => "it cannot be sent before its deadline",
         "DAMAGED" => "it contains unreadable data, so it cannot be sent. Cancel it, and send a new message",
         "OTHER_HOLD" => "it is waiting for another reason. Open the message to see which",
         "UNDECIDED" => "it is waiting for a decision. Open the message to see what you can do",

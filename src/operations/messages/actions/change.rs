@@ -232,6 +232,13 @@ impl Change {
         };
 
         if matches!(lift, Lift::InBulk) && is_kept_in_bulk(record) {
+            if record.holds().has(ReasonCode::RefusedInList) {
+                return Err(remark!(
+                    "REFUSED_IN_LIST",
+                    "another list says that its customer refuses advertising, so a bulk release leaves it on hold. If that is true, add the opt-out and cancel it",
+                    "다른 명단에 광고 수신을 거부한 고객으로 적혀 있어 한꺼번에 보내지 않습니다. 메시지를 열어 확인해 주세요"
+                ));
+            }
             return Err(remark!(
                 "DOUBTFUL_NUMBER",
                 "its number may be a stranger's, so only a release by its ID sends it",

@@ -55,12 +55,12 @@ pub(crate) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
         Some(_) if record.doubt.is_some() => remark!(
             "PAST_DEADLINE",
             "it would expire immediately, because {why}. It may have been sent already: settle or cancel it",
-            "발송 기한이 지나 보낼 수 없습니다. 이미 보냈을 수도 있습니다. ‘보내지 않기’를 눌러 주세요"
+            "발송 기한이 지나기 전에 보낼 수 없습니다. 이미 보냈을 수도 있습니다. ‘보내지 않기’를 눌러 주세요"
         ),
         Some(_) => remark!(
             "PAST_DEADLINE",
             "it would expire immediately, because {why}. Cancel it, and insert a new message with a new dedup_key",
-            "발송 기한이 지나 보낼 수 없습니다. ‘보내지 않기’를 누르고, 필요하면 고객에게 따로 알려 주세요"
+            "발송 기한이 지나기 전에 보낼 수 없습니다. ‘보내지 않기’를 누르고, 필요하면 고객에게 따로 알려 주세요"
         ),
     })
 }
