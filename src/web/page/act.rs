@@ -22,9 +22,9 @@ use crate::operations::{
     Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
     Show,
 };
-use crate::store::inbox::Load;
 use crate::store::inbox::actions::seen::Seen;
 use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::{Load, holds};
 
 const OTHERS_SHOWN: u32 = 10;
 
@@ -90,8 +90,16 @@ impl Visit<'_> {
             }
             _ => None,
         };
+        let copy_holds = match &record {
+            Some(record) if path == "/resend" => {
+                holds::of_copy(&*self.operator.read()?, record, &self.operator.settings)?
+            }
+            _ => Vec::new(),
+        };
         let departures = match &record {
-            Some(record) if path == "/resend" => self.if_sent_again(record, None),
+            Some(record) if path == "/resend" && copy_holds.is_empty() => {
+                self.if_sent_again(record, None)
+            }
             _ => plan.departures,
         };
         let still_waiting = if path == "/cancel" {
@@ -112,6 +120,7 @@ impl Visit<'_> {
         let values = context! {
             still_waiting, overtaken, same_text, beside,
             is_second => conflict.is_some() && plan.has_other_versions,
+            copy_holds => self.describe_copy_holds(&copy_holds),
             notes => self.describe_departures(&departures),
             missed_time => has_missed_its_time.then(|| words.day_at(planned_ms)),
             lost_fallbacks => u32::from(has_lost_fallback),

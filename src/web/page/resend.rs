@@ -132,6 +132,8 @@ impl Visit<'_> {
             stopped, back, is_for_account,
             only_trial => trial,
             held => changed.may_repeat,
+            held_copies => resent.held_copies.len(),
+            hold_reasons => self.describe_copy_holds(resent.held_copies.iter().flatten()),
             kinds => Vec::from_iter(kinds),
             destinations => Vec::from_iter(resent.destinations.keys().cloned()),
             count => changed.changed,

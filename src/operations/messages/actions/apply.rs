@@ -16,7 +16,7 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 
 use super::correction::Caution;
-use super::departures::Departures;
+use super::departures::{Departure, Departures};
 use super::lift::LiftedHold;
 use super::vendor_check::{can_be_verified, note_unwarned};
 use super::versions::{VersionRule, Versions};
@@ -334,6 +334,11 @@ impl Changes<'_> {
             .borrow_mut()
             .note(self.operator, &restored)?;
 
+        let queued = moves.iter().filter(|one| one.change.to == Status::Pending);
+        let queued = Vec::from_iter(queued.map(|one| one.change.id));
+        let queued = inbox::records(&*self.operator.read()?, &queued)?;
+        let mut departures = Vec::new();
+
         let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
             moves.iter().map(|_| Written::Done).collect()
         } else {
@@ -367,7 +372,15 @@ impl Changes<'_> {
             }
             match outcome {
                 Written::Done if one.is_partial => done.still_held += 1,
-                Written::Done => done.changed += 1,
+                Written::Done => {
+                    done.changed += 1;
+                    let record = queued.iter().find(|record| record.id == one.change.id);
+                    departures.extend(record.map(|record| Departure {
+                        record,
+                        at_once: one.change.at_once,
+                        rerouted_to: one.change.destination.as_deref(),
+                    }));
+                }
                 Written::Held(record) => {
                     done.still_held += 1;
                     done.note_hold(&record);
@@ -384,6 +397,7 @@ impl Changes<'_> {
                 }
             }
         }
+        done.departures.note(&departures, self.operator);
         Ok(())
     }
 }

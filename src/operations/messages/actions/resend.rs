@@ -21,6 +21,7 @@ use crate::base::clock;
 use crate::base::text::format;
 use crate::base::text::remark::Remark;
 use crate::model::lifecycle::Status;
+use crate::model::reason::Reason;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
@@ -94,6 +95,9 @@ pub(crate) struct Resent {
     pub(crate) opted_out: u32,
     /// How many copies follow a later message with their ordering key.
     pub(crate) overtaken: u32,
+    /// For the page: the reasons of each copy that the agent holds, apart from a restore's.
+    #[serde(skip)]
+    pub(crate) held_copies: Vec<Vec<String>>,
 }
 
 /// The copies that wait for the quiet hours to end.
@@ -150,6 +154,7 @@ impl Resend {
             lost_fallbacks: 0,
             lost_fallbacks_max: self.lost_fallbacks_max.unwrap_or(0),
             copied: Vec::new(),
+            held_copies: Vec::new(),
             corrected: Vec::new(),
             already_copied: 0,
             unsent_copies: 0,
@@ -238,6 +243,8 @@ struct Run<'a> {
     lost_fallbacks_max: u32,
     /// The rows of the messages that are copied.
     copied: Vec<i64>,
+    /// The messages whose copies the agent holds, each with its reasons.
+    held_copies: Vec<(String, Vec<String>)>,
     /// Named messages that are copied although they have a correction.
     corrected: Vec<String>,
     already_copied: u32,
@@ -527,9 +534,7 @@ impl Run<'_> {
         let destination = rerouted_to.unwrap_or_else(|| message.destination.to_string());
         self.changed.changed += 1;
         self.copied.push(record.id);
-        if let Some(copy) = event_group::copy_of(&*self.operator.read()?, record)? {
-            self.changed.note_hold(&copy);
-        }
+        self.note_holds_of_copy(record)?;
         *self.kinds.entry(message.kind.clone()).or_default() += 1;
         *self.destinations.entry(destination).or_default() += 1;
 
@@ -554,6 +559,24 @@ impl Run<'_> {
         Ok(())
     }
 
+    fn note_holds_of_copy(&mut self, record: &Record) -> Result<(), Refusal> {
+        let reader = self.operator.read()?;
+        let mut reasons = Vec::new();
+        if self.dry_run {
+            reasons = inbox::holds::of_copy(&reader, record, &self.operator.settings)?;
+        } else if let Some(copy) = event_group::copy_of(&reader, record)? {
+            self.changed.note_hold(&copy);
+            let holds = copy.holds().only(|code| !code.implies_doubt());
+            reasons.extend(holds.iter().map(|hold| hold.code.with(hold.detail)));
+        }
+
+        if !reasons.is_empty() {
+            let id = record.message.message_id.to_string();
+            self.held_copies.push((id, reasons));
+        }
+        Ok(())
+    }
+
     fn summary(self, overtaken: u32) -> Resent {
         let Self {
             operator,
@@ -568,6 +591,7 @@ impl Run<'_> {
             unasked,
             lost_fallbacks,
             corrected,
+            held_copies,
             is_bulk,
             already_copied,
             unsent_copies,
@@ -598,6 +622,15 @@ impl Run<'_> {
                 " {copies} will wait until the quiet hours end, {}.",
                 format::at(&end)
             );
+        }
+        if dry_run && !held_copies.is_empty() {
+            let copies = words::count(held_copies.len() as u32, "copy", "copies");
+            let named = held_copies.iter().map(|(id, reasons)| {
+                let codes = reasons.iter().map(|one| Reason::parse(one).code.as_str());
+                format!("that of {id} ({})", Vec::from_iter(codes).join(", "))
+            });
+            let named = words::first_few(named.collect());
+            changed.text += &format!(" The agent would put {copies} on hold: {named}.");
         }
         if !corrected.is_empty() {
             changed.has_other_versions = true;
@@ -691,6 +724,7 @@ impl Run<'_> {
             lost_fallbacks,
             opted_out,
             overtaken,
+            held_copies: held_copies.into_iter().map(|(_, why)| why).collect(),
         }
     }
 }

@@ -16,7 +16,6 @@
 //! A cancellation also marks the matches that it came too late for (`too_late.rs`). That searches the
 //! history, so it follows step 3. Those without a known failure can be many, and come last.
 
-use std::cell::RefCell;
 use std::collections::HashSet;
 
 use super::apply::{Changed, Changes};
@@ -24,7 +23,6 @@ use super::cancel::Canceller;
 use super::catch_up::Stuck;
 use super::change::{Action, Change, with_holds};
 use super::denial::{Denial, Reasons, unfitting};
-use super::departures::Departures;
 use super::earlier_holds::EarlierHolds;
 use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
@@ -64,7 +62,6 @@ pub(super) struct Run<'a> {
     edits: EditCheck,
     reasons: Reasons,
     early: EarlyReminders,
-    departures: RefCell<Departures>,
     earlier_holds: EarlierHolds,
     ending_holds: EndingHolds,
     versions: Versions,
@@ -101,7 +98,6 @@ impl<'a> Run<'a> {
             edits,
             reasons: Reasons::default(),
             early: EarlyReminders::default(),
-            departures: RefCell::default(),
             earlier_holds: EarlierHolds::default(),
             ending_holds: EndingHolds::default(),
             versions,
@@ -473,7 +469,6 @@ impl<'a> Run<'a> {
             edits,
             reasons,
             early,
-            departures,
             ending_holds,
             versions,
             changed,
@@ -500,12 +495,6 @@ impl<'a> Run<'a> {
             }
             if planned.at_once {
                 early.note(record, operator);
-            }
-            if planned.to == Status::Pending {
-                let rerouted_to = planned.destination.as_deref();
-                departures
-                    .borrow_mut()
-                    .note(record, planned.at_once, rerouted_to, &policy);
             }
             Ok(planned)
         };
@@ -535,7 +524,6 @@ impl<'a> Run<'a> {
         let states = self.states();
         self.canceller.finish(&mut self.changed);
         self.earlier_holds.refuse(&mut self.changed);
-        self.changed.departures = self.departures.take();
 
         let Changed {
             changed,
@@ -579,8 +567,9 @@ fn wanted(filter: &Filter, states: &[Status]) -> Vec<Status> {
 
 impl Change {
     fn summarize(&self, changed: &mut Changed, settings: &Settings) {
+        let staying = changed.departures.outside_hours + changed.departures.opted_out;
         let action = match self.action {
-            Action::ReleaseNow if changed.departures.outside_hours > 0 => Action::Release,
+            Action::ReleaseNow if staying > 0 => Action::Release,
             action => action,
         };
         match (action, self.dry_run) {

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::{Changed, Changes};
 use super::denial::{Denial, Reasons, unverified};
-use super::departures::Departures;
 use super::edit_check::EditCheck;
 use super::sendable::{check_expiry, check_sendable};
 use super::vendor_check::VendorCheck;
@@ -135,7 +134,6 @@ impl Settle {
         let failing = Cell::new(0);
         let inconclusive = Cell::new(0_u32);
         let requeued = RefCell::new(Vec::new());
-        let departures = RefCell::new(Departures::default());
         let changes = Changes {
             operator,
             by: By::new(who, Did::Settle, self.note.clone()),
@@ -154,10 +152,6 @@ impl Settle {
                     expiring.set(expiring.get() + 1);
                 } else if change.to == Status::Pending {
                     requeued.borrow_mut().push(record.id);
-                    let rerouted_to = change.destination.as_deref();
-                    departures
-                        .borrow_mut()
-                        .note(record, true, rerouted_to, &policy);
                     inconclusive
                         .set(inconclusive.get() + u32::from(vendors.is_inconclusive(record)));
                 }
@@ -186,7 +180,7 @@ impl Settle {
             changed.text += " Nothing will be sent again, so tell each customer another way.";
         }
         if changed.changed > 0 {
-            changed.text += &departures.borrow().in_words(&operator.settings);
+            changed.text += &changed.departures.in_words(&operator.settings);
             changed.warn_of_overtaken(overtaken::count(&*operator.read()?, &requeued.borrow())?);
         }
         if expiring.get() > 0 {

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use rusqlite::Result;
+use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock::DAY_MS;
@@ -68,6 +68,34 @@ fn reason() -> String {
     ReasonCode::MockVendor.with("it, or its original, was meant for the mock vendor")
 }
 
+/// The hold that a copy of this message would get.
+pub(super) fn of_copy(inbox: &Connection, tried: &Record) -> Result<Option<String>> {
+    let until = meta(
+        inbox,
+        Meta::MockUntil.of(tried.message.destination.as_str()),
+    )?;
+    match until.and_then(|until| until.parse().ok()) {
+        Some(until_ms) => Ok(was_at_mock(inbox, tried, until_ms)?.then(reason)),
+        None => Ok(None),
+    }
+}
+
+/// Whether the last request went to the mock, which the destination was until `until_ms`.
+fn was_at_mock(inbox: &Connection, tried: &Record, until_ms: i64) -> Result<bool> {
+    // A request that a crash has cut off has no record.
+    let Some(ms) = tried.asked_at_ms else {
+        return Ok(tried.message.created_at_ms < until_ms);
+    };
+
+    let real = real_periods(inbox, tried.message.destination.as_str())?;
+    Ok(ms < until_ms && !real.iter().any(|period| period.contains(&ms)))
+}
+
+fn real_periods(inbox: &Connection, destination: &str) -> Result<Vec<Range<i64>>> {
+    let json = meta(inbox, Meta::RealPeriods.of(destination))?.unwrap_or_default();
+    Ok(serde_json::from_str(&json).unwrap_or_default())
+}
+
 impl Turn<'_> {
     /// Holds the waiting messages of each former mock, and returns the candidates of these settings.
     /// The `renames` must have been applied.
@@ -98,7 +126,7 @@ impl Turn<'_> {
             self.hold(&ids, &reason())?;
 
             // A destination can go back to the mock for a while.
-            let mut real = self.real_periods(name)?;
+            let mut real = real_periods(self, name)?;
             real.push(self.mock_until_ms(name)?.unwrap_or(0)..former.since_ms);
             set_meta(
                 self,
@@ -144,26 +172,10 @@ impl Turn<'_> {
             return Ok(());
         };
 
-        let was_at_mock = match tried.asked_at_ms {
-            Some(ms) => {
-                ms < until_ms
-                    && !self
-                        .real_periods(name)?
-                        .iter()
-                        .any(|real| real.contains(&ms))
-            }
-            // A request that a crash has cut off has no record.
-            None => tried.message.created_at_ms < until_ms,
-        };
-        if was_at_mock {
+        if was_at_mock(self, tried, until_ms)? {
             self.add_holds(id, &Holds::parse(Some(&reason())))?;
         }
         Ok(())
-    }
-
-    fn real_periods(&self, destination: &str) -> Result<Vec<Range<i64>>> {
-        let json = meta(self, Meta::RealPeriods.of(destination))?.unwrap_or_default();
-        Ok(serde_json::from_str(&json).unwrap_or_default())
     }
 
     /// When the destination last stopped being the mock, if it ever was.

@@ -37,7 +37,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{Record, Turn, named, records};
+use crate::store::inbox::{Fact, Record, Turn, named, records};
 
 impl Record {
     /// Why a HELD or PARKED message waits. Empty for any other.
@@ -59,6 +59,19 @@ impl Record {
         let is_reassigned = reasons.has(ReasonCode::Reassigned);
         reasons.only(|code| is_reassigned && code.is_hold())
     }
+}
+
+/// The reasons with which [`Turn::hold_copy`] would hold a copy of `parent`, for a dry run.
+pub(crate) fn of_copy(
+    inbox: &Connection,
+    parent: &Record,
+    settings: &Settings,
+) -> rusqlite::Result<Vec<String>> {
+    let mut reasons = Fact::Contradicted.values(inbox, parent.message.message_id.as_str())?;
+    reasons.extend(mocks::of_copy(inbox, parent)?);
+    reasons.extend(other_sources::of_copy(inbox, parent)?);
+    reasons.extend(other_region::of_copy(inbox, parent, settings.agent.region)?);
+    Ok(reasons)
 }
 
 impl Holds<'_> {

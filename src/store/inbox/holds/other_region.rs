@@ -61,6 +61,24 @@ impl Record {
     }
 }
 
+fn reason(region: Region) -> String {
+    ReasonCode::OtherRegion.with(format_args!(
+        "its number was read as Korean, but the region is now {region}. Release it to send it to Korea, or cancel it and \
+         send a new message"
+    ))
+}
+
+/// The hold that a copy of this finished message would get.
+pub(super) fn of_copy(
+    inbox: &Connection,
+    parent: &Record,
+    region: Region,
+) -> Result<Option<String>> {
+    let is_held = parent.stays_korean(region)
+        && !Fact::HeldForRegion.is_true_of(inbox, parent.message.message_id.as_str())?;
+    Ok(is_held.then(|| reason(region)))
+}
+
 impl Turn<'_> {
     /// Holds a queued message, unless it was held for this before. Returns whether it did.
     pub(crate) fn hold_if_read_as_korean(
@@ -102,12 +120,7 @@ impl Turn<'_> {
     }
 
     fn hold_for_region(&self, rows: &[i64], id: &MessageId) -> Result<()> {
-        let reason = ReasonCode::OtherRegion.with(format_args!(
-            "its number was read as Korean, but the region is now {}. Release it to send it to Korea, or cancel it and \
-             send a new message",
-            self.region
-        ));
-        self.hold(rows, &reason)?;
+        self.hold(rows, &reason(self.region))?;
         self.establish(Fact::HeldForRegion, id.as_str(), "")
     }
 }

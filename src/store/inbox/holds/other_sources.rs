@@ -47,6 +47,37 @@ impl SourcesWithMessages {
         }
         Ok(found)
     }
+
+    /// The messages with this one's key in the other sources. The customer may have the event as a
+    /// correction, or as a resent copy.
+    fn in_others(&self, inbox: &Connection, record: &Record) -> Result<Vec<Record>> {
+        let lineage = Lineage::of(inbox, record)?;
+        let key = lineage.event_key();
+
+        let mut found = Vec::new();
+        for other in self.others_with(inbox, &record.source, key)? {
+            found.extend(event_group::members(inbox, &other, key)?);
+        }
+        Ok(found)
+    }
+
+    fn reason_to_hold(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+        twins: Twins,
+    ) -> Result<Option<String>> {
+        for twin in self.in_others(inbox, record)? {
+            let counts = twins == Twins::All || twin.id > record.id;
+            if counts && is_same(inbox, &twin, record)? && may_reach_customer(inbox, &twin)? {
+                return Ok(Some(ReasonCode::OtherSource.with(format_args!(
+                    "{} of the source {} has the same key and number, so the customer may get both",
+                    twin.message.message_id, twin.source
+                ))));
+            }
+        }
+        Ok(None)
+    }
 }
 
 /// Jumps from source to source in the index of keys.
@@ -97,7 +128,7 @@ impl Turn<'_> {
             return Ok(());
         }
 
-        for twin in self.in_other_sources(recovered)? {
+        for twin in self.sources.in_others(self, recovered)? {
             if twin.status.is_waiting() && !twin.is_held_conflict() {
                 self.hold_if_twin(&twin, Twins::Later)?;
             }
@@ -106,31 +137,16 @@ impl Turn<'_> {
     }
 
     pub(super) fn hold_if_twin(&self, record: &Record, twins: Twins) -> Result<()> {
-        for twin in self.in_other_sources(record)? {
-            let counts = twins == Twins::All || twin.id > record.id;
-            if counts && is_same(self, &twin, record)? && may_reach_customer(self, &twin)? {
-                let reason = ReasonCode::OtherSource.with(format_args!(
-                    "{} of the source {} has the same key and number, so the customer may get both",
-                    twin.message.message_id, twin.source
-                ));
-                return self.add_holds(record.id, &Holds::parse(Some(&reason)));
-            }
+        match self.sources.reason_to_hold(self, record, twins)? {
+            Some(reason) => self.add_holds(record.id, &Holds::parse(Some(&reason))),
+            None => Ok(()),
         }
-        Ok(())
     }
+}
 
-    /// The messages with this one's key in the other sources. The customer may have the event as a
-    /// correction, or as a resent copy.
-    fn in_other_sources(&self, record: &Record) -> Result<Vec<Record>> {
-        let lineage = Lineage::of(self, record)?;
-        let key = lineage.event_key();
-
-        let mut found = Vec::new();
-        for other in self.sources.others_with(self, &record.source, key)? {
-            found.extend(event_group::members(self, &other, key)?);
-        }
-        Ok(found)
-    }
+/// The hold that a copy of this message would get.
+pub(super) fn of_copy(inbox: &Connection, parent: &Record) -> Result<Option<String>> {
+    SourcesWithMessages::default().reason_to_hold(inbox, parent, Twins::All)
 }
 
 /// Of two twins, one must be free to go. So a message does not count if it has this hold itself, or is

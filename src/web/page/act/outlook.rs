@@ -1,17 +1,18 @@
 //! What a button that sends would really do: when and where the message goes, and which other
 //! versions of it stay.
 
+use std::collections::BTreeSet;
+
 use minijinja::{Value, context};
 
 use crate::model::lifecycle::Status;
 use crate::operations::Refusal;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::actions::apply::Changed;
-use crate::operations::messages::actions::departures::Departures;
+use crate::operations::messages::actions::departures::{Departure, Departures};
 use crate::operations::messages::actions::sendable::can_go;
 use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_until};
 use crate::operations::messages::queries::queue::Summary;
-use crate::policy::Policy;
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::versions::{OtherVersions, Standing};
 use crate::web::page::Visit;
@@ -64,9 +65,24 @@ impl Visit<'_> {
     /// When a message or its copy goes if it is sent again now.
     pub(super) fn if_sent_again(&self, record: &Record, rerouted_to: Option<&str>) -> Departures {
         let mut departures = Departures::default();
-        let policy = Policy::new(&self.operator.settings);
-        departures.note(record, true, rerouted_to, &policy);
+        let departure = Departure {
+            record,
+            at_once: true,
+            rerouted_to,
+        };
+        departures.note(&[departure], self.operator);
         departures
+    }
+
+    /// The reasons for which the agent holds resent copies, each once.
+    pub(in crate::web::page) fn describe_copy_holds<'r>(
+        &self,
+        reasons: impl IntoIterator<Item = &'r String>,
+    ) -> String {
+        let sentences = reasons
+            .into_iter()
+            .map(|one| full_stop(&self.words.reason(Some(one.as_str()))));
+        Vec::from_iter(BTreeSet::from_iter(sentences)).join(" ")
     }
 
     /// The warning for an original that is sent beside other versions, and the links to those.

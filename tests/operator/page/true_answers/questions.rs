@@ -229,3 +229,80 @@ fn a_fault_in_the_input_is_a_sentence() {
         browser.get("/").contains("Payload: the text has U+1F600")
     });
 }
+
+#[test]
+fn a_summary_counts_only_the_advertisements_that_will_go() {
+    let page = Page::with(|world| world.set_time_of_day(22));
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let later = (world.now_ms() + DAY_MS).to_string();
+    let columns = [("class", "'ADVERTISING'"), ("not_before_ms", &later)];
+    world.insert_with("sale", &columns);
+    wait("it is ingested", || world.count("PENDING") == 1);
+    world.exits(0, &["hold", "sale"]);
+    let plan = || world.exits(0, &["release", "sale", "--dry-run"]);
+    assert_has(&plan(), &["1 advertisement waits"]);
+
+    world.exits(0, &["suppress", "add", "01000000001"]);
+    assert_has(&plan(), &["An opt-out blocks"]);
+    assert_lacks(&plan(), "advertisement waits");
+    assert_lacks(&browser.get("/release?id=sale"), "sending hours");
+}
+
+#[test]
+fn a_resend_names_the_hold_that_its_copy_will_get() {
+    let page = shop();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let id = send(world, "batch:sale:1", "0400", "FAILED");
+    let question = format!("/resend?id={id}");
+    assert_has(&browser.get(&question), &["One copy goes"]);
+    assert_lacks(&world.exits(0, &["resend", &id, "--dry-run"]), "on hold");
+
+    let fact = "INSERT INTO fact (subject, kind, value, at_ms) VALUES (?1, 'CONTRADICTED', 'REFUSED_IN_LIST: a later list', ?2)";
+    let inbox = world.open("inbox");
+    inbox.execute(fact, (&id, world.now_ms())).expect("stored");
+
+    for path in [question.as_str(), "/resend?show=FAILED"] {
+        let question = browser.get(path);
+        assert_has(&question, &["on hold instead", "refuses advertising"]);
+        assert_lacks(&question, "One copy goes");
+    }
+    let plan = world.exits(0, &["resend", &id, "--dry-run"]);
+    assert_has(&plan, &["would put 1 copy on hold", "REFUSED_IN_LIST"]);
+    assert_has(&world.exits(0, &["resend", &id]), &["REFUSED_IN_LIST"]);
+
+    let said = world.exits(1, &["release", "--all", "--yes"]);
+    assert_has(&said, &["its customer refuses advertising"]);
+}
+
+#[test]
+fn an_import_refuses_a_condition_that_selects_those_who_consent() {
+    let page = shop();
+    let browser = page.log_in(&[]);
+    let list = file("Phone,Consent,Shop\n010-9100-0091,N,North\n010-9100-0092,Y,South\n");
+    let import = |fields: &str| browser.post("/opt-outs/import", &format!("{list}&{fields}"));
+
+    let refused = import("where=Consent%3DY");
+    assert_eq!(refused.status, 400);
+    assert_has(&refused.body, &["enter Consent=N"]);
+
+    for fields in ["where=Consent%3DN", "where=Shop%3DSouth"] {
+        assert_has(&import(fields).body, &["Add 1 opt-out?"]);
+    }
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn lifting_an_opt_out_says_that_a_jobs_refusal_stays() {
+    let page = shop();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    world.exits(0, &["suppress", "add", "010-2000-0007"]);
+    let row = "SELECT 'opt_out=' || id || '&since=' || at_ms FROM suppress";
+    let question = format!("/opt-outs/lift?{}", world.rows("outbox", row));
+    assert_has(&browser.get(&question), &["can then go"]);
+
+    super::run_job(world);
+    assert_has(&browser.get(&question), &["stay blocked", "Advertising"]);
+    assert_lacks(&browser.get(&question), "can then go");
+    let result = browser.post(&question, "confirm=yes").body;
+    assert_has(&result, &["another still blocks"]);
+}
