@@ -772,7 +772,7 @@ CREATE TABLE unused_input (
   origin    TEXT NOT NULL,                    -- API, enqueue, send, job NAME or source NAME
   field     TEXT NOT NULL,
   cause     TEXT NOT NULL,
-  recipient_clue TEXT NOT NULL DEFAULT '',    -- for `erase`: four characters of the recipient, or empty if it can be anybody
+  recipient_clue TEXT NOT NULL DEFAULT '',    -- for `erase`: a pattern with four characters of the recipient, or empty if it can be anybody
   UNIQUE (source, dedup_key)
 ) STRICT;
 

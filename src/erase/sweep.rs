@@ -11,7 +11,7 @@ use crate::lists::erase_sheet_rows;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::recipient::RecipientSearch;
+use crate::model::recipient::{RecipientSearch, is_named_in};
 use crate::operations::maintenance::purge::retry_truncation;
 use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
@@ -281,7 +281,7 @@ impl<'a> Sweep<'a> {
         let count = |effect| seen.values().filter(|other| **other == effect).count();
         let keys = seen
             .keys()
-            .filter(|(_, key)| self.customer.occurs_in(key))
+            .filter(|(_, key)| self.customer.keys().iter().any(|own| is_named_in(key, own)))
             .count();
         for (remainder, count) in [
             (Remainder::Keys, keys),

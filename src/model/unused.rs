@@ -7,7 +7,7 @@ use regex_lite::Regex;
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::model::recipient;
+use crate::model::recipient::{self, Region};
 
 /// The maximum number of records that are kept. Newer ones replace the oldest.
 pub(crate) const KEPT_MAX: usize = 1_000;
@@ -73,8 +73,8 @@ impl UnusedInput {
     }
 
     /// Notes whom the input was for, so that erasing another customer leaves its key.
-    pub(crate) fn for_recipient(mut self, recipient: &str) -> Self {
-        self.recipient_clue = recipient::clue(recipient);
+    pub(crate) fn for_recipient(mut self, recipient: &str, region: Region) -> Self {
+        self.recipient_clue = recipient::clue(recipient, region);
         self
     }
 }

@@ -9,11 +9,13 @@ pub(crate) const LIST_ON_HOLD: [&str; 2] = [
     "명단 전체를 확인 대기로 돌렸습니다",
 ];
 
+const ERASED: &str = "the customer's data was erased";
+
 /// How a note begins, and its meaning in Korean.
 #[rustfmt::skip]
 const NOTES: &[(&str, &str)] = &[
     (LIST_ON_HOLD[0], LIST_ON_HOLD[1]),
-    ("the customer's data was erased", "고객 정보를 삭제했습니다"),
+    (ERASED, "고객 정보를 삭제했습니다"),
     ("an operator cancelled it before its retry", "다시 시도하기 전에 담당자가 취소했습니다"),
     ("replaced by ow-", "고친 메시지로 대체했습니다"),
     ("superseded by ow-", "고친 메시지를 대신 보내기로 했습니다"),
@@ -32,6 +34,9 @@ const NOTES: &[(&str, &str)] = &[
 /// The note in the reader's language. A person's note stays as it is.
 pub(crate) fn translate(language: Language, note: &str) -> &str {
     if language == Language::En {
+        if note == ERASED {
+            return "The customer’s data was erased";
+        }
         let [english, korean] = LIST_ON_HOLD;
         return if note == korean { english } else { note };
     }

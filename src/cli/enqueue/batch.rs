@@ -121,7 +121,7 @@ pub(super) fn put(
     let done = done.inspect_err(|refusal| {
         for message in &request.messages {
             let input = refusal.as_unused(ORIGIN, Some(&message.dedup_key));
-            unused.add(input.for_recipient(&message.recipient));
+            unused.add(input.for_recipient(&message.recipient, context.settings.agent.region));
         }
     })?;
 
@@ -209,7 +209,7 @@ pub(super) fn put(
             }
             Put::Bad { field, why } => {
                 let input = UnusedInput::new(ORIGIN, Some(&message.dedup_key), &field, &why);
-                unused.add(input.for_recipient(&message.recipient));
+                unused.add(input.for_recipient(&message.recipient, context.settings.agent.region));
                 tally.bad += 1;
                 print_at_line(line, Refusal::in_field(Kind::BadData, &field, why));
             }

@@ -57,7 +57,7 @@ pub(super) fn from_file(
                 error,
             })) => {
                 let input = UnusedInput::new(ORIGIN, key.as_deref(), &error.field, &error.problem);
-                unused.add(input.for_recipient(&recipient));
+                unused.add(input.for_recipient(&recipient, context.settings.agent.region));
                 tally.bad += 1;
                 bar.suspend(|| print_at_line(Some(line.number), error.into()));
             }

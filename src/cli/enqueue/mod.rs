@@ -160,7 +160,11 @@ fn enqueue(
         let yes = args.yes || dry_run;
         let to = args.to.clone().unwrap_or_default();
         let message = from_flags(context, args).inspect_err(|refusal| {
-            unused.add(refusal.as_unused(ORIGIN, Some(&key)).for_recipient(&to))
+            unused.add(
+                refusal
+                    .as_unused(ORIGIN, Some(&key))
+                    .for_recipient(&to, context.settings.agent.region),
+            )
         })?;
         other_sources::confirm(context, &key, yes)?;
 

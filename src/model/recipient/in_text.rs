@@ -1,6 +1,9 @@
 //! Masks phone numbers inside a key or a note.
 
 use std::ops::Range;
+use std::sync::LazyLock;
+
+use regex_lite::{Captures, Regex};
 
 use super::phone::digit_groups;
 use super::{Confidence, Recipient, Region, calling_code, spelling};
@@ -104,6 +107,43 @@ fn local_numbers(text: &str) -> Vec<String> {
         }
     }
     numbers
+}
+
+/// Whether a text has `own`, a recipient, or enough of its last digits to complete a masked number.
+pub(crate) fn is_named_in(text: &str, own: &str) -> bool {
+    let (text, own) = (spelling::clean(text), spelling::clean(own));
+    let digits: String = own.chars().filter(char::is_ascii_digit).collect();
+    if own.contains('@') || digits.len() < OWN_CHARS_MIN {
+        return own.len() >= OWN_CHARS_MIN && text.to_lowercase().contains(&own.to_lowercase());
+    }
+    find(&text, &digits[digits.len() - OWN_CHARS_MIN..]).is_some()
+}
+
+/// Masks all that [`is_named_in`] can have found, for a recipient of which only `part` is still
+/// known: each address, and each long sequence of digits that has `part`.
+pub(crate) fn masked_by_part(text: &str, part: &str) -> String {
+    static CANDIDATE: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"[\w.+-]+@[\w.-]+|\d(?:[ .()_/:-]*\d){6,}").expect("a valid pattern")
+    });
+
+    let clean = spelling::clean(text);
+    let masked = CANDIDATE.replace_all(&clean, |found: &Captures<'_>| {
+        let found = &found[0];
+        let plain: String = found.chars().filter(char::is_ascii_alphanumeric).collect();
+        if !plain.to_lowercase().contains(part) {
+            found.to_owned()
+        } else if found.contains('@') {
+            "****".into()
+        } else {
+            format!("****{}", &plain[plain.len() - 2..])
+        }
+    });
+
+    if masked == clean {
+        text.to_owned()
+    } else {
+        masked.into_owned()
+    }
 }
 
 fn is_separator(character: char) -> bool {

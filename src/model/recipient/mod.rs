@@ -21,7 +21,7 @@ pub(crate) use self::forms::{
     calling_code, for_korean_vendor, for_matching, for_sending, has_country_code,
     region_that_reads, replicated_forms, stored_form,
 };
-pub(crate) use self::in_text::masked_in;
+pub(crate) use self::in_text::{is_named_in, masked_by_part, masked_in};
 pub(crate) use self::payload::{
     keys_with_payload, number_in_other_region, with_origin, without_origin,
 };

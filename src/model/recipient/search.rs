@@ -11,8 +11,8 @@ use super::{
 const WHOLE_NUMBER_DIGITS: usize = 9;
 /// The length of the needle. No country code or trunk prefix reaches into so few final digits.
 const NEEDLE_CHARS: usize = 6;
-/// The maximum length of a number in E.164.
-const DIGITS_MAX: usize = 15;
+/// An invalid number with more digits may have too many, and not too few.
+const SHORT_DIGITS_MAX: usize = 10;
 
 #[derive(Clone)]
 pub(crate) struct RecipientSearch {
@@ -112,10 +112,12 @@ impl RecipientSearch {
         })
     }
 
-    /// Whether input with this [`clue`] can be the recipient's. The clue need not be the end of the
-    /// number, because the input may have lost its last digits.
+    /// Whether input with this [`clue`] can be the recipient's.
     pub(crate) fn fits_clue(&self, clue: &str) -> bool {
-        self.keys.iter().any(|key| folded(key).contains(clue))
+        self.keys.iter().any(|key| match clue.strip_suffix('*') {
+            Some(part) => folded(key).contains(part),
+            None => folded(key).ends_with(clue),
+        })
     }
 
     pub(crate) fn tail(&self) -> &str {
@@ -145,15 +147,24 @@ impl RecipientSearch {
     }
 }
 
-/// Four characters that tell a recipient, also an invalid one, from most others without naming it.
-/// Empty if it can be anybody, as with words, or with several numbers in one field.
-pub(crate) fn clue(recipient: &str) -> String {
+/// A pattern for the end of a recipient, which tells it from most others without naming it: four
+/// characters, and `*` if more may follow, as in a number that has lost digits. Empty if it can be
+/// anybody, as with words, extra digits or several numbers.
+pub(crate) fn clue(recipient: &str, region: Region) -> String {
     let plain = folded(recipient);
-    let is_number = plain.len() <= DIGITS_MAX && plain.bytes().all(|byte| byte.is_ascii_digit());
+    let has_only_digits = plain.bytes().all(|byte| byte.is_ascii_digit());
 
-    match Vec::from_iter(recipient.split('@')).as_slice() {
-        [mailbox, _] => last(&folded(mailbox), 4),
-        [_] if is_number => last(&plain, 4),
+    match Recipient::parse(recipient, region) {
+        Ok(Recipient::Phone(phone)) if phone.confidence > Confidence::Possible => {
+            last(&phone.e164, 4)
+        }
+        Ok(Recipient::Email(address)) => {
+            let mailbox = address.split('@').next().unwrap_or_default();
+            last(&folded(mailbox), 4) + "*"
+        }
+        _ if has_only_digits && (1..=SHORT_DIGITS_MAX).contains(&plain.len()) => {
+            last(&plain, 4) + "*"
+        }
         _ => String::new(),
     }
 }

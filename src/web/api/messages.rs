@@ -100,10 +100,14 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
         }
     }
 
+    let region = call.operator.settings.agent.region;
     let done = call.ask(&Enqueue { messages }).inspect_err(|refusal| {
         let noted = addresses.iter().take(BATCH_NOTED_MAX);
-        let unused =
-            noted.map(|(key, to)| refusal.as_unused(ORIGIN, key.as_deref()).for_recipient(to));
+        let unused = noted.map(|(key, to)| {
+            refusal
+                .as_unused(ORIGIN, key.as_deref())
+                .for_recipient(to, region)
+        });
         if refusal.kind == Kind::TryAgain {
             // The disk may have stalled, and the inbox is usually on it too.
             call.operator.note_unused_later(unused.collect());
@@ -122,7 +126,7 @@ fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
         .zip(&addresses)
         .filter_map(|(put, (key, to))| match put {
             Put::Bad { field, why } => {
-                Some(UnusedInput::new(ORIGIN, key.as_deref(), field, why).for_recipient(to))
+                Some(UnusedInput::new(ORIGIN, key.as_deref(), field, why).for_recipient(to, region))
             }
             _ => None,
         });

@@ -125,7 +125,7 @@ impl Visit<'_> {
 
         let mut options = version.options_unlike(other);
         for (_, value) in &mut options {
-            *value = self.masked_for(value, &message.full_recipient);
+            *value = self.masked(value, &message.full_recipient);
         }
 
         Ok(context! {

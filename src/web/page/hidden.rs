@@ -58,9 +58,17 @@ impl Visit<'_> {
     }
 
     fn name_if_erased(&self, message: &mut Summary) {
-        if message.recipient.is_empty() {
-            message.recipient = self.words.say("Number erased", "삭제된 번호").into();
+        if !message.recipient.is_empty() {
+            return;
         }
+
+        // Only the inbox knows whether a message was wiped.
+        let is_in_inbox = message.agent.is_none() && !message.in_outbox;
+        message.recipient = if is_in_inbox && !message.is_wiped {
+            self.words.say("No number", "번호 없음").into()
+        } else {
+            self.words.say("Number erased", "삭제된 번호").into()
+        };
     }
 }
 

@@ -21,7 +21,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::Reason;
 use crate::operations::messages::queries::queue::{Page, Summary};
 use crate::operations::messages::queries::successor::Successor;
-use crate::operations::{Filter, Queue, Refusal};
+use crate::operations::{Filter, Queue, Refusal, Show};
 use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
 use crate::store::inbox::actions::handled::is_result_handled;
@@ -380,13 +380,27 @@ impl Visit<'_> {
             happened = format!("{happened}. {why}");
         }
 
+        drop(reader);
+
         let has_failed = is_undelivered || one.status == Status::Failed;
         let may_be_corrected = has_failed || one.status == Status::Cancelled;
         let successor = if may_be_corrected {
-            self.successor(&reader, one)?
+            self.successor(&*self.operator.read()?, one)?
         } else {
             None
         };
+        let is_blocked = match &successor {
+            Some(next) if next.message.status == Status::Pending => {
+                let show = Show {
+                    message: next.message.message_id.clone(),
+                    ..Show::default()
+                };
+                self.show(&show)?.message.opted_out
+            }
+            _ => false,
+        };
+
+        let reader = self.operator.read()?;
         if let Some(Successor {
             message,
             is_correction,
@@ -394,15 +408,19 @@ impl Visit<'_> {
             ..
         }) = successor
         {
-            let (_, result) = words.state(message.status, message.delivery());
+            let result = if is_blocked {
+                words.say("Blocked by an opt-out", "수신 거부로 차단")
+            } else {
+                words.state(message.status, message.delivery()).1
+            };
             if names_replacement(Reason::parse(one.reason.as_deref().unwrap_or_default())) {
                 happened.clear();
             }
             happened = if has_other_recipient {
                 say!(
                     words,
-                    "Corrected to another number since: {result}. {happened}",
-                    "다른 번호로 고친 메시지: {result}. {happened}"
+                    "It was replaced by a message to another number ({result}). {happened}",
+                    "다른 번호로 가는 메시지로 대체됨({result}). {happened}"
                 )
             } else if is_correction {
                 say!(
@@ -486,6 +504,11 @@ impl Visit<'_> {
         reader: &rusqlite::Connection,
         one: &Summary,
     ) -> rusqlite::Result<Option<Successor>> {
+        // Only a message that has not arrived, and never will, can have one.
+        if one.is_delivered() || one.status.is_waiting() {
+            return Ok(None);
+        }
+
         let ids = inbox::named(reader, &one.message_id, Some(&one.source))?;
         let Some(record) = inbox::records(reader, &ids)?.pop() else {
             return Ok(None);

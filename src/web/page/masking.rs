@@ -3,13 +3,15 @@
 
 use super::Visit;
 use crate::model::fingerprint::original_key;
-use crate::model::recipient;
+use crate::model::{reason, recipient};
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
+use crate::store::inbox::Fact;
+use crate::store::inbox::actions::versions::names_replacement;
+use crate::store::inbox::privacy::erase::{IN_KEY, IN_NOTES};
 
 impl Visit<'_> {
-    /// A text as this login may see it, unless it is a message's. `own` is the recipient that it is
-    /// about, or empty.
+    /// A text as this login may see it. `own` is the recipient that it is about, or empty.
     pub(super) fn masked(&self, text: &str, own: &str) -> String {
         if self.login.may_act {
             return text.to_owned();
@@ -27,18 +29,16 @@ impl Visit<'_> {
         }
     }
 
-    /// A text of the message to `own`, which is empty once the message is wiped.
-    pub(super) fn masked_for(&self, text: &str, own: &str) -> String {
-        if own.is_empty() {
-            return recipient::masked_in(text, own, self.operator.settings.agent.region);
+    /// Whether `erase` has found its customer's number in this place of the message.
+    fn names_erased(&self, message: &Summary, place: &str) -> bool {
+        if !message.is_wiped {
+            return false;
         }
-        self.masked(text, own)
-    }
 
-    fn mask_all_for<'t>(&self, texts: impl IntoIterator<Item = &'t mut Option<String>>, own: &str) {
-        for text in texts.into_iter().flatten() {
-            *text = self.masked_for(text, own);
-        }
+        let reader = self.operator.read().ok();
+        let places =
+            reader.and_then(|reader| Fact::NamesErased.values(&reader, &message.message_id).ok());
+        places.is_none_or(|places| places.iter().any(|found| found == place))
     }
 
     /// Masks the notes of pauses, which several screens show.
@@ -57,27 +57,53 @@ impl Visit<'_> {
 
     /// Afterwards, the summary's key no longer finds its message.
     pub(super) fn mask_summary(&self, message: &mut Summary) {
-        let own = &message.full_recipient;
-
         // The rest of a list's key is a hash, and so is the suffix of a conflict.
         if message.batch().is_none() {
             let whole = &message.dedup_key;
             let key = original_key(whole).unwrap_or(whole);
-            message.dedup_key = self.masked_for(key, own) + &whole[key.len()..];
+            let shown = if self.names_erased(message, IN_KEY) {
+                without_erased(key)
+            } else {
+                self.masked(key, &message.full_recipient)
+            };
+            message.dedup_key = shown + &whole[key.len()..];
         }
 
-        self.mask_all_for([&mut message.reason], own);
+        if message.reason.is_some() && self.names_erased(message, IN_NOTES) {
+            mask_erased([&mut message.reason]);
+        }
+        let own = &message.full_recipient;
+        self.mask_all([&mut message.reason], own);
         if let Some(row) = &mut message.sheet_row {
-            self.mask_all_for([&mut row.key_cell, &mut row.name], own);
+            self.mask_all([&mut row.key_cell, &mut row.name], own);
         }
     }
 
     pub(super) fn mask_story(&self, story: &mut Story) {
         self.mask_summary(&mut story.message);
 
-        let own = &story.message.full_recipient;
-        self.mask_all_for(story.audit.iter_mut().map(|one| &mut one.note), own);
-        self.mask_all_for(story.attempts.iter_mut().map(|one| &mut one.reason), own);
-        self.mask_all_for(story.reports.iter_mut().map(|one| &mut one.text), own);
+        let mut notes = Vec::from_iter(story.audit.iter_mut().map(|one| &mut one.note));
+        notes.extend(story.attempts.iter_mut().map(|one| &mut one.reason));
+        notes.extend(story.reports.iter_mut().map(|one| &mut one.text));
+        if self.names_erased(&story.message, IN_NOTES) {
+            mask_erased(notes.iter_mut().map(|note| &mut **note));
+        }
+        self.mask_all(notes, &story.message.full_recipient);
+    }
+}
+
+/// A key that has an erased recipient. If that is neither a number nor an address, nothing shows
+/// where it is.
+fn without_erased(key: &str) -> String {
+    let masked = recipient::masked_by_part(key, "");
+    if masked == key { "****".into() } else { masked }
+}
+
+fn mask_erased<'t>(notes: impl IntoIterator<Item = &'t mut Option<String>>) {
+    for note in notes.into_iter().flatten() {
+        // The id in the note of a replacement can have many digits in a row.
+        if !names_replacement(reason::detail(note)) && !names_replacement(note) {
+            *note = recipient::masked_by_part(note, "");
+        }
     }
 }

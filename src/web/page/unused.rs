@@ -7,11 +7,13 @@ use super::Visit;
 use super::words::{Words, say};
 use crate::base::text::format;
 use crate::base::text::pattern::captures;
+use crate::model::recipient::masked_by_part;
 use crate::model::unused::{EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, UNCOVERED, UnusedInput};
 use crate::operations::Refusal;
 use crate::operations::text::words::sentence;
 use crate::service::unused;
 use crate::store::inbox::lists::batches;
+use crate::store::inbox::problems::unused::part_of_recipient;
 
 const WRONG_NUMBER: &str = "전화번호가 없거나 올바르지 않습니다";
 const UNFIT_CHARACTER: &str = "이모지처럼 문자로 보낼 수 없는 글자가 있습니다";
@@ -35,7 +37,13 @@ impl Visit<'_> {
                 Some(name) if batches::definition(&reader, name)?.is_some() => Some(name),
                 _ => None,
             };
-            let key = input.dedup_key.as_deref().map(|key| self.masked(key, ""));
+            let mut key = input.dedup_key.as_deref().map(|key| self.masked(key, ""));
+            if !self.login.may_act
+                && let (Some(whole), Some(shown)) = (&input.dedup_key, &mut key)
+                && let Some(part) = part_of_recipient(&reader, whole)?
+            {
+                *shown = masked_by_part(shown, &part);
+            }
             rows.push(context! { list, key, ..self.words.unused_row(input) });
         }
         Ok(rows)

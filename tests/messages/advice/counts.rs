@@ -98,14 +98,10 @@ fn the_home_page_counts_each_cause_and_says_what_its_tab_leaves_out() {
         65,
         "onceward enqueue --key typo --kind K --to 010-12 --text Hello",
     );
-    assert_has(
-        &browser.get("/"),
-        &[
-            "207 messages need attention.",
-            "Show all 205 messages",
-            "ask Kim",
-        ],
-    );
+    branch.world.hurry("the home page counts the input", || {
+        browser.get("/").contains("207 messages need attention.")
+    });
+    assert_has(&browser.get("/"), &["Show all 205 messages", "ask Kim"]);
     assert_has(
         &browser.get("/list?show=needs"),
         &["Not in this list: 1 message could not be queued."],
@@ -146,6 +142,67 @@ fn no_login_sees_an_erased_number_and_a_reader_sees_no_end_of_one() {
         &staff.get(&format!("/message?id={other}")),
         &["W:01055520004"],
     );
+}
+
+#[test]
+fn an_erasure_masks_exactly_the_keys_that_have_the_number() {
+    let branch = Branch::quiet("K");
+    branch.run("onceward pause");
+    let named = [
+        "W:20345678",
+        "W:2034-5678",
+        "X20270105-20345678",
+        "Z:2034_5678",
+        "Y2027010501020345678",
+    ];
+    let others = ["ORDER:1000000001", "PAY:1799030599478", "ORD:1042-7731"];
+    let mut last = String::new();
+    for key in named.iter().chain(&others) {
+        last = branch.order(key, "01020345678", key);
+    }
+
+    let said = branch.run("onceward erase --to 01020345678 --yes");
+    assert_has(&said, &["including 5 containing the number"]);
+    let staff = branch.log_in();
+    let reader = branch.log_in_by(&["page", "--read-only"]);
+    for path in ["/list", "/download"] {
+        assert_has(&staff.get(path), &others);
+        for html in [staff.get(path), reader.get(path)] {
+            let html = html.replace("<wbr>", "");
+            assert!(!named.iter().any(|key| html.contains(key)), "{html}");
+        }
+    }
+    assert_has(
+        &staff.get(&format!("/message?id={last}")),
+        &["The customer’s data was erased."],
+    );
+}
+
+#[test]
+fn input_that_was_not_queued_shows_a_reader_no_end_of_its_number() {
+    let branch = Branch::quiet("K");
+    for key in ["U:44440005", "ORDER:77770001"] {
+        let line = json!({"dedup_key": key, "kind": 7, "recipient": "01044440005"});
+        assert_has(
+            &branch.post_to_api("/v1/messages", &line.to_string()),
+            &[" 422 "],
+        );
+    }
+
+    let staff = branch.log_in();
+    branch.world.hurry("the home page has both", || {
+        let html = staff.get("/");
+        html.contains("U:44440005") && html.contains("ORDER:77770001")
+    });
+    let reader = branch.log_in_by(&["page", "--read-only"]);
+    assert_has(&reader.get("/"), &["U:****05", "ORDER:77770001"]);
+}
+
+#[test]
+fn a_message_without_a_number_is_not_called_erased() {
+    let branch = Branch::quiet("K");
+    branch.order("order", "", "Ready");
+    assert_has(&branch.log_in().get("/list"), &["No number"]);
 }
 
 #[test]

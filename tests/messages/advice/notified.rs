@@ -57,7 +57,7 @@ fn a_key_answers_with_the_result_of_its_correction() {
     assert!(!html.contains("asked to cancel"), "{html}");
     assert_has(
         &browser.get("/list?show=undelivered"),
-        &["Corrected to another number since: Delivered."],
+        &["replaced by a message to another number (Delivered)."],
     );
     assert_has(
         &browser.get("/message?id=order&lang=ko"),
@@ -206,7 +206,7 @@ fn the_old_number_finds_the_correction_even_while_that_is_held() {
         &branch.log_in().get(&format!("/list?q={wrong}")),
         &[
             "<h1>1 of 1 not delivered.",
-            "Corrected to another number since: Delivered.",
+            "replaced by a message to another number (Delivered).",
         ],
     );
 }
@@ -274,4 +274,20 @@ fn a_replacement_by_an_earlier_release_is_recognised() {
     assert_eq!(deleted, Ok(1));
     let successor = &from_api(&branch, "order")["successor"];
     assert_eq!(successor["message"]["message_id"], correction);
+}
+
+#[test]
+fn a_row_promises_no_correction_that_an_opt_out_blocks() {
+    let branch = Branch::quiet("K");
+    branch.insert("order", "01040000001", &json!({"text": "One"}), Some(120));
+    let correction = branch.insert("order", "01040000001", &json!({"text": "Two"}), Some(120));
+    branch.run(&format!("onceward release --replace {correction}"));
+
+    let browser = branch.log_in();
+    assert_has(&browser.get("/list"), &["Corrected since: Waiting."]);
+    branch.run("onceward suppress add 01040000001");
+    assert_has(
+        &browser.get("/list"),
+        &["Corrected since: Blocked by an opt-out."],
+    );
 }

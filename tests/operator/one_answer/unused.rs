@@ -194,16 +194,24 @@ fn an_erasure_removes_only_the_keys_that_can_be_the_customers() {
         line("kim:second", "010-2000-0001 or 010-3000-0003"),
         message("kim:short", "010-2000-0"),
         message("kim:none", ""),
+        line("kim:long", "010-2000-00011"),
+        line("kim:label", "01020000001 (2)"),
+        line("lee:middle", "010-8888-2000"),
         line("lee:api", "01020000002"),
     ] {
         assert_eq!(post(&world, &body), 422, "{body}");
     }
-    slowly("the agent has all", || keys(&world).split(' ').count() == 8);
+    slowly("the agent has all", || {
+        keys(&world).split(' ').count() == 11
+    });
 
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     let kept = "SELECT dedup_key FROM unused_input WHERE dedup_key NOTNULL OR recipient_clue <> '' ORDER BY 1";
-    assert_eq!(world.rows("inbox", kept), "lee:api\nlee:file\nlee:typo");
-    assert_eq!(keys(&world).split(' ').count(), 8);
+    assert_eq!(
+        world.rows("inbox", kept),
+        "lee:api\nlee:file\nlee:middle\nlee:typo"
+    );
+    assert_eq!(keys(&world).split(' ').count(), 11);
     for database in ["inbox", "outbox"] {
         let bytes = std::fs::read(world.database(database)).unwrap();
         assert!(

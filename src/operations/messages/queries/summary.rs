@@ -74,6 +74,9 @@ pub struct Summary {
     /// For the page, which masks it in the key and the notes. Empty once it is wiped.
     #[serde(skip)]
     pub(crate) full_recipient: String,
+    /// For the page: whether its recipient and payload were deleted.
+    #[serde(skip)]
+    pub(crate) is_wiped: bool,
     /// For the page: when the advertising hours begin, if it is scheduled outside them.
     #[serde(skip)]
     pub(crate) hours_ms: Option<i64>,
@@ -107,6 +110,7 @@ impl From<&Record> for Summary {
             waits_for: None,
             sheet_row: None,
             probably_undelivered: false,
+            is_wiped: record.wiped,
             hours_ms: None,
         }
     }

@@ -7,13 +7,17 @@ use crate::model::lifecycle::Status;
 use crate::model::mark::MarkKind;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
-use crate::model::recipient::RecipientSearch;
+use crate::model::recipient::{RecipientSearch, is_named_in};
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::relation::{Relation, Role, conflict_key};
 use crate::store::inbox::{
-    Arrival, By, InitialStatus, Meta, Record, Turn, has_key, meta, named, records, remove_meta,
-    set_meta,
+    Arrival, By, Fact, InitialStatus, Meta, Record, Turn, has_key, meta, named, records,
+    remove_meta, set_meta,
 };
+
+/// The values of [`Fact::NamesErased`].
+pub(crate) const IN_KEY: &str = "key";
+pub(crate) const IN_NOTES: &str = "notes";
 
 pub(crate) fn cancel_reason() -> String {
     ReasonCode::Cancel.with("the customer's data was erased")
@@ -66,6 +70,7 @@ impl Turn<'_> {
             Some(status) => status,
         };
 
+        self.note_where_named(id)?;
         self.keep_last_marks(id, MarkKind::Erased)?;
         if !before.is_finished() {
             self.move_on(id, before, Status::Cancelled, Some(&cancel_reason()))?;
@@ -85,6 +90,30 @@ impl Turn<'_> {
             )?;
         }
         Ok(record)
+    }
+
+    /// Records which of the texts that outlast a wipe have the recipient, so that the page can mask
+    /// those, and no others.
+    fn note_where_named(&self, id: i64) -> rusqlite::Result<()> {
+        let mut select = self.prepare_cached(
+            "SELECT message_id, recipient, ?2 AS place, dedup_key AS text FROM inbox WHERE id = ?1
+             UNION ALL SELECT message_id, recipient, ?3, reason FROM inbox WHERE id = ?1
+             UNION ALL SELECT message_id, recipient, ?3, note FROM inbox CROSS JOIN audit ON target = message_id WHERE inbox.id = ?1
+             UNION ALL SELECT message_id, recipient, ?3, attempt.reason FROM inbox CROSS JOIN attempt ON attempt.message = inbox.id WHERE inbox.id = ?1
+             UNION ALL SELECT message_id, recipient, ?3, report.text FROM inbox CROSS JOIN report USING (message_id) WHERE inbox.id = ?1",
+        )?;
+
+        let mut rows = select.query(params![id, IN_KEY, IN_NOTES])?;
+        while let Some(row) = rows.next()? {
+            let text = |column: &str| {
+                row.lossy::<Option<String>>(column)
+                    .map(Option::unwrap_or_default)
+            };
+            if is_named_in(&text("text")?, &text("recipient")?) {
+                self.establish(Fact::NamesErased, &text("message_id")?, &text("place")?)?;
+            }
+        }
+        Ok(())
     }
 
     /// Ingests an outbox row, unless it is known, and erases it. The inbox then has its key even if

@@ -9,7 +9,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use rusqlite::{Connection, Result, Row, params};
+use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 
 use crate::model::recipient::RecipientSearch;
 use crate::model::unused::{EMPTY_BODY, KEPT_MAX, UnusedInput};
@@ -37,6 +37,14 @@ pub(crate) fn open(inbox: &Connection, now_ms: i64) -> Result<Vec<UnusedInput>> 
         ))?
         .query_map([now_ms, SHOWN_MS], entry)?
         .collect()
+}
+
+/// The characters that are known of the recipient of the entry with this key, if any are.
+pub(crate) fn part_of_recipient(inbox: &Connection, key: &str) -> Result<Option<String>> {
+    inbox
+        .prepare_cached("SELECT rtrim(recipient_clue, '*') FROM unused_input WHERE dedup_key = ?1 AND recipient_clue <> ''")?
+        .query_row([key], |row| row.lossy(0))
+        .optional()
 }
 
 /// The id of the newest open entry, apart from later repeats. If repeats have displaced that entry,
