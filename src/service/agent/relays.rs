@@ -42,6 +42,8 @@ pub(super) struct Relays {
 /// One relay's thread.
 struct Running {
     source: Source,
+    /// The agent's id at its start, which `adopt` changes.
+    agent: String,
     waker: Waker,
     thread: JoinHandle<()>,
 }
@@ -110,9 +112,11 @@ impl Relays {
             .assignment()
             .map_err(|error| DbError::new(&inbox::path(&self.state_dir), error))?;
 
-        let (needed, obsolete) = std::mem::take(&mut self.running)
-            .into_iter()
-            .partition(|relay| sources.contains(&relay.source) && !relay.thread.is_finished());
+        let is_needed = |relay: &Running| {
+            sources.contains(&relay.source) && relay.agent == agent && !relay.thread.is_finished()
+        };
+        let running = std::mem::take(&mut self.running);
+        let (needed, obsolete) = running.into_iter().partition(is_needed);
         self.running = needed;
         stop_all(obsolete);
 
@@ -197,6 +201,7 @@ impl Relays {
 
         Ok(Running {
             source,
+            agent: agent.to_owned(),
             waker,
             thread,
         })
