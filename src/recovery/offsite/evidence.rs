@@ -88,7 +88,7 @@ impl Evidence<'_> {
         (!is_fine).then_some(namesakes)
     }
 
-    fn has_own_snapshot(&self) -> bool {
+    pub(super) fn has_own_snapshot(&self) -> bool {
         let mut snapshots = self.snapshots.all();
         snapshots.any(|one| one.label.agent == self.local.agent)
     }

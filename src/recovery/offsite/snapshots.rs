@@ -37,6 +37,8 @@ pub(super) struct Label {
     pub(super) running_ms: i64,
     /// A branch that had this one's name before it, and whose data it does not have.
     pub(super) lacks: Option<String>,
+    /// A digest of each agent of another branch whose place this branch's server has taken.
+    pub(super) replaces: Vec<String>,
 }
 
 impl Label {
@@ -49,13 +51,15 @@ impl Label {
             bytes,
             running_ms,
             lacks,
+            replaces,
         } = self;
         let lacks = lacks
             .as_ref()
             .map(|branch| format!(",lacks:{branch}"))
             .unwrap_or_default();
+        let replaces = String::from_iter(replaces.iter().flat_map(|agent| [",replaces:", agent]));
         format!(
-            "{TAG},number:{number},agent:{agent},state:{state},turn:{turn},bytes:{bytes},running:{running_ms}{lacks}"
+            "{TAG},number:{number},agent:{agent},state:{state},turn:{turn},bytes:{bytes},running:{running_ms}{lacks}{replaces}"
         )
     }
 
@@ -72,6 +76,10 @@ impl Label {
             bytes: tag("bytes")?.parse().ok()?,
             running_ms: tag("running").map_or(Some(0), |ms| ms.parse().ok())?,
             lacks: tag("lacks").map(str::to_owned),
+            replaces: tags
+                .iter()
+                .filter_map(|tag| tag.strip_prefix("replaces:").map(str::to_owned))
+                .collect(),
         })
     }
 }
@@ -246,6 +254,7 @@ mod tests {
                 bytes: 1,
                 running_ms,
                 lacks: None,
+                replaces: Vec::new(),
             };
             let time = "2001-01-01T00:00:00Z";
             serde_json::json!({ "id": format!("{number}"), "hostname": branch, "time": time, "tags": Vec::from_iter(label.tags().split(',')) })

@@ -203,7 +203,9 @@ impl Run<'_> {
                     .of(&branch)
                     .first()
                     .map_or(1, |newest| newest.label.number.saturating_add(1));
-                self.store(&restic, &setup, state, &branch, number)?
+                let evidence = self.evidence(&local, &snapshots, &location);
+                let replaces = continued::replaced_agents(&evidence, &branch);
+                self.store(&restic, &setup, state, &branch, number, replaces)?
             }
         };
         if !setup.left_out.is_empty() {
@@ -415,6 +417,7 @@ impl Run<'_> {
         state: State,
         branch: &str,
         number: u64,
+        replaces: Vec<String>,
     ) -> Result<(Snapshot, Snapshots), Refusal> {
         let workspace = Workspace::with_room_for(state.bytes)?;
         backup::copy_all(
@@ -437,6 +440,7 @@ impl Run<'_> {
             bytes: state.bytes,
             running_ms: self.record.time.read(),
             lacks: self.record.namesakes.first().cloned(),
+            replaces,
         };
         setup.write(&workspace.contents())?;
         let _ = kill::point("offsite-before-upload");

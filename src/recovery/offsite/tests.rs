@@ -103,6 +103,7 @@ fn listed(all: &[(&str, &str, i64)]) -> Snapshots {
             bytes: 1,
             running_ms: 0,
             lacks: None,
+            replaces: Vec::new(),
         };
         entries.push(json!({
             "id": number.to_string(),
@@ -437,6 +438,25 @@ mod a_namesake_suspends {
             );
         }
     }
+}
+
+#[test]
+fn only_a_new_branch_of_an_adopted_inbox_names_the_agent_that_it_replaces() {
+    let mut local = Local {
+        host: "renamed".into(),
+        former_agents: [("former".into(), Some(STORED_MS))].into(),
+        ..newcomer()
+    };
+    let record = Record::default();
+    let snapshots = listed(&[(BRANCH, "former", TURN), ("till", STRANGER, TURN)]);
+    let replaced = |local: &Local, branch| {
+        continued::replaced_agents(&evidence(local, &record, &snapshots), branch)
+    };
+
+    assert_eq!(replaced(&local, "renamed"), ["former"]);
+    assert!(replaced(&local, BRANCH).is_empty());
+    local.continues = Some("1".into());
+    assert!(replaced(&local, "renamed").is_empty());
 }
 
 mod a_run_suspends {

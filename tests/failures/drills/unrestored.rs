@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::boot::{SUSPENDED, boot, home_page, serve_the_page};
+use super::boot::{COMPARE, SUSPENDED, boot, home_page, serve_the_page};
 use super::reverted::STORE;
 use super::shop::{CUSTOMER, Shop};
 use super::{has, lacks};
@@ -97,7 +97,8 @@ fn a_run_suspends_a_running_namesake_once() {
 fn restored_from_an_older_backup() -> Shop {
     let mut shop = with_a_later_snapshot();
     shop.put_aside("old");
-    shop.run("onceward restore /var/backups/monday\nonceward adopt");
+    shop.run("onceward restore /var/backups/monday");
+    has(&shop.run("onceward adopt"), &["onceward backup --offsite"]);
     shop
 }
 
@@ -112,11 +113,11 @@ fn with_a_later_snapshot() -> Shop {
 
 /// The replacement sends the reminder, and then the old server boots.
 #[track_caller]
-fn the_old_server_repeats_nothing(shop: &mut Shop) {
+fn the_old_server_repeats_nothing(shop: &mut Shop, branches: &[usize]) {
     shop.run("onceward release reminder --now");
     shop.reaches("reminder", "SENT");
     has(&shop.run(STORE), &["Stored snapshot"]);
-    assert_eq!(shop.repository().branches(), [2]);
+    assert_eq!(shop.repository().branches(), branches);
     shop.put_aside("new");
 
     shop.bring_back("old");
@@ -146,7 +147,7 @@ fn a_replacement_from_an_older_backup_is_suspended_and_its_advice_loses_no_opt_o
     let latest = shop.insert_with("latest", &[("recipient", &format!("'{LATEST}'"))]);
     shop.ends(&latest, "SKIPPED", 0);
 
-    the_old_server_repeats_nothing(&mut shop);
+    the_old_server_repeats_nothing(&mut shop, &[2]);
     shop.ends_with(&["second", "reminder"]);
 }
 
@@ -156,14 +157,21 @@ fn a_second_adopt_settles_the_snapshots_that_are_newer_than_the_backup() {
     let mut shop = restored_from_an_older_backup();
     shop.start_agent();
     has(&shop.exits(1, &["backup", "--offsite"]), &[NAMESAKE]);
-    shop.run("onceward adopt");
+    lacks(&shop.run("onceward adopt"), "is not known");
+    shop.sell("second");
+
+    // Until the replacement has stored a snapshot, it may be a drill.
+    shop.put_aside("new");
+    shop.bring_back("old");
+    shop.exits(0, &COMPARE);
+    shop.put_aside("old");
+    shop.bring_back("new");
 
     boot(&mut shop, 0);
     has(&shop.run(STORE), &["Stored snapshot"]);
-    boot(&mut shop, 0);
-    shop.sell("second");
+    the_old_server_repeats_nothing(&mut shop, &[1, 2]);
     lacks(&shop.exits(0, &["status"]), NAMESAKE);
-    assert_eq!(shop.repository().branches(), [1, 1]);
+    shop.ends_with(&["second", "reminder"]);
 }
 
 #[test]
@@ -175,7 +183,7 @@ fn a_replacement_from_a_backup_that_is_newer_than_every_snapshot_continues_the_b
     shop.run("onceward restore /var/backups/tuesday\nonceward adopt");
 
     boot(&mut shop, 0);
-    the_old_server_repeats_nothing(&mut shop);
+    the_old_server_repeats_nothing(&mut shop, &[2]);
     shop.ends_with(&["reminder"]);
 }
 

@@ -83,6 +83,17 @@ pub(crate) fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bo
     Ok(true)
 }
 
+/// For an inbox whose witness is missing or revoked. A namesake shows no further loss, so a period that
+/// is missing already keeps its start.
+fn note_start_of_loss(inbox: &Connection, why: Option<Revocation>) -> rusqlite::Result<()> {
+    let from_ms = MissingPeriod::read(inbox)?.and_then(|period| period.from_ms);
+    if why == Some(Revocation::Namesake) && from_ms.is_some() {
+        missing::note_copy(inbox, from_ms)
+    } else {
+        missing::note_copy_of_unknown_age(inbox)
+    }
+}
+
 /// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`,
 /// and in `outbox_meta`.
 pub(crate) const RESTORE_TOKEN: &str = Meta::RestoreToken.as_str();
@@ -142,7 +153,7 @@ impl Inbox {
                 .map_err(|error| db::other(format!("witness file: {error}")))?;
             // A reverted machine runs as usual until somebody deletes its witness.
             if mismatch == Some(super::witness::MISSING) {
-                missing::note_copy_of_unknown_age(&self.connection)?;
+                note_start_of_loss(&self.connection, witness.revoked())?;
             }
             if let Some(mismatch) = mismatch {
                 mark_as_copy(&self.connection, &witness.explain(mismatch))?;
@@ -181,7 +192,7 @@ impl Turn<'_> {
             "sending is suspended: {}. See `onceward check`",
             why.reason()
         );
-        missing::note_copy_of_unknown_age(self)?;
+        note_start_of_loss(self, Some(why))?;
         mark_as_copy(self, why.reason())
     }
 
