@@ -69,11 +69,10 @@ impl Answers {
         };
 
         // sqlite3 prints the byte 0 as nothing, so among such flags an empty one may be a no.
-        let has_flag = |flag| {
-            let mut rows = sheet.rows_from(2);
-            rows.any(|row| consent.and_then(|column| row.text_in(column)) == Some(flag))
-        };
-        let is_empty_a_no = LazyCell::new(|| has_flag("\u{1}") && !has_flag("\0"));
+        let is_empty_a_no = LazyCell::new(|| {
+            let mut flags = sheet.rows_from(2).filter_map(|row| row.text_in(consent?));
+            format == Format::Csv && flags.any(|flag| flag == "\u{1}")
+        });
 
         let mut answers = Self {
             has_consent_column: consent.is_some(),

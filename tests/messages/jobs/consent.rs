@@ -99,14 +99,22 @@ fn only_a_yes_ends_a_refusal() {
 }
 
 #[test]
+#[ignore = "needs sqlite3"]
 fn a_flag_that_is_a_byte_refuses_although_sqlite3_prints_it_as_nothing() {
     let (world, _agent) = shop();
-    read(&world, [(1, "\u{1}"), (2, "")]);
-    assert_eq!(refused(&world), "2");
+    let database = world.path("shop.db");
+    rusqlite::Connection::open(&database)
+        .and_then(|shop| shop.execute_batch("CREATE TABLE members (id)"))
+        .unwrap();
 
-    // MySQL prints the byte 0, so there an empty flag is NULL.
-    read(&world, [(1, "\u{1}"), (3, ""), (4, "\0")]);
-    assert_eq!(refused(&world), "2 4");
+    let file = format!(
+        "/*\ntype = 'sqlite'\ndatabase = '{}'\n[opt_outs]\nclass = 'ADVERTISING'\n*/
+         SELECT '01020000001' AS Phone, x'01' AS Consent UNION ALL SELECT '01020000002', x'00';",
+        database.display()
+    );
+    world.write("jobs/withdrawals.sql", &file);
+    world.exits(0, &["job", "withdrawals"]);
+    assert_eq!(refused(&world), "2");
 }
 
 #[test]
