@@ -70,10 +70,18 @@ impl Body {
 
     /// The field at the top of the JSON by which many APIs say that they have refused.
     pub(super) fn false_success_field(&self) -> Option<&'static str> {
-        let json = self.json.as_ref()?;
-        ["success", "ok"]
-            .into_iter()
-            .find(|field| json.get(field) == Some(&Value::Bool(false)))
+        let is_false = |field: &&str| match (&self.json, &self.text) {
+            (Some(json), _) => json.as_object().into_iter().flatten().any(|(name, value)| {
+                name.eq_ignore_ascii_case(field) && (value == false || value == "false")
+            }),
+            // Its JSON may be invalid only in another field, as with a raw line break.
+            (None, Some(text)) if text.starts_with('{') => {
+                let compact = String::from_iter(text.split_whitespace()).to_ascii_lowercase();
+                compact.contains(&format!("\"{field}\":false"))
+            }
+            _ => false,
+        };
+        ["success", "ok"].into_iter().find(is_false)
     }
 
     pub(super) fn code(&self, pointer: Option<&str>) -> Option<String> {

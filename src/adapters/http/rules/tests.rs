@@ -472,6 +472,10 @@ fn only_a_written_rule_accepts_a_response_whose_success_is_false() {
     for (rules, body, wanted) in [
         ("", refusal, "unknown"),
         ("", r#"{"ok": false, "error": "no"}"#, "unknown"),
+        ("", r#"{"Success": "false"}"#, "unknown"),
+        ("", "{\"success\": false, \"why\": \"a\nb\"}", "unknown"),
+        ("", r#"{"success": false, "a": 1, "a": 2}"#, "unknown"),
+        ("", r#"{"ok": true, "a": 1, "a": 2}"#, "accepted 200 None"),
         ("", r#"{"success": true}"#, "accepted 200 None"),
         (
             "",
