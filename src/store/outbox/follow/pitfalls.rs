@@ -90,7 +90,8 @@ fn stem(name: &str) -> String {
 pub(super) fn unique_keys(table: &Table<'_>) -> Result<Vec<String>> {
     let mut select = table.file.prepare(
         "SELECT list.name FROM pragma_index_list(?1) AS list
-          WHERE \"unique\" AND EXISTS (SELECT 1 FROM pragma_index_info(list.name) WHERE lower(name) = 'dedup_key')
+          WHERE \"unique\" AND EXISTS (SELECT 1 FROM pragma_index_info(list.name) WHERE lower(name) = 'dedup_key'
+              OR name IS NULL AND EXISTS (SELECT 1 FROM sqlite_schema AS stored WHERE stored.name = list.name AND sql LIKE '%(%(%dedup_key%'))
             AND NOT EXISTS (SELECT 1 FROM pragma_index_info(list.name) WHERE lower(name) IN ('id', 'created_at_ms'))
             AND NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = list.name AND sql LIKE '%WHERE%action%')",
     )?;

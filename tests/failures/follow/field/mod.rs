@@ -166,6 +166,9 @@ fn a_unique_key_beside_the_column_action_is_refused_unless_the_table_is_followed
     shop.sql(&format!("{standard}{unique}"));
     assert!(shop.add(65, &[]).contains("unique index \"one_key\""));
 
+    shop.sql("DROP INDEX one_key; CREATE UNIQUE INDEX one_key ON onceward_log (lower(dedup_key))");
+    assert!(shop.add(65, &[]).contains("unique index \"one_key\""));
+
     shop.sql("DROP INDEX one_key");
     shop.add(0, &[]);
     shop.sql(unique);
