@@ -111,7 +111,7 @@ fn a_later_sheet_also_stops_what_has_failed_or_has_an_unknown_outcome() {
         if status == "ERROR" {
             again.extend(ids.lines());
         }
-        let said = world.command(&again).unwrapped();
+        let said = world.exits(0, &again);
         assert!(said.contains("REFUSED_IN_LIST"), "{said}");
         world.hurry("the others have gone", || {
             customers(&world, "SENT") == "1 1 2 3 3 3 4"

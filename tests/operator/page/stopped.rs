@@ -252,6 +252,18 @@ fn a_customer_who_is_released_and_held_again_stays_held_when_her_list_continues(
 }
 
 #[test]
+fn holding_a_list_whose_messages_are_all_held_is_no_failure() {
+    let page = on_new_years_day();
+    let world = &page.world;
+    upload(world, "Yun,010-2000-0003,2100-01-20 16:00,1\n", "--yes");
+    wait("it waits", || world.count("PENDING") == 1);
+    run(world, &format!("hold {}", id_of(world, "TRUE")));
+
+    let said = run(world, "hold --batch visits");
+    assert!(!said.contains("No message matches"), "{said}");
+}
+
+#[test]
 fn nobody_is_told_to_upload_a_jobs_list() {
     for (flags, is_job) in [
         ("--yes", false),

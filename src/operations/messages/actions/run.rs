@@ -538,6 +538,9 @@ impl<'a> Run<'a> {
                     Lift::Operators(hold, _) => {
                         format!("No matching message has {}.", hold.describe())
                     }
+                    _ if self.change.action == Action::Hold && self.changed.lists > 0 => {
+                        "The list has no queued message.".into()
+                    }
                     _ if !self.too_late.is_empty() => "No waiting message matches.".into(),
                     _ => nothing_selected(filter, states),
                 };
