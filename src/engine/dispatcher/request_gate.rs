@@ -52,6 +52,9 @@ struct SourceGate {
     /// Whether the relay has read `corrections` since the start, a pause or an error.
     knows_corrections: bool,
     has_blocked_messages: bool,
+    /// After catching up, the messages up to this row wait until those that were blocked meanwhile are
+    /// free. They would otherwise overtake more urgent ones.
+    unblocking_to: Option<i64>,
     /// `None` unless the source is followed.
     checked_rows: Option<CheckedRows>,
     stops: Vec<Arc<Stop>>,
@@ -165,6 +168,11 @@ impl RequestGate {
         unblocked
     }
 
+    /// Call this in the turn that unblocks the source's messages.
+    pub(crate) fn note_unblocked(&self, source: &str) {
+        self.with(source, |gate| gate.unblocking_to = None);
+    }
+
     /// Waits briefly until each source's relay has reported whether it has unread requests.
     pub(crate) fn wait_for_first_reports(&self, sources: &[String]) {
         for _ in 0..START_TIMEOUT_MS {
@@ -255,10 +263,13 @@ impl SourceGate {
                 self.knows_corrections = false;
                 let has_awaited = !std::mem::take(&mut self.corrections).keys.is_empty();
                 self.has_blocked_messages |= has_awaited;
-                has_awaited || matches!(self.progress, Some(RequestProgress::CatchingUp { .. }))
+                has_awaited || self.waiting_to().is_some()
             }
         };
 
+        if frees_messages && self.has_blocked_messages {
+            self.unblocking_to = self.waiting_to();
+        }
         self.progress = Some(progress);
         frees_messages
     }
@@ -290,9 +301,14 @@ impl SourceGate {
     }
 
     fn has_caught_up_with(&self, row: i64) -> bool {
+        self.waiting_to().is_none_or(|last_row| row > last_row)
+    }
+
+    /// The last row that waits although it is unscheduled.
+    fn waiting_to(&self) -> Option<i64> {
         match self.progress {
-            Some(RequestProgress::CatchingUp { last_row }) => row > last_row,
-            _ => true,
+            Some(RequestProgress::CatchingUp { last_row }) => Some(last_row),
+            _ => self.unblocking_to,
         }
     }
 
@@ -312,6 +328,29 @@ impl SourceGate {
         match &mut self.checked_rows {
             Some(checked) => checked.take(row, due_ms),
             None => true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_message_overtakes_one_that_was_blocked_while_catching_up() {
+        for end in [RequestProgress::now(), RequestProgress::Unreadable] {
+            let gate = RequestGate::default();
+            let admits = |row| gate.with("shop", |gate| gate.admit(row, None));
+            gate.report("shop", RequestProgress::CatchingUp { last_row: 2 });
+            assert!(!admits(1));
+
+            assert!(gate.report("shop", end));
+            assert!(!admits(2) && admits(3));
+            // The relay may fail before it unblocks them.
+            assert!(gate.report("shop", RequestProgress::Unreadable));
+
+            gate.note_unblocked("shop");
+            assert!(admits(1) && admits(2));
         }
     }
 }

@@ -196,8 +196,11 @@ impl Link {
             if !is_unreadable {
                 self.check_due_rows()?;
             }
-            let source = source.clone();
-            self.write(move |turn| turn.unblock(Some(&source)))
+            let (gate, source) = (gate.clone(), source.clone());
+            self.write(move |turn| {
+                gate.note_unblocked(&source);
+                turn.unblock(Some(&source))
+            })
         })
     }
 
