@@ -98,7 +98,7 @@ fn a_template_is_compared_by_its_text_and_the_id_still_sends_after_a_question() 
         &[
             "Send 1 message again?",
             "the same text from another",
-            &failed,
+            "K renewal</a>",
         ],
     );
     assert!(asks(&branch.world, &["resend", &failed], || "n"));

@@ -196,9 +196,13 @@ fn the_page_and_the_api_name_the_kinds_and_skip_a_charge() {
     let question = browser.press("/list?problem=REJECTED", "Send all again");
     assert_has(
         &question,
-        &["Send 1 message again?", "one at a time", &charge],
+        &[
+            "Send 1 message again?",
+            "one at a time",
+            "PAYMENT charge</a>",
+        ],
     );
-    assert!(!question.contains("PAYMENT"), "{question}");
+    assert_eq!(question.matches("PAYMENT").count(), 1, "{question}");
 
     let response = branch.post_to_api("/v1/ask/resend", r#"{"all": {}}"#);
     assert_has(&response, &[r#""skipped":1"#, &charge]);

@@ -75,7 +75,11 @@ fn a_bulk_cancellation_leaves_its_failed_matches_to_a_person() {
     assert_eq!(world.rows("inbox", audited), "2");
 
     let prompt = browser.get(&format!("{RESEND}&lang=en"));
-    for part in ["Send 1 message again?", "bulk cancellation: 1", &lost] {
+    for part in [
+        "Send 1 message again?",
+        "bulk cancellation: 1",
+        "ORDER 2:0001</a>",
+    ] {
         has(&prompt, part);
     }
     has(&korean(&browser, RESEND), "일괄 취소 대상");
