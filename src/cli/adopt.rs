@@ -1,12 +1,14 @@
 //! `adopt`: lets a restored, copied or moved agent send again.
 
 use std::io::{self, IsTerminal};
+use std::path::Path;
 
 use super::input;
 use super::print::{errln, outln};
 use super::reach::Context;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdopt};
+use crate::recovery::offsite::before_adopt;
 use crate::service::loss::revert;
 
 #[derive(clap::Args)]
@@ -24,7 +26,16 @@ pub(super) struct AdoptArgs {
     yes: bool,
 }
 
-pub(super) fn run(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
+pub(super) fn run(path: &Path, args: &AdoptArgs) -> Result<(), Refusal> {
+    let context = &Context::load_after(path, |settings| {
+        if !args.accounted
+            && !args.moved
+            && let Some(warning) = before_adopt::compare(settings)?
+        {
+            errln!("{warning}");
+        }
+        Ok(())
+    })?;
     if args.accounted {
         return account_for_period(context, args.yes);
     }

@@ -321,7 +321,7 @@ impl Command {
             Self::Logins(command) => logins::run(&context()?, command),
             Self::Backup(args) => data::backup(path, &args).map_err(data::explain_to_root),
             Self::Restore(args) => data::restore(path, &args).map_err(data::explain_to_root),
-            Self::Adopt(args) => adopt::run(&context()?, &args),
+            Self::Adopt(args) => adopt::run(path, &args),
             Self::Migrate(args) => source::migrate(&context()?, args),
             Self::Source(what) => source::run(&context()?, what),
             Self::Suppress(what) => opt_outs::run(path, what),

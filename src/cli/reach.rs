@@ -56,7 +56,16 @@ pub(crate) struct Context {
 impl Context {
     /// Reads the settings file.
     pub(crate) fn load(path: &Path) -> Result<Self, Refusal> {
+        Self::load_after(path, |_| Ok(()))
+    }
+
+    /// Like [`Self::load`], with some work for which root must still be root.
+    pub(crate) fn load_after(
+        path: &Path,
+        work: impl FnOnce(&Settings) -> Result<(), Refusal>,
+    ) -> Result<Self, Refusal> {
         let (settings, mistakes) = load_despite_mistakes(path)?;
+        work(&settings)?;
         Ok(Self {
             mistakes,
             ..Self::new(settings)?

@@ -33,8 +33,7 @@ use crate::operations::opt_outs::await_lost_refusals;
 use crate::operations::sources::forgotten::unblock;
 use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::service::loss::{Backups, WRITTEN_OUTBOXES, revert};
-use crate::service::offsite::Record;
+use crate::service::loss::{WRITTEN_OUTBOXES, revert};
 use crate::store::inbox::recovery::forgotten;
 use crate::store::inbox::{self, By, Did, OWN, Revocation, Witness};
 use crate::store::outbox::sqlite::{adopt, own_path};
@@ -69,7 +68,6 @@ impl Request for Adopt {
         let has_new_inbox = unrestored_revocation(operator)? == Some(Revocation::NewInbox);
         let has_forgotten = !forgotten::names(&*operator.read()?)?.is_empty();
         let former_agent = inbox::agent_id(&*operator.read()?)?;
-        let comparison = advice_to_compare(operator)?;
         let mut awaited_jobs = String::new();
         if is_copy {
             check_restore_is_complete(operator)?;
@@ -122,7 +120,6 @@ impl Request for Adopt {
         if is_copy {
             adopted.text += "If these databases come from another server, keep the old server off for good, or both send the same messages.\n";
         }
-        adopted.text += &comparison;
         if (is_copy || is_rebuilt) && adopted.left.is_empty() {
             adopted.text += "Start any application that you have stopped.\n";
         }
@@ -153,23 +150,6 @@ fn awaits_adopt(operator: &Operator) -> Result<bool, Refusal> {
         operator.write(|turn| turn.check_for_copy())?;
     }
     Ok(inbox::needs_adopt(&*operator.read()?)?.is_some())
-}
-
-/// For a restored server that has not seen its repository yet. The agent cannot look there itself,
-/// because `restic.env` belongs to root.
-fn advice_to_compare(operator: &Operator) -> Result<String, Refusal> {
-    let state_dir = &operator.settings.agent.state_dir;
-    let backups = Backups::of(&operator.settings);
-    let is_restored = inbox::restore_token(&*operator.read()?)?.is_some();
-    let has_branch = Record::read(state_dir).is_some_and(|one| one.continues(state_dir).is_some());
-    if !is_restored || has_branch || backups.offsite_command().is_none() {
-        return Ok(String::new());
-    }
-
-    Ok(format!(
-        "Run `{}` now, before you start an application or release a message. It suspends sending if the off-site copy is newer than the backup, and so may have later opt-outs.\n",
-        backups.command("backup --offsite")
-    ))
 }
 
 /// Why the witness was revoked, unless a restore has followed.

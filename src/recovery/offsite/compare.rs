@@ -30,16 +30,16 @@ use crate::service::offsite::Record;
 use crate::store::db;
 use crate::store::inbox;
 
-const LIMIT: Duration = Duration::from_secs(30);
+pub(super) const LIMIT: Duration = Duration::from_secs(30);
 /// restic is ended this long before the limit, so that it does not outlive the command.
 const MARGIN: Duration = Duration::from_millis(300);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 const KNOWN: &str = "a snapshot is already known to be ahead. See `onceward status`";
 
-struct Listing {
-    snapshots: Snapshots,
-    location: String,
+pub(super) struct Listing {
+    pub(super) snapshots: Snapshots,
+    pub(super) location: String,
 }
 
 /// Compares the inbox with the snapshots. A new suspension is an error.
@@ -110,7 +110,11 @@ fn reason_to_skip(settings: &Settings) -> Result<Option<&'static str>, Refusal> 
 }
 
 /// Returns the first list, or the last failure by the deadline.
-fn list(settings_file: &Path, record: Record, deadline: Instant) -> Result<Listing, Refusal> {
+pub(super) fn list(
+    settings_file: &Path,
+    record: Record,
+    deadline: Instant,
+) -> Result<Listing, Refusal> {
     let (sender, attempts) = crossbeam_channel::unbounded();
     let settings_file = PathBuf::from(settings_file);
     std::thread::spawn(move || keep_trying(&settings_file, &record, deadline - MARGIN, &sender));

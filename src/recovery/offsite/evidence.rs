@@ -108,7 +108,7 @@ impl Evidence<'_> {
     }
 
     /// The branches of former agents that went on after the backup from which the inbox was restored.
-    fn newer_than_backup(&self) -> Vec<String> {
+    pub(super) fn newer_than_backup(&self) -> Vec<String> {
         let mut names = Vec::new();
         for newest in self.snapshots.newest_of_each() {
             let branch = self.snapshots.of(&newest.branch).iter();
@@ -161,14 +161,24 @@ impl Cause {
             }
             Self::Namesakes(names) => {
                 revoke(state_dir, Revocation::Namesake)?;
-                let advice = unrestored::beside_namesakes(&names, true, settings).english;
-                record.namesakes = names;
-                record.namesakes_settled_in = Some(location.to_owned());
-                format!("{NOT_RESTORED}. Sending is suspended.\n{advice}.")
+                note_namesakes(names, record, location, settings)
             }
         };
         Ok(Refusal::new(Kind::Conflict, text))
     }
+}
+
+/// Enters in the record that a person is told of these namesakes, and returns what to tell.
+pub(super) fn note_namesakes(
+    names: Vec<String>,
+    record: &mut Record,
+    location: &str,
+    settings: &Settings,
+) -> String {
+    let advice = unrestored::beside_namesakes(&names, true, settings).english;
+    record.namesakes = names;
+    record.namesakes_settled_in = Some(location.to_owned());
+    format!("{NOT_RESTORED}. Sending is suspended.\n{advice}.")
 }
 
 fn revoke(state_dir: &Path, why: Revocation) -> Result<(), Refusal> {

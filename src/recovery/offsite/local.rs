@@ -64,6 +64,13 @@ impl Local {
         })
     }
 
+    /// This server as it will be after `adopt`, whose new id no snapshot has.
+    pub(super) fn once_adopted(mut self, backup_ms: i64) -> Self {
+        let former = std::mem::take(&mut self.agent);
+        self.former_agents.insert(former, Some(backup_ms));
+        self
+    }
+
     /// Whether this is the digest of the agent's id, or of a former one.
     pub(super) fn is_or_was(&self, agent: &str) -> bool {
         self.agent == agent || self.former_agents.contains_key(agent)

@@ -29,6 +29,7 @@
 //!   inbox's and the outbox's summary for new kinds of data.
 
 mod ahead;
+pub(crate) mod before_adopt;
 pub(crate) mod compare;
 mod continued;
 mod drop_ins;

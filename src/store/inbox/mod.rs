@@ -92,7 +92,7 @@ pub(crate) use self::recovery::adopt::last_adoption_ms;
 pub(crate) use self::recovery::adopt::unfinished;
 pub(crate) use self::recovery::identity::{
     RESTORE_TOKEN, Witnessed, adopted_up_to, machine, predates_adoption, restore_token,
-    set_restore_token,
+    restored_backup_ms, set_restore_token,
 };
 pub(crate) use self::recovery::identity::{Revocation, Witness};
 pub use self::recovery::identity::{agent_id, path, set_agent_id};

@@ -93,12 +93,14 @@ fn a_run_suspends_a_running_namesake_once() {
 }
 
 /// A replacement is restored from a daily backup, which lacks the opt-out of the newest snapshot.
-/// The old server has a reminder, and is kept as `old`.
+/// `adopt` cannot read the repository. The old server has a reminder, and is kept as `old`.
 fn restored_from_an_older_backup() -> Shop {
     let mut shop = with_a_later_snapshot();
     shop.put_aside("old");
     shop.run("onceward restore /var/backups/monday");
+    shop.write("restic.env", "RESTIC_REPOSITORY=");
     has(&shop.run("onceward adopt"), &["onceward backup --offsite"]);
+    shop.repository().give_to(&shop);
     shop
 }
 
@@ -149,6 +151,32 @@ fn a_replacement_from_an_older_backup_is_suspended_and_its_advice_loses_no_opt_o
 
     the_old_server_repeats_nothing(&mut shop, &[2]);
     shop.ends_with(&["second", "reminder"]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn adopt_refuses_once_before_a_replacement_can_text_a_later_refuser() {
+    for follows_advice in [true, false] {
+        let mut shop = with_a_later_snapshot();
+        shop.put_aside("old");
+        shop.run("onceward restore /var/backups/monday\nsystemctl start onceward");
+        let id = text_the_opted_out(&shop);
+
+        let said = shop.exits(1, &["adopt", "--yes"]);
+        has(&said, &[NAMESAKE, SUSPENDED]);
+        assert_eq!(shop.requests(&id), 0);
+
+        if follows_advice {
+            let (_, advice) = said.split_once("onceward restore ").unwrap();
+            let arguments = advice.split(" --config").next().unwrap();
+            restore_brings_the_opt_out_back(&mut shop, &id, arguments);
+            the_old_server_repeats_nothing(&mut shop, &[2]);
+        } else {
+            shop.run("onceward adopt");
+            shop.sell("second");
+            the_old_server_repeats_nothing(&mut shop, &[1, 1]);
+        }
+    }
 }
 
 #[test]

@@ -102,6 +102,12 @@ pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<Strin
     meta(inbox, Meta::RestoreToken)
 }
 
+/// When the backup was made from which the inbox was restored, until `adopt`.
+pub(crate) fn restored_backup_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
+    let copied_at = restore_token(inbox)?.and(meta(inbox, Meta::CopiedAt)?);
+    Ok(copied_at.and_then(|ms| ms.parse().ok()))
+}
+
 pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> {
     let token = random::<8>();
     set_meta(inbox, Meta::RestoreToken, &token)?;
