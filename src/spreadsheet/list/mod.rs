@@ -117,10 +117,12 @@ impl<'a> List<'a> {
             }
             if let Some(column) = sheet.column_where_all_consent() {
                 let place = place(column);
-                return Err(match sheet.condition_for_refusals(column) {
-                    Some(condition) => ListError::SelectsConsent { place, condition },
-                    None => ListError::AllConsent(place),
-                });
+                if options.conditions.is_empty() {
+                    return Err(ListError::AllConsent(place));
+                }
+                if let Some(condition) = sheet.condition_for_refusals(column) {
+                    return Err(ListError::SelectsConsent { place, condition });
+                }
             }
         }
 
