@@ -164,8 +164,7 @@ fn round(mut dice: Rng) {
     let agent = world.start();
     let outboxes_know_all = || databases.iter().all(|database| knows_all(&world, database));
     wait("all are taken over", outboxes_know_all);
-    let released = world.command(&["release", "--all", "--state", "HELD", "--yes"]);
-    assert_eq!(released.code, 0, "{}", released.text());
+    release_all(&world);
     wait("all have ended, and the outboxes know it", || {
         world.skip(Duration::from_secs(60)); // nobody waits for pauses
         world.count("PENDING") + world.count("SENDING") == 0 && outboxes_know_all()
@@ -177,6 +176,20 @@ fn round(mut dice: Rng) {
         world.vendor.ledger().totals(),
         begun.elapsed().as_secs()
     );
+}
+
+/// The databases have the same events, so a second price is held again at its release, as the twin
+/// of another source's message. Unless people have released it earlier, it needs two releases now.
+fn release_all(world: &World) {
+    let release = ["release", "--all", "--state", "HELD", "--yes"];
+    world.exits(0, &release);
+
+    let other_holds = "SELECT count(*) FROM inbox WHERE status = 'HELD'
+                          AND NOT (dedup_key GLOB '*#*' AND reason GLOB 'OTHER_SOURCE:*')";
+    assert_eq!(world.ask("inbox", other_holds), Some(0));
+    if world.count("HELD") > 0 {
+        world.exits(0, &release);
+    }
 }
 
 /// The agent's own outbox, and those of two applications.
