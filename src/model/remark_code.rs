@@ -13,6 +13,8 @@ pub(crate) const FREE_SLOT: &str = "FREE_SLOT";
 pub(crate) const EXCLUDED: &str = "EXCLUDED";
 /// The row repeats an earlier one.
 pub(crate) const REPEATED: &str = "REPEATED";
+/// The list was started in another region, which reads the row's number differently.
+pub(crate) const REGION_CHANGED: &str = "REGION_CHANGED";
 /// The row is not about a customer.
 pub(crate) const NOT_A_CUSTOMER: &str = "NOT_A_CUSTOMER";
 /// The row is hidden in the workbook.

@@ -1,5 +1,5 @@
 //! A British national number at a branch in the US, through an outage, a restore and a careless
-//! operator. Without its 0, it is a stranger's.
+//! operator. Without its 0, it is a stranger's. Also a list that began in another region.
 
 use crate::support::{World, wait};
 
@@ -54,4 +54,42 @@ fn it_reaches_nobody_until_the_region_is_corrected() {
     assert_eq!(arrived.len(), 1);
     let request = world.vendor.last_request(&arrived[0]).unwrap().fields();
     assert_eq!(request["To"], "+447812555014");
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_list_is_not_repeated_with_country_codes_after_a_restore_and_an_erasure() {
+    let world = World::new();
+    move_to(&world, "KR");
+    let file = world.path("list.csv").display().to_string();
+    let send = |code: i32, number: &str| {
+        world.write("list.csv", &format!("Phone\n{number}\n"));
+        let list = ["--batch", "news", "--text", "News", "--dest", "tw", "--yes"];
+        world.exits(code, &[&["send", &file], &list[..]].concat())
+    };
+
+    let agent = world.start();
+    send(0, "0491 570 006");
+    wait("it is sent", || world.count("SENT") == 1);
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+    agent.kill();
+    world.lose_disk();
+    world.exits(0, &["restore", &backup]);
+
+    move_to(&world, "AU");
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    wait("the restored rows are ingested", || {
+        world.command(&["adopt", "--accounted", "--yes"]).code == 0
+    });
+    let is_refused = || send(65, "+61 491 570 006").contains("same digits in the region KR");
+    assert!(is_refused());
+    world.exits(0, &["erase", "--to", "+82 491 570 006", "--yes"]);
+    assert_eq!(
+        world.ask("inbox", "SELECT recipient FROM inbox"),
+        Some(String::new())
+    );
+    assert!(is_refused());
+    assert_eq!(world.vendor.ledger().totals().arrived, 1);
 }

@@ -9,7 +9,7 @@
 //! | Step | Code | Fills in |
 //! |---|---|---|
 //! | 1. Find objections, and pair appointments with reminders | `../row/objections.rs`, `reading.rs`, `appointments/` | `objections`, `pairing` |
-//! | 2. Decide about each row | `rows.rs`, `contradictions.rs`, `update.rs` | `in_file`, `additions`, `contradictions`, `update` |
+//! | 2. Decide about each row | `rows.rs`, `contradictions.rs`, `update.rs`, `regions.rs` | `in_file`, `additions`, `contradictions`, `update` |
 //! | 3. Keep the messages of hidden rows | `rows.rs` | `kept` |
 //! | 4. Decide about messages without a row | `update.rs` | `update` |
 //! | 5. Stop rows whose key cell or number was edited | `mod.rs`, `contradictions.rs`, `corrections.rs` | `additions`, `contradictions`, `pairing` |
@@ -34,6 +34,7 @@ mod doubts;
 pub(super) mod left_out;
 mod night;
 pub(super) mod reading;
+mod regions;
 mod rows;
 mod summary;
 mod unreadable;
@@ -250,6 +251,7 @@ impl<'a> Plan<'a> {
             plan.read_hidden(&row);
         }
 
+        plan.reject_rows_sent_in_former_region();
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
         plan.reject_changed_numbers();

@@ -26,6 +26,7 @@ use crate::model::content::{Neutral, Number, Template, variables};
 use crate::model::mark::{self, Digest, Identity};
 use crate::model::message::{Class, DestinationName, Message, MessageId};
 use crate::model::recipient::Region;
+use crate::model::remark_code;
 use crate::operations::Refusal;
 use crate::policy::route;
 use crate::spreadsheet::list::mailing::{self, Mailing};
@@ -252,6 +253,26 @@ impl<'a> Composer<'a> {
             number.e164(),
             &self.key_cells(row),
         ))
+    }
+
+    /// The region in which the batch was started, unless it is still the current one.
+    pub(crate) fn former_region(&self) -> Option<Region> {
+        (self.first_region != self.region).then_some(self.first_region)
+    }
+
+    /// The keys that a row had if the batch's first region read its number without the country code,
+    /// with or without a leading 0.
+    pub(crate) fn former_keys_of(&self, row: &Row<'_>) -> Vec<RowKey> {
+        let Ok(number) = self.number(row) else {
+            return Vec::new();
+        };
+
+        [number.national(), format!("0{}", number.national())]
+            .iter()
+            .filter_map(|digits| Number::parse(digits, self.first_region).ok())
+            .filter(|former| *former != number)
+            .map(|former| RowKey::new(&self.secret, former.e164(), &self.key_cells(row)))
+            .collect()
     }
 
     pub(crate) fn key_of_number(&self, number: &Number) -> RowKey {
@@ -589,7 +610,7 @@ impl<'a> Composer<'a> {
             && self.mailing.number(row, first).ok().as_ref() != number.as_ref().ok()
         {
             return Err(remark!(
-                "REGION_CHANGED",
+                remark_code::REGION_CHANGED,
                 "this list was started with the region {first}, which has changed. Write the number with + and its country code",
                 "이 발송을 시작한 뒤 국가 설정({first})이 바뀌었습니다. +와 국가 번호를 붙여 적어 주세요"
             ));

@@ -2,7 +2,12 @@
 
 use std::time::Duration;
 
-use super::{clinic, codes, edit_settings, patients, says, send, upload, wait_until_sent};
+use serde_json::Value;
+
+use super::{
+    clinic, clinic_on_26_december_2035, codes, edit_settings, json, patients, says, send, upload,
+    wait_until_sent,
+};
 use crate::support::World;
 
 /// With the first three patients sent, and the agent stopped.
@@ -272,6 +277,78 @@ fn a_changed_region_does_not_reinterpret_numbers() {
         0,
         "3 already sent, 0 new",
     );
+}
+
+/// Korea and Australia both have these numbers.
+const NATIONAL: &str = "0491 570 ";
+const AUSTRALIAN: &str = "+61 491 570 ";
+
+fn move_to_australia(world: &World) {
+    let place = "[agent]\nregion = 'AU'\ntimezone = 'Australia/Darwin'";
+    edit_settings(world, "[agent]", place);
+}
+
+/// Uploads these rows as an update, and returns the report.
+fn update_news(world: &World, heading: &str, rows: &[String], flags: &[&str]) -> Value {
+    world.write("news.csv", &format!("{heading}\n{}\n", rows.join("\n")));
+    let file = world.path("news.csv").display().to_string();
+    let send = ["send", &file, "--batch", "news", "--text", "News", "--yes"];
+    let update = ["--json", "--update", "--cancel-most"];
+    json(&world.command(&[&send, &update[..], flags].concat()))
+}
+
+#[test]
+fn a_row_that_was_sent_in_the_former_region_does_not_go_again_with_its_country_code() {
+    let world = clinic("");
+    let sheet =
+        |start: &str, ends: &[&str]| Vec::from_iter(ends.iter().map(|end| format!("{start}{end}")));
+    let agent = world.start();
+    update_news(&world, "Phone", &sheet(NATIONAL, &["006", "110"]), &[]);
+    wait_until_sent(&world, 2);
+    agent.stop();
+    update_news(
+        &world,
+        "Phone",
+        &sheet(NATIONAL, &["006", "110", "156"]),
+        &[],
+    );
+    move_to_australia(&world);
+
+    // 156 has not gone, 157 is new, and the Korean 110 is another customer.
+    let mut rows = sheet(AUSTRALIAN, &["006", "110", "156", "157"]);
+    rows.push("+82 491 570 110".to_owned());
+    let refused = update_news(&world, "Phone", &rows, &[]);
+    assert_eq!(codes(&refused["problems"]), ["2 REGION_CHANGED"]);
+    assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox"), Some(3));
+
+    let _agent = world.start();
+    for queued in [3, 0] {
+        let report = update_news(&world, "Phone", &rows, &["--skip-invalid"]);
+        assert_eq!(codes(&report["problems"]), ["2 REGION_CHANGED"]);
+        assert_eq!(report["queued"], queued);
+        wait_until_sent(&world, 5);
+    }
+
+    let missed = format!("Name,Phone\nP,{AUSTRALIAN}006\n");
+    assert_eq!(send(&world, &missed, &[])["queued"], 1);
+    wait_until_sent(&world, 6);
+}
+
+#[test]
+fn a_reminder_of_the_former_region_stops_only_its_own_appointment() {
+    let world = clinic_on_26_december_2035();
+    let flags = ["--at-column", "When", "--before", "2d", "--skip-invalid"];
+    let visit = |start: &str, day: u32| format!("{start}006,2035-12-{day} 14:30");
+    let agent = world.start();
+    update_news(&world, "Phone,When", &[visit(NATIONAL, 27)], &flags);
+    wait_until_sent(&world, 1);
+    agent.stop();
+    move_to_australia(&world);
+
+    let visits = [visit(AUSTRALIAN, 27), visit(AUSTRALIAN, 31)];
+    let report = update_news(&world, "Phone,When", &visits, &flags);
+    assert_eq!(codes(&report["problems"]), ["2 REGION_CHANGED"]);
+    assert_eq!(report["queued"], 1);
 }
 
 /// The expected key is from Python's `hmac`. If this fails, an upgrade would send stored batches
