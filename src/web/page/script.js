@@ -146,21 +146,28 @@ if (classes) {
   const advertising = classes.querySelector("[value=advertising]");
   advertising.required = true;
 
-  // An earlier notice stays one only until its text is rewritten.
   const notice = classes.querySelector("[value=notice]");
-  let isInherited = "wasNotice" in classes.dataset && !advertising.checked;
-  if (isInherited) notice.checked = true;
-  classes.addEventListener("click", ({ target }) => { if (target.name === "class") isInherited = false; });
-  for (const field of document.querySelectorAll("[name=text], [name=template]")) {
-    field.addEventListener("input", () => { if (isInherited) notice.checked = false; });
-  }
+  const text = () => find("[name=text]").value.replace(/\s/g, "");
+  const { mark, advertised } = classes.dataset;
+  const isAdvertising = () => text().includes(mark) || (text() !== "" && advertised.split(" ").includes(text()));
 
-  find("[name=text]").addEventListener("input", ({ target }) => {
-    const text = target.value.replace(/\s/g, "");
-    const { mark, advertised } = classes.dataset;
-    const isAdvertising = text.includes(mark) || (text !== "" && advertised.split(" ").includes(text));
-    if (isAdvertising && !classes.querySelector(":checked")) advertising.checked = true;
-  });
+  // A class that follows from the text or template lasts only until that is changed. A list of advertising has no choice.
+  const wasNotice = "wasNotice" in classes.dataset && !advertising.checked;
+  if (wasNotice) notice.checked = true;
+  let proposed = null;
+  if (wasNotice) proposed = notice;
+  else if (notice && advertising.checked && (isAdvertising() || text() === "")) proposed = advertising;
+
+  classes.addEventListener("click", ({ target }) => { if (target.name === "class") proposed = null; });
+  for (const field of document.querySelectorAll("[name=text], [name=template]")) {
+    field.addEventListener("input", () => {
+      if (proposed) proposed.checked = false;
+      if (field.name === "text" && isAdvertising() && !classes.querySelector(":checked")) {
+        advertising.checked = true;
+        proposed = advertising;
+      }
+    });
+  }
 }
 
 // The server does not read a file that is too large, and a browser that is still sending it may miss the reason.

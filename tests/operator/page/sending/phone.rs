@@ -2,7 +2,10 @@
 
 use serde_json::json;
 
-use super::{CONSENTS, day, owner, queued, refuse_advertising, remind, shop, visits, wait_for};
+use super::{
+    CONSENTS, MEMBERS, day, owner, queued, refuse_advertising, remind, shop, upload, visits,
+    wait_for,
+};
 use crate::page::Page;
 use crate::page::browser::Browser;
 use crate::page::lists::{go, picture};
@@ -109,6 +112,31 @@ fn an_earlier_notice_is_preselected_until_its_text_is_rewritten() {
     browser.click("[value=notice]");
     browser.write("[name=text]", "!");
     assert_eq!(checked(&browser), json!(["notice"]));
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn an_earlier_advertisement_is_preselected_until_its_text_is_rewritten() {
+    let page = shop();
+    let owner = owner(&page);
+    let form = upload(&owner, MEMBERS).write("20% off", "advertising");
+    form.next().press("confirm");
+    let browser = phone(&page);
+
+    choose(&page, &browser, "/send", MEMBERS);
+    assert_eq!(checked(&browser), json!(["advertising"]));
+    browser.write("[name=text]", " has ended");
+    assert_eq!(checked(&browser), json!([]));
+    assert!(browser.is("!document.querySelector('.mailing').checkValidity()"));
+
+    browser.write("[name=text]", " (광고)");
+    assert_eq!(checked(&browser), json!(["advertising"]));
+    browser.write("[name=text]", "\u{e003}"); // the Backspace key
+    assert_eq!(checked(&browser), json!([]));
+
+    browser.click("[value=advertising]");
+    browser.write("[name=text]", "!");
+    assert_eq!(checked(&browser), json!(["advertising"]));
 }
 
 #[test]
