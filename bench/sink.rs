@@ -34,13 +34,14 @@ impl Certificate {
         let file = NamedTempFile::new().expect("a file");
         std::fs::write(file.path(), made.cert.pem()).expect("written");
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-        let server =
-            ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-                .with_safe_default_protocol_versions()
-                .expect("supported")
-                .with_no_client_auth()
-                .with_single_cert(vec![made.cert.der().clone()], key.into())
-                .expect("the key fits");
+        #[expect(deprecated, reason = "ring is the only provider that is compiled in")]
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let server = ServerConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .expect("supported")
+            .with_no_client_auth()
+            .with_single_cert(vec![made.cert.der().clone()], key.into())
+            .expect("the key fits");
         Self {
             file,
             server: Arc::new(server),

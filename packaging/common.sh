@@ -33,14 +33,17 @@ select_architecture() {
 # cross_cargo COMMAND ARGUMENT...: builds with the profile `dist` and the compilers of .ci/install, which link against an old glibc.
 # No flag names the checkout, so the compiled dependencies stay valid if it is moved.
 cross_cargo() (
-  local gnu=$cpu-conda-linux-gnu target=${cpu}_unknown_linux_gnu sysroot
+  local gnu=$cpu-conda-linux-gnu target=${cpu}_unknown_linux_gnu sysroot flags=()
   export "CC_$target=$gnu-gcc" "AR_$target=$gnu-ar" "CARGO_TARGET_${target^^}_LINKER=$gnu-gcc"
-  [ "$cpu" != aarch64 ] || export RUSTC=rustc-aarch64
+  if [ "$cpu" = aarch64 ]; then
+    export RUSTC=rustc-aarch64
+    flags=(--ignore-rust-version) # Debian's Rust is some releases behind
+  fi
   export RUSTFLAGS="--remap-path-prefix=$crates=/crates" CFLAGS="-ffile-prefix-map=$crates=/crates"
   # If the standard library's source is installed, rustc names it in panic messages.
   sysroot=$("${RUSTC:-rustc}" --print sysroot)
   [ ! -d "$sysroot/lib/rustlib/src/rust" ] || RUSTFLAGS+=" --remap-path-prefix=$sysroot=/rust"
-  cargo "$1" --locked --profile dist --target "$cpu-unknown-linux-gnu" --target-dir "$cargo_folder" "${@:2}"
+  cargo "$1" --locked --profile dist --target "$cpu-unknown-linux-gnu" --target-dir "$cargo_folder" "${flags[@]}" "${@:2}"
 )
 
 fail() { echo "$0: $*" >&2 && exit 1; }

@@ -9,7 +9,7 @@
 //! ```toml
 //! [dependencies]
 //! onceward = { path = "/path/to/onceward" }
-//! rusqlite = "0.43" # only to read results
+//! rusqlite = "0.44" # only to read results
 //! serde_json = "1"
 //! ```
 //!

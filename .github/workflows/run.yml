@@ -16,7 +16,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 150
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # For loop devices, mount namespaces and systemd-nspawn. Without an init, killed servers would stay as zombies.
       options: --privileged --init --volume /dev:/dev
     steps:

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use Status::*;
-use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
+use rusqlite::types::{Assign, FromSql, FromSqlError, FromSqlResult, ToSql, ValueRef};
 
 /// The state of a message.
 #[derive(
@@ -170,8 +170,8 @@ impl fmt::Display for Status {
 }
 
 impl ToSql for Status {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
-        Ok(self.as_str().into())
+    fn to_sql(&self, place: Assign) -> rusqlite::Result<()> {
+        self.as_str().to_sql(place)
     }
 }
 

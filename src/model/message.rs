@@ -54,8 +54,8 @@ macro_rules! text_newtype {
         }
 
         impl rusqlite::ToSql for $name {
-            fn to_sql(&self) -> rusqlite::Result<rusqlite::types::ToSqlOutput<'_>> {
-                Ok(rusqlite::types::ToSqlOutput::Borrowed(self.as_str().into()))
+            fn to_sql(&self, place: rusqlite::types::Assign) -> rusqlite::Result<()> {
+                place.assign_transient_text(self.as_str())
             }
         }
 

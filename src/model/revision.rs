@@ -15,7 +15,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use rusqlite::types::{FromSql, FromSqlResult, ToSql, ToSqlOutput, Value, ValueRef};
+use rusqlite::types::{Assign, FromSql, FromSqlResult, ToSql, ValueRef};
 
 use super::fingerprint::random;
 
@@ -124,14 +124,9 @@ impl PartialOrd for Revision {
 }
 
 impl ToSql for Revision {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
+    fn to_sql(&self, place: Assign) -> rusqlite::Result<()> {
         let text = Vec::from_iter(self.0.iter().map(String::as_str)).join(" ");
-        let value = if text.is_empty() {
-            Value::Null
-        } else {
-            Value::Text(text)
-        };
-        Ok(ToSqlOutput::Owned(value))
+        (!text.is_empty()).then_some(text).to_sql(place)
     }
 }
 

@@ -77,7 +77,9 @@ impl<'a> DatabaseFile<'a> {
     pub fn sync_folder(&self) -> Result<bool> {
         // SAFETY: the file is open, and this operation has no argument.
         match unsafe { call!(self.file, xFileControl, SYNC_FOLDER, ptr::null_mut()) } {
-            Err(Error::SqliteFailure(error, _)) if error.extended_code == ffi::SQLITE_NOTFOUND => {
+            Err(Error::SqliteFailure(error, _))
+                if error.extended_code.get() == ffi::SQLITE_NOTFOUND =>
+            {
                 Ok(false)
             }
             result => result.map(|()| true),

@@ -101,7 +101,7 @@ impl<'a> LockedWal<'a> {
         // SAFETY: the file is open, and the buffer has `length` bytes.
         match unsafe { call!(self.file, xRead, bytes.as_mut_ptr().cast(), length, offset) } {
             Err(Error::SqliteFailure(error, _))
-                if error.extended_code == ffi::SQLITE_IOERR_SHORT_READ =>
+                if error.extended_code.get() == ffi::SQLITE_IOERR_SHORT_READ =>
             {
                 Ok(())
             }

@@ -250,9 +250,8 @@ pub(crate) fn set_steady_for(span: Duration) {
 /// Whether a test gives this thread a clock of its own. It then shares no state with other threads.
 fn is_simulated() -> bool {
     #[cfg(debug_assertions)]
-    if simulated::now().is_some() {
-        return true;
-    }
+    return simulated::now().is_some();
+    #[cfg(not(debug_assertions))]
     false
 }
 

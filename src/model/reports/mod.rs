@@ -12,7 +12,7 @@
 
 mod vendor;
 
-use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
+use rusqlite::types::{Assign, FromSql, FromSqlError, FromSqlResult, ToSql, ValueRef};
 
 pub(crate) use self::vendor::Resemblance;
 pub(crate) use self::vendor::{
@@ -69,8 +69,8 @@ pub(crate) fn status_after_report(status: Status, delivery: Option<Delivery>) ->
 }
 
 impl ToSql for Delivery {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
-        Ok(self.as_str().into())
+    fn to_sql(&self, place: Assign) -> rusqlite::Result<()> {
+        self.as_str().to_sql(place)
     }
 }
 

@@ -25,6 +25,8 @@
 //! - **A request begins before its deadline or not at all.** The guard checks `begin_before` at the
 //!   first write, because connecting may take seconds.
 //! - **Only the settings choose a proxy.** Proxy environment variables are ignored.
+//! - **A proxy is always a tunnel,** also for plain HTTP. One that forwards a request could repeat
+//!   it, and its own error would pass for the vendor's response.
 
 mod addresses;
 mod answer;
@@ -497,10 +499,22 @@ fn read_proxy(text: &str) -> Result<Proxy, String> {
     let proxy = Proxy::new(text).map_err(|_| invalid())?;
 
     // ureq would silently bypass a SOCKS proxy, because that feature is not compiled in.
-    match proxy.protocol() {
-        ProxyProtocol::Http | ProxyProtocol::Https if !proxy.host().is_empty() => Ok(proxy),
-        _ => Err(invalid()),
+    if !matches!(proxy.protocol(), ProxyProtocol::Http | ProxyProtocol::Https) {
+        return Err(invalid());
     }
+
+    // Only the builder can ask for a tunnel.
+    let mut tunnel = Proxy::builder(proxy.protocol())
+        .host(proxy.host())
+        .port(proxy.port())
+        .force_tunnel(true);
+    if let Some(user) = proxy.username() {
+        tunnel = tunnel.username(user);
+    }
+    if let Some(password) = proxy.password() {
+        tunnel = tunnel.password(password);
+    }
+    tunnel.build().map_err(|_| invalid())
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
 use rustls::{CertificateError, ClientConfig, ClientConnection, StreamOwned};
 use ureq::Error;
@@ -147,12 +148,20 @@ impl Tls {
     }
 }
 
+/// The cryptography of every TLS connection.
+#[expect(
+    deprecated,
+    reason = "only aws-lc is post-quantum, and it would double the binary"
+)]
+pub(crate) fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
 /// A configuration that trusts `ca_file`, or else the system's CA store.
 pub fn config(ca_file: Option<&Path>) -> Result<ClientConfig, String> {
-    let config =
-        ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?;
+    let config = ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?;
     Ok(config
         .dangerous()
         .with_custom_certificate_verifier(verifier(ca_file)?)

@@ -10,7 +10,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, RootCertStore};
 
-use super::ca_file;
+use super::{ca_file, tls};
 
 const SYSTEM_STORE_HINT: &str =
     "install ca-certificates, check SSL_CERT_FILE and SSL_CERT_DIR, or set `ca_file`";
@@ -31,7 +31,7 @@ pub(crate) fn verifier(ca_file: Option<&Path>) -> Result<Arc<dyn ServerCertVerif
         ));
     }
 
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = tls::provider();
     let authorities = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
         .build()
         .map_err(|error| format!("the CA certificates cannot be used: {error}"))?;

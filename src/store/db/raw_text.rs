@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use rusqlite::types::{FromSql, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
+use rusqlite::types::{Assign, FromSql, FromSqlResult, ToSql, ValueRef};
 
 /// The bytes of a column. Reading never fails: NULL becomes empty text, and a number becomes its
 /// digits.
@@ -33,7 +33,7 @@ impl FromSql for RawText {
 }
 
 impl ToSql for RawText {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
-        Ok(ToSqlOutput::Borrowed(ValueRef::Text(&self.0)))
+    fn to_sql(&self, place: Assign) -> rusqlite::Result<()> {
+        ValueRef::Text(&self.0).to_sql(place)
     }
 }

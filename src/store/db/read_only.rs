@@ -168,7 +168,7 @@ fn classify(path: &Path, error: rusqlite::Error) -> Failure {
         | ErrorCode::DatabaseLocked
         | ErrorCode::FileLockingProtocolFailed => Failure::Busy,
         ErrorCode::ReadOnly | ErrorCode::CannotOpen | ErrorCode::PermissionDenied => {
-            Failure::Transient(explain_no_access(path, &error, cause.extended_code))
+            Failure::Transient(explain_no_access(path, &error, cause.extended_code.get()))
         }
         _ => Failure::Permanent(DbError::new(path, error)),
     }

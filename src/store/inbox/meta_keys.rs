@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt::Display;
 
-use rusqlite::types::ToSqlOutput;
+use rusqlite::types::Assign;
 use rusqlite::{Connection, OptionalExtension, Result, ToSql};
 
 use crate::store::db::Lossy;
@@ -177,14 +177,14 @@ impl From<Meta> for Key {
 }
 
 impl ToSql for Key {
-    fn to_sql(&self) -> Result<ToSqlOutput<'_>> {
-        self.0.to_sql()
+    fn to_sql(&self, place: Assign) -> Result<()> {
+        self.0.to_sql(place)
     }
 }
 
 impl ToSql for Meta {
-    fn to_sql(&self) -> Result<ToSqlOutput<'_>> {
-        self.as_str().to_sql()
+    fn to_sql(&self, place: Assign) -> Result<()> {
+        self.as_str().to_sql(place)
     }
 }
 

@@ -7,7 +7,6 @@
 
 use std::path::Path;
 
-use rusqlite::types::ToSqlOutput;
 use rusqlite::{Connection, ErrorCode, OpenFlags, params_from_iter};
 
 /// After a damaged page, this many row ids are tried one by one before the steps begin to double.
@@ -145,8 +144,7 @@ impl Rows<'_> {
             };
 
             self.last_rowid = self.last_rowid.max(row.get(0)?);
-            let values =
-                (1..=columns).map(|column| ToSqlOutput::Borrowed(row.get_ref_unwrap(column)));
+            let values = (1..=columns).map(|column| row.get_ref_unwrap(column));
             match insert.execute(params_from_iter(values)) {
                 Err(error) if error.sqlite_error_code() == Some(ErrorCode::DiskFull) => {
                     return Err(error);

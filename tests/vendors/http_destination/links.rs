@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use super::certificates::TlsServer;
 use super::{is_isolated, wait_until_closed, world_for};
-use crate::scripted_server::{Authority, Flaw, Security};
+use crate::scripted_server::{Authority, Flaw, Security, provider};
 use crate::support::programs;
 
 #[test]
@@ -45,7 +45,9 @@ fn after_a_failed_handshake_the_next_attempt_takes_another_address() {
     let certified = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
     world.write("gateway.pem", &certified.cert.pem());
     let key = certified.signing_key.serialize_der().try_into().unwrap();
-    let config = rustls::ServerConfig::builder()
+    let config = rustls::ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
         .with_no_client_auth()
         .with_single_cert(vec![certified.cert.der().clone()], key)
         .unwrap();

@@ -2,7 +2,7 @@
 //! stores them in a reversible text form, so that the same bytes always identify the same event,
 //! and the relay can find the outbox row to write its status back.
 
-use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::types::ValueRef;
 
 use super::OutboxFile;
 use crate::model::message::MessageId;
@@ -31,8 +31,8 @@ pub(super) fn original_bytes(key: &str) -> Option<Vec<u8>> {
 
 /// Binds bytes as TEXT. An application may have stored them as TEXT or as a BLOB, which SQLite
 /// never treats as equal.
-pub(super) fn as_text(bytes: &[u8]) -> ToSqlOutput<'_> {
-    ToSqlOutput::Borrowed(ValueRef::Text(bytes))
+pub(super) fn as_text(bytes: &[u8]) -> ValueRef<'_> {
+    ValueRef::Text(bytes)
 }
 
 /// Whether this inbox key is certain to equal the outbox row's key: it is not encoded, and has no

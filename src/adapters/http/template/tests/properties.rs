@@ -191,7 +191,7 @@ fn a_parser_reads_back_exactly_the_value_or_the_message_is_refused() {
                 }));
                 // Null stays null only where JSON has the value alone.
                 let has_null = a.json == "null" || b.json == "null" && shape.contains('B');
-                let expected = Some(expected).filter(|_| !has_null);
+                let expected = (!has_null).then_some(expected);
                 cases.push(json!([parsers, body, expected, source]));
             }
         }

@@ -14,10 +14,11 @@ use rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 
 use super::verifier::{Verifier, public_key};
 use crate::base::text::limits;
+use crate::net::client::tls;
 use crate::settings::postgres_url::{ClientCertificate, TlsOptions};
 
 pub(super) fn config(options: &TlsOptions) -> Result<ClientConfig, String> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = tls::provider();
     let verifier = Verifier::new(options, provider.signature_verification_algorithms)?;
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
