@@ -12,7 +12,7 @@ def now_ms() -> int:
     return time.time_ns() // 1_000_000
 
 
-class MillisecondsField(models.BigIntegerField):  # type: ignore[type-arg]
+class MillisecondsField(models.BigIntegerField):
     """Also takes a datetime, or a date for its start. Without a time zone, they are in TIME_ZONE."""
 
     def get_prep_value(self, value: object) -> object:

@@ -27,7 +27,7 @@ const PAGES_AT_ONCE: usize = 6;
 const FOLLOWING_PAGES: [&str; 2] = ["following.md", "messages.md"];
 
 #[test]
-#[ignore = "needs sqlite3, curl, python3, PHP, Node.js 22 and Java with sqlite-jdbc"]
+#[ignore = "needs sqlite3, curl, python3, PHP, Node.js 26 and Java with sqlite-jdbc"]
 fn everything_that_the_documents_tell_works() {
     let vendor = Sandbox::start(Options {
         faults: magic_faults(),

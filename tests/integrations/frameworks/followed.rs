@@ -151,13 +151,13 @@ fn activerecord() {
 }
 
 #[test]
-#[ignore = "needs Node.js 22 and drizzle-kit"]
+#[ignore = "needs Node.js 26 and drizzle-kit"]
 fn drizzle() {
     DRIZZLE.assert_works();
 }
 
 #[test]
-#[ignore = "needs Node.js 22 and Knex"]
+#[ignore = "needs Node.js 26 and Knex"]
 fn knex() {
     KNEX.assert_works();
 }

@@ -206,7 +206,7 @@ fn django_fails_no_transaction() {
 }
 
 #[test]
-#[ignore = "needs root, sqlite3, Node.js 22 and Knex"]
+#[ignore = "needs root, sqlite3, Node.js 26 and Knex"]
 fn knex_fails_no_transaction() {
     assert_in_both_journal_modes(&KNEX, "node --experimental-strip-types ../followed-knex.ts");
 }

@@ -81,7 +81,7 @@ fn activerecord_and_schema_rb() {
 }
 
 #[test]
-#[ignore = "needs Node.js 22, drizzle-kit and sqlite3"]
+#[ignore = "needs Node.js 26, drizzle-kit and sqlite3"]
 fn drizzle_and_push() {
     let app = App::new().with_drizzle_packages().with_example("drizzle");
     app.shell("node --experimental-strip-types outbox.test.ts");
@@ -96,7 +96,7 @@ fn drizzle_and_push() {
 }
 
 #[test]
-#[ignore = "needs Node.js 22, Knex and sqlite3"]
+#[ignore = "needs Node.js 26, Knex and sqlite3"]
 fn knex_passes_the_scenario() {
     let app = App::new().with_knex_packages().with_example("knex");
     app.shell("node --experimental-strip-types outbox.test.ts");
@@ -105,7 +105,7 @@ fn knex_passes_the_scenario() {
 }
 
 #[test]
-#[ignore = "needs Node.js 22, Knex and sqlite3"]
+#[ignore = "needs Node.js 26, Knex and sqlite3"]
 fn knex_hits_both_traps_and_the_recipe_avoids_them() {
     let app = App::added().with_knex_packages().with_example("knex");
     let _agent = app.start();
