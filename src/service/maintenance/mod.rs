@@ -1,9 +1,10 @@
 //! Housekeeping on the bytes of `inbox.db`, `outbox.db` and the mirrors: erases what is left of
 //! deleted text, and shrinks the WAL files.
 //!
-//! `secure_delete` overwrites a deleted row, but not the copies that page splits have left, nor old
-//! frames in the WAL. So after retention has wiped messages, and the relays have written that back,
-//! the files are scrubbed (`files.rs`). Their WALs are truncated once readers have left.
+//! `secure_delete` overwrites a deleted row, but not the copies that the page splits of an older
+//! SQLite have left, nor old frames in the WAL. So after retention has wiped messages, and the
+//! relays have written that back, the files are scrubbed (`files.rs`). Their WALs are truncated once
+//! readers have left.
 //!
 //! This module is the thread that does so. In each round, it also copies the opt-outs that vendors
 //! have reported (`opt_outs.rs`), collects the refusals that commands have noted, and deletes what a

@@ -100,7 +100,7 @@ fn remnants_go_and_rows_stay_while_another_connection_writes_in_every_pause() {
         (65_536, false, 3_000),
     ] {
         let mut twins = Twins::new(page_bytes, secure_delete, rows);
-        assert!(twins.traces() > 0, "{page_bytes}");
+        assert!(secure_delete || twins.traces() > 0, "{page_bytes}");
         scrub(&twins.path.clone(), &mut |_| {
             twins.write(&["new"], 30);
             true

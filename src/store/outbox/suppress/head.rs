@@ -38,10 +38,14 @@ impl HeadReader {
 
     pub(crate) fn read(&mut self) -> rusqlite::Result<Head> {
         let outbox = &self.connection;
-        // While this statement is open, the following ones share its read transaction.
-        let mut pragma = outbox.prepare_cached("PRAGMA schema_version")?;
-        let mut rows = pragma.query([])?;
-        let schema = rows.next()?.map(|row| row.get(0)).transpose()?;
+        // While this statement is open, the following ones share its read transaction. It must read
+        // a table, because SQLite cannot load a changed schema for them until it has ended.
+        let mut snapshot = outbox.prepare_cached("SELECT 1 FROM sqlite_schema")?;
+        let mut rows = snapshot.query([])?;
+        rows.next()?;
+        let schema = outbox
+            .prepare_cached("PRAGMA schema_version")?
+            .query_row([], |row| row.get(0))?;
 
         if schema == self.checked_schema || log::is_installed(outbox)? {
             self.checked_schema = schema;
