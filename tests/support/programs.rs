@@ -87,9 +87,10 @@ pub fn onceward() -> PathBuf {
     if let Some(path) = option_env!("CARGO_BIN_EXE_onceward") {
         return path.into();
     }
-    let path = std::env::current_exe()
-        .expect("the test's path")
-        .with_file_name("../onceward");
+    let Some(bridge) = option_env!("CARGO_BIN_EXE_onceward-kafka") else {
+        panic!("set ONCEWARD_UNDER_TEST");
+    };
+    let path = PathBuf::from(bridge).with_file_name("onceward");
     assert!(path.exists(), "run `cargo build` first");
     path
 }

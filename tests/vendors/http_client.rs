@@ -396,7 +396,7 @@ fn rows() -> Vec<Row> {
         answer(
             "E7c",
             "HTTP/1.1 100 x\r\nX-A: b\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
-            Unknown(None, "malformed HTTP"),
+            Answered(200, 0, true),
         ),
         answer(
             "E8",
