@@ -50,7 +50,8 @@ onceward() { if [[ $1 = run || $1 = sandbox ]]; then sleep 5 && exec "$PROGRAM" 
 js() { node -; }
 java() {
   cat > PlaceOrder.java
-  command java -cp "${CLASSPATH:+$CLASSPATH:}/usr/share/java/sqlite-jdbc.jar" PlaceOrder.java
+  # Only Debian's own Java knows where Debian's driver has its native library.
+  command java "-Djava.library.path=/usr/lib/$(uname -m)-linux-gnu/jni" -cp "${CLASSPATH:+$CLASSPATH:}/usr/share/java/sqlite-jdbc.jar" PlaceOrder.java
 }
 # The program is built already. `.ci/run` tests the other cargo commands.
 cargo() { if [ "$1" = run ]; then onceward "${@:3}"; fi; }
