@@ -114,3 +114,24 @@ fn a_decision_on_its_correction_is_no_release_of_a_late_text() {
     });
     assert_eq!(world.requests(&original), 0);
 }
+
+#[test]
+fn a_dry_run_names_the_hold_only_for_a_bulk_resend_on_a_later_day() {
+    let world = afternoon();
+    world.faults(&["status=400"]);
+    let _agent = world.start();
+    let id = schedule(&world, "visit", 1, &[]);
+    world.hurry("it has failed", || world.status(&id) == "FAILED");
+    let is_predicted = |what: &str| {
+        let plan = world.exits(0, &["resend", what, "--dry-run"]);
+        assert!(plan.contains("1 message would be resent"), "{plan}");
+        plan.contains("DAY_PASSED")
+    };
+
+    skip_minutes(&world, 3 * 60);
+    assert!(!is_predicted("--all"));
+
+    skip_minutes(&world, 14 * 60);
+    assert!(is_predicted("--all"));
+    assert!(!is_predicted(&id));
+}

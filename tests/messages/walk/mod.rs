@@ -15,7 +15,7 @@ use crate::support::{manual, side_by_side};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Way {
-    /// `resend --all` of a message that had failed before the cause.
+    /// `resend --all` of a message that had failed before the cause. Its dry run must name the copy's holds.
     Resend,
     /// `settle --not-sent` of a message whose outcome was unknown before the cause.
     Settle,
@@ -217,7 +217,12 @@ fn walk(row: &Row) {
 fn try_to_send(shop: &mut Shop, way: Way) -> &'static str {
     match way {
         Resend => {
-            shop.attempt(&["resend", "--all", "--state", "FAILED", "--yes"]);
+            let resend = ["resend", "--all", "--state", "FAILED", "--yes"];
+            let plan = shop.attempt(&[&resend[..], &["--dry-run"]].concat());
+            shop.attempt(&resend);
+            shop.wait_until_idle();
+            let holds = shop.holds_of("failed");
+            assert_eq!(named_holds(&plan), named_holds(&holds), "{plan}");
             "failed"
         }
         Settle => {
@@ -255,6 +260,12 @@ fn try_to_send(shop: &mut Shop, way: Way) -> &'static str {
             "waiting"
         }
     }
+}
+
+/// The holds that a text names. A dry run describes a restore's hold without its code.
+fn named_holds(output: &str) -> Vec<&'static str> {
+    let codes = ROWS.iter().map(|row| row.code).filter(|code| *code != "ADOPTED");
+    codes.filter(|code| output.contains(code)).collect()
 }
 
 #[test]

@@ -67,10 +67,12 @@ impl Shop {
         self.world.exits(0, arguments)
     }
 
-    /// Runs a command that a hold may refuse.
+    /// Runs a command that a hold may refuse, and returns its output.
     #[track_caller]
-    pub fn attempt(&self, arguments: &[&str]) {
-        self.world.command(arguments).exited_with_one_of(&[0, 1]);
+    pub fn attempt(&self, arguments: &[&str]) -> String {
+        let done = self.world.command(arguments);
+        done.exited_with_one_of(&[0, 1]);
+        done.unwrapped()
     }
 
     pub fn sql(&self, sql: &str) {

@@ -34,6 +34,7 @@ use crate::store::inbox::actions::resend::{
 use crate::store::inbox::actions::skips::{SameTexts, has_matched_cancellation};
 use crate::store::inbox::actions::{age, overtaken};
 use crate::store::inbox::doubt::Objection;
+use crate::store::inbox::holds::day_passed;
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, By, Did, Record};
 
@@ -563,7 +564,11 @@ impl Run<'_> {
         let reader = self.operator.read()?;
         let mut reasons = Vec::new();
         if self.dry_run {
-            reasons = inbox::holds::of_copy(&reader, record, &self.operator.settings)?;
+            let settings = &self.operator.settings;
+            reasons = inbox::holds::of_copy(&reader, record, settings)?;
+            if self.is_bulk && reasons.is_empty() {
+                reasons.extend(day_passed::of_bulk_copy(&reader, record, settings)?);
+            }
         } else if let Some(copy) = event_group::copy_of(&reader, record)? {
             self.changed.note_hold(&copy);
             let holds = copy.holds().only(|code| !code.implies_doubt());

@@ -3,7 +3,7 @@
 //! The words are only a guess, so the message does not expire. A deadline says exactly how late it may
 //! go, and a list gives one to such a text itself.
 
-use rusqlite::Result;
+use rusqlite::{Connection, Result};
 
 use crate::base::clock;
 use crate::base::text::day_words::DayWords;
@@ -17,10 +17,49 @@ use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::actions::relation::is_copy_id;
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::queue::schedule;
-use crate::store::inbox::{Fact, Turn, records};
+use crate::store::inbox::{Fact, Record, Turn, records};
 
 fn is_scheduled(message: &Message) -> bool {
     message.not_before_ms > message.created_at_ms
+}
+
+fn reason() -> String {
+    ReasonCode::DayPassed
+        .with("its text has a word such as \"tomorrow\", and the day on which it was due has ended")
+}
+
+/// Whether a rendered message that was due at `due_ms` names a day that is wrong at `now_ms`.
+fn names_wrong_day(message: &Message, due_ms: i64, now_ms: i64, settings: &Settings) -> bool {
+    if message.expires_at_ms.is_some() || message.dedup_key.starts_with(batches::PREFIX) {
+        return false;
+    }
+
+    let day = |ms| clock::local(ms, &settings.agent.timezone).date();
+    let is_late = lateness::age_ms(due_ms, now_ms) > lateness::LATE_AFTER_MS;
+    if !is_late || day(now_ms) <= day(due_ms) {
+        return false;
+    }
+
+    // For a reminder, `find` leaves out the words for today.
+    let texts = render::final_texts(settings, message);
+    texts
+        .iter()
+        .any(|one| DayWords::find(&one.text, true).is_some())
+}
+
+/// The reason with which the gate would hold a copy that a filter makes of `parent` now, for a dry
+/// run. Only such a copy inherits its original's age.
+pub(crate) fn of_bulk_copy(
+    inbox: &Connection,
+    parent: &Record,
+    settings: &Settings,
+) -> Result<Option<String>> {
+    let lineage = Lineage::of(inbox, parent)?;
+    let first = lineage.first();
+    let now_ms = clock::wall_ms();
+    let is_held = is_scheduled(&first.message)
+        && names_wrong_day(&parent.outgoing(), first.age_from_ms, now_ms, settings);
+    Ok(is_held.then(reason))
 }
 
 impl Turn<'_> {
@@ -40,10 +79,7 @@ impl Turn<'_> {
             return Ok(false);
         }
 
-        let reason = ReasonCode::DayPassed.with(
-            "its text has a word such as \"tomorrow\", and the day on which it was due has ended",
-        );
-        self.hold(&[id], &reason)?;
+        self.hold(&[id], &reason())?;
         Ok(true)
     }
 
@@ -66,30 +102,19 @@ impl Turn<'_> {
 
     /// When the message was due, if the rule applies to it.
     fn missed_time(&self, id: i64, message: &Message, settings: &Settings) -> Result<Option<i64>> {
-        if !(is_scheduled(message) || is_copy_id(&message.message_id))
-            || message.expires_at_ms.is_some()
-            || message.dedup_key.starts_with(batches::PREFIX)
-        {
+        if !(is_scheduled(message) || is_copy_id(&message.message_id)) {
             return Ok(None);
         }
 
         let due_ms = age::start_ms(self, message)?;
-        let day = |ms| clock::local(ms, &settings.agent.timezone).date();
-        let is_late = lateness::age_ms(due_ms, self.now_ms) > lateness::LATE_AFTER_MS;
-        if !is_late || day(self.now_ms) <= day(due_ms) {
-            return Ok(None);
-        }
-
-        // For a reminder, `find` leaves out the words for today.
-        let texts = render::final_texts(settings, message);
-        let names_a_day = texts
-            .iter()
-            .any(|one| DayWords::find(&one.text, true).is_some());
-        if !names_a_day || !(is_scheduled(message) || self.is_copy_of_scheduled(id)?) {
+        if !names_wrong_day(message, due_ms, self.now_ms, settings)
+            || !(is_scheduled(message) || self.is_copy_of_scheduled(id)?)
+        {
             return Ok(None);
         }
 
         // An application can ask for a time in the past.
+        let day = |ms| clock::local(ms, &settings.agent.timezone).date();
         let changes = schedule::time_changes(self, message.message_id.as_str())?;
         let is_rescheduled = changes
             .last()

@@ -21,7 +21,7 @@
 //! | Is queued by a person, and a gate would hold it | [`Turn::hold_ahead_of_gates`] |
 
 pub(crate) mod corrected_number;
-mod day_passed;
+pub(crate) mod day_passed;
 pub(super) mod mocks;
 mod other_lists;
 mod other_region;
