@@ -126,3 +126,25 @@ fn a_later_sheet_also_stops_what_has_failed_or_has_an_unknown_outcome() {
         });
     }
 }
+
+#[test]
+fn a_refusal_that_arrives_during_a_request_stops_its_retry() {
+    let world = World::with(SETTINGS);
+    let now: jiff::Timestamp = "2036-01-10T10:00+09:00".parse().expect("a time");
+    world.set_now_ms(now.as_millisecond());
+    world.faults(&["once,status=429,delay=3s,retry_after=600"]);
+
+    let _agent = world.start();
+    upload(&world, "sale", MONDAY, "--text=Sale --advertising");
+    wait("all are in flight", || {
+        world.vendor.ledger().totals().arrived == 4
+    });
+    upload(&world, "tuesday", TUESDAY, REMINDERS);
+
+    wait("the vendor has answered", || world.count("SENDING") == 0);
+    world.hurry("the others are retried", || {
+        world.count("SENT") + world.count("HELD") == 4
+    });
+    assert_eq!(customers(&world, "SENT"), "1 2 3");
+    assert_eq!(customers(&world, "HELD"), "4");
+}
