@@ -93,7 +93,8 @@ week() { # NUMBER:DAYS...
 text='#{이름}님, #{예약일시} 시력 검사 예약이 있습니다.'
 week 1:3 2:3 3:4 4:4 5:5 | "$program" send - --batch 예약 --text "$text" --at-column C --before 1d --at 10:00 --dest sms --yes >/dev/null
 week 1:3 2:5 4:4 5:5 6:5 >week.csv
-fetch 'http://127.0.0.1:7781/send?lang=ko' -F "token=$token" -F file=@week.csv -F batch=예약 -F "text=$text" -F update=on |
+fetch 'http://127.0.0.1:7781/send?lang=ko' -F "token=$token" -F file=@week.csv -F batch=예약 -F "text=$text" -F class=notice -F update=on \
+  -F at_columns=예약일시 -F before=1d -F time_of_day=10:00 |
   sed 's,/style.css,style.css,' >preview.html
 browser --user-data-dir="$(profile ko)" --window-size=390,844 --screenshot="$out/update-ko.png" "file://$work/preview.html"
 
