@@ -6,7 +6,7 @@ use onceward_wire::Answer;
 use super::{Visit, redirect, url_encode};
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, ProblemKind};
-use crate::operations::messages::queries::queue::Page;
+use crate::operations::messages::queries::queue::{Extent, Page};
 use crate::operations::{Filter, MarkHandled, Refusal, Show};
 use crate::store::inbox;
 use crate::store::inbox::queries::attention;
@@ -55,7 +55,12 @@ impl Visit<'_> {
             ..Filter::default()
         };
         let ids = self.with_problem(problem.kind, &filter)?;
-        let page = self.concealed(Page::of_ids(self.operator, &ids, None, ROWS_PER_CARD)?);
+        let page = self.concealed(Page::of_ids(
+            self.operator,
+            &ids,
+            None,
+            Extent::of(ROWS_PER_CARD),
+        )?);
 
         let mut rows = Vec::new();
         for one in &page.messages {

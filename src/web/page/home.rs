@@ -17,7 +17,7 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::{ProblemKind, Severity};
 use crate::model::reason::ReasonCode;
 use crate::operations::destinations::status::DestinationStatus;
-use crate::operations::messages::queries::queue::Page;
+use crate::operations::messages::queries::queue::{Extent, Page};
 use crate::operations::{Action, Refusal};
 use crate::store::inbox::Load;
 use crate::store::inbox::queries::attention::{self, Undecided};
@@ -244,7 +244,7 @@ impl Visit<'_> {
         let mut causes = Vec::new();
         for (index, (id, members)) in self.by_cause(&all).into_iter().enumerate() {
             let ids = Vec::from_iter(members.iter().map(|one| one.id));
-            let page = Page::of_ids(self.operator, &ids, None, ROWS_PER_CAUSE as u32)?;
+            let page = Page::of_ids(self.operator, &ids, None, Extent::of(ROWS_PER_CAUSE as u32))?;
             let mut messages = self.concealed(page).messages;
             // Somebody may have decided since they were counted.
             messages.retain(|one| one.status == status);

@@ -19,7 +19,7 @@ use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::Reason;
-use crate::operations::messages::queries::queue::{Page, Summary};
+use crate::operations::messages::queries::queue::{Extent, Page, Summary};
 use crate::operations::messages::queries::successor::Successor;
 use crate::operations::{Filter, Queue, Refusal, Show};
 use crate::store::inbox;
@@ -69,24 +69,20 @@ impl Visit<'_> {
             Some(kind) => Some(self.with_problem(kind, &filter)?),
             None => customers.as_ref().map(|found| found.ids.clone()),
         };
-        let (start, limit) = if !is_search {
-            (after, PAGE_SIZE)
-        } else if is_number || customers.is_some() {
-            (None, COUNTED_MAX)
-        } else {
-            (None, COUNTED_BY_KEY_MAX)
-        };
-        let page = self.fetch(filter, ids.as_deref(), start, limit)?;
+        let matched = is_search.then(|| self.matched(q, customers.is_some()));
+        let extent = extent_of(matched);
+        let start = if is_search { None } else { after };
+        let page = self.fetch(filter, ids.as_deref(), start, extent)?;
+        let has_matches = page.count() > 0;
 
         let is_partial = customers.as_ref().is_some_and(|found| found.is_partial);
         let has_uncounted =
-            is_partial || page.next.is_some() || page.messages.len() >= limit as usize;
+            is_partial || page.next.is_some() || page.count() >= extent.limit as usize;
         let more = if has_uncounted { "+" } else { "" };
-        let matched = is_search.then(|| self.matched(q, customers.is_some()));
 
         // An id or a key leads straight to its message, unless it can also mean a customer.
         let may_be_customer =
-            is_number || is_digits(q) || matched == Some(Match::Name) && !page.messages.is_empty();
+            is_number || is_digits(q) || matched == Some(Match::Name) && has_matches;
         if !may_be_customer && self.operator.find(&*self.operator.read()?, q, None).is_ok() {
             return Ok(redirect(&format!("/message?id={}", url_encode(q))));
         }
@@ -96,15 +92,14 @@ impl Visit<'_> {
             Vec::new()
         };
 
-        if is_search && !may_be_customer && page.messages.is_empty() && self.field("kind").is_none()
-        {
+        if is_search && !may_be_customer && !has_matches && self.field("kind").is_none() {
             let kind = kind_named(&*self.operator.read()?, q)?;
             if let Some(kind) = kind {
                 return Ok(redirect(&format!("/list?kind={}", url_encode(&kind))));
             }
         }
 
-        let has_several_screens = after.is_some() || page.messages.len() > PAGE_SIZE as usize;
+        let has_several_screens = after.is_some() || page.count() > PAGE_SIZE as usize;
         let screen = if is_search && has_several_screens {
             &self.screen_of_search(listed, ids.as_deref(), after)?
         } else {
@@ -114,7 +109,8 @@ impl Visit<'_> {
         let troubled = match (is_search, has_uncounted) {
             (false, _) => BTreeSet::new(),
             (true, false) => self.troubled(&page)?,
-            (true, true) => self.troubled(screen)?,
+            (true, true) if show == "needs" => self.troubled(screen)?,
+            (true, true) => BTreeSet::new(),
         };
         let is_shown = |one: &Summary, tab: &str| match tab {
             "needs" => troubled.contains(&one.message_id),
@@ -124,7 +120,12 @@ impl Visit<'_> {
         let has_filters = problem.is_none() && self.field("cause").is_none();
         let count = |tab: &str| {
             let in_tab = page.messages.iter().filter(|one| is_shown(one, tab));
-            (is_search && !has_uncounted).then(|| in_tab.count())
+            let undescribed = page.undescribed.iter().filter(|one| match tab {
+                "" => true,
+                "needs" => troubled.contains(&one.message_id),
+                _ => states_of(tab).contains(&one.status),
+            });
+            (is_search && !has_uncounted).then(|| in_tab.count() + undescribed.count())
         };
         let tabs = if has_filters {
             self.tabs(count)
@@ -153,7 +154,7 @@ impl Visit<'_> {
         let may_release = many_go && self.can_release_any(selection)?;
 
         let is_one_customer = page.recipients == 1 && matched == Some(Match::WholeNumber);
-        let number = match page.messages.first() {
+        let number = match page.messages.first().or(screen.messages.first()) {
             Some(first) if is_one_customer => Some(first.recipient.as_str()),
             _ => None,
         };
@@ -166,7 +167,7 @@ impl Visit<'_> {
 
         let unread = (!page.unread.is_empty()).then(|| words.unread(&page.unread));
         let narrowed = self.narrowed_to()?;
-        let missing = if !is_search || !page.messages.is_empty() {
+        let missing = if !is_search || has_matches {
             None
         } else if !with_key.is_empty() {
             let title = words.say("Only a key matches.", "키만 일치합니다.");
@@ -218,7 +219,7 @@ impl Visit<'_> {
         } else if has_uncounted || may_be_customer && matched != Some(Match::WholeNumber) {
             // These may be another customer's, or not all, so the heading does not say who was
             // notified.
-            let many = format!("{}{more}", page.messages.len() + with_key.len());
+            let many = format!("{}{more}", page.count() + with_key.len());
             say!(
                 words,
                 "{many} found for “{q}”.",
@@ -257,6 +258,7 @@ impl Visit<'_> {
         let kinds = BTreeSet::from_iter(
             page.messages
                 .iter()
+                .chain(&screen.messages)
                 .filter(|one| key_of(one).is_some())
                 .map(|one| one.kind.as_str()),
         );
@@ -293,16 +295,16 @@ impl Visit<'_> {
         filter: Filter,
         ids: Option<&[i64]>,
         after: Option<i64>,
-        limit: u32,
+        extent: Extent,
     ) -> Result<Page, Refusal> {
         let queue = Queue {
             filter,
             after,
-            limit,
+            limit: extent.limit,
         };
         let page = match ids {
-            Some(ids) => Page::of_ids(self.operator, ids, after, limit)?,
-            None => queue.up_to(self.operator, limit)?,
+            Some(ids) => Page::of_ids(self.operator, ids, after, extent)?,
+            None => queue.up_to(self.operator, extent)?,
         };
         Ok(self.concealed(self.with_inferred_losses(page)?))
     }
@@ -315,7 +317,7 @@ impl Visit<'_> {
         after: Option<i64>,
     ) -> Result<Page, Refusal> {
         let Some(named) = named else {
-            return self.fetch(listed, None, after, PAGE_SIZE);
+            return self.fetch(listed, None, after, Extent::of(PAGE_SIZE));
         };
 
         listed.key = None;
@@ -323,7 +325,7 @@ impl Visit<'_> {
         let in_tab = listed
             .for_listing()
             .among(region, &*self.operator.read()?, named)?;
-        self.fetch(listed, Some(&in_tab), after, PAGE_SIZE)
+        self.fetch(listed, Some(&in_tab), after, Extent::of(PAGE_SIZE))
     }
 
     /// Each tab's value of `show`, and its name.
@@ -345,6 +347,22 @@ impl Visit<'_> {
                 ids.insert(one.message_id.clone());
             }
         }
+        if page.undescribed.is_empty() {
+            return Ok(ids);
+        }
+
+        let trouble = Filter {
+            trouble: true,
+            ..Filter::default()
+        };
+        let region = self.operator.settings.agent.region;
+        let rows = Vec::from_iter(page.undescribed.iter().map(|one| one.id));
+        let rows = trouble
+            .for_listing()
+            .among(region, &*self.operator.read()?, &rows)?;
+        let rows = BTreeSet::from_iter(rows);
+        let found = page.undescribed.iter().filter(|one| rows.contains(&one.id));
+        ids.extend(found.map(|one| one.message_id.clone()));
         Ok(ids)
     }
 
@@ -514,6 +532,21 @@ impl Visit<'_> {
             return Ok(None);
         };
         Successor::of(reader, &record, self.operator.settings.agent.region)
+    }
+}
+
+/// How much the list reads, given what its search has matched. Only a heading that says whether the
+/// customer was notified needs more of each match than its status.
+fn extent_of(matched: Option<Match>) -> Extent {
+    let (limit, described_max) = match matched {
+        None => (PAGE_SIZE, PAGE_SIZE),
+        Some(Match::LastDigits | Match::Name) => (COUNTED_MAX, PAGE_SIZE),
+        Some(Match::WholeNumber) => (COUNTED_MAX, COUNTED_MAX - 1),
+        Some(Match::Key) => (COUNTED_BY_KEY_MAX, COUNTED_BY_KEY_MAX - 1),
+    };
+    Extent {
+        limit,
+        described_max,
     }
 }
 

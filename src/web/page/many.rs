@@ -12,6 +12,7 @@ use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::lift::Lift;
+use crate::operations::messages::queries::queue::Extent;
 use crate::operations::{Action, Change, Filter, Queue, Refusal};
 use crate::store::inbox::queries::views::COUNT_MAX;
 
@@ -38,7 +39,7 @@ impl Visit<'_> {
             filter: selection.clone(),
             ..Queue::default()
         };
-        let selected = queue.up_to(self.operator, COUNT_MAX)?;
+        let selected = queue.up_to(self.operator, Extent::of(COUNT_MAX))?;
         let kinds: BTreeSet<&str> = selected
             .messages
             .iter()

@@ -125,8 +125,7 @@ impl Visit<'_> {
             found.extend(by_id.map(|story| story.message));
         }
 
-        let is_listed = |id: &str| listed.messages.iter().any(|one| one.message_id == id);
-        found.retain(|one| !is_listed(&one.message_id));
+        found.retain(|one| !listed.has(&one.message_id));
         Ok(found)
     }
 

@@ -63,6 +63,31 @@ fn a_search_counts_the_matches_on_all_screens() {
 }
 
 #[test]
+fn a_search_by_last_digits_counts_the_tabs_and_customers_beyond_its_screen() {
+    let branch = Branch::quiet("K");
+    let ending = |start: u32| format!("010{start}{INVALID}");
+    branch.reaches(&branch.order("typo", &ending(4000), "Hi"), "UNDELIVERED");
+    branch.reaches(&branch.order(INVALID, &ending(4001), "Hi"), "UNDELIVERED");
+    branch.run("onceward handled typo");
+
+    let mut numbers = Vec::from_iter((3000..3110).map(ending));
+    numbers.push(format!("+82 10-3000-{INVALID}"));
+    enqueue(&branch, "later", &numbers, true);
+    branch.run("onceward hold later:0 later:1");
+
+    let browser = branch.log_in();
+    let search = |show: &str| browser.get(&format!("/list?q={INVALID}&show={show}"));
+    let counts = ["All 113", "Needs attention 3", "Waiting 109", "Sent 2"];
+    for (show, shown) in [("", 100), ("needs", 3), ("waiting", 100), ("sent", 2)] {
+        let html = search(show);
+        assert_has(&html, &["<h1>112 customers match"]);
+        assert_has(&html, &counts);
+        // The message whose key is those digits is not listed a second time.
+        assert_eq!(rows(&html), shown, "{show}");
+    }
+}
+
+#[test]
 fn a_search_with_too_many_matches_gives_no_answer() {
     let branch = Branch::quiet("K");
     branch.reaches(

@@ -264,7 +264,10 @@ fn try_to_send(shop: &mut Shop, way: Way) -> &'static str {
 
 /// The holds that a text names. A dry run describes a restore's hold without its code.
 fn named_holds(output: &str) -> Vec<&'static str> {
-    let codes = ROWS.iter().map(|row| row.code).filter(|code| *code != "ADOPTED");
+    let codes = ROWS
+        .iter()
+        .map(|row| row.code)
+        .filter(|code| *code != "ADOPTED");
     codes.filter(|code| output.contains(code)).collect()
 }
 

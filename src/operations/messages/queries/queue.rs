@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::named::MAY_MISS;
@@ -16,6 +17,7 @@ use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::policy::{consent, number};
+use crate::store::inbox::queries::brief::{self, Brief};
 use crate::store::inbox::results::lost_fallback;
 use crate::store::inbox::{self, Record, SourceKind};
 
@@ -49,6 +51,36 @@ pub struct Page {
     /// Pass this as `after` to get the next page. A search of sent messages by kind, destination or
     /// source can return empty pages before its end.
     pub next: Option<i64>,
+    /// For the page: the inbox's matches if there are too many to describe in `messages`.
+    #[serde(skip)]
+    pub(crate) undescribed: Vec<Brief>,
+}
+
+/// How much of a search is read.
+#[derive(Clone, Copy)]
+pub(crate) struct Extent {
+    /// Maximum number of matches.
+    pub(crate) limit: u32,
+    /// If the inbox has more matches than this, all of them go into [`Page::undescribed`].
+    pub(crate) described_max: u32,
+}
+
+impl Extent {
+    /// Describes every match.
+    pub(crate) fn of(limit: u32) -> Self {
+        Self {
+            limit,
+            described_max: limit,
+        }
+    }
+
+    fn read(self, inbox: &Connection, ids: &[i64]) -> rusqlite::Result<(Vec<Record>, Vec<Brief>)> {
+        if ids.len() > self.described_max as usize {
+            Ok((Vec::new(), brief::of_ids(inbox, ids)?))
+        } else {
+            Ok((inbox::records(inbox, ids)?, Vec::new()))
+        }
+    }
 }
 
 impl Request for Queue {
@@ -61,13 +93,14 @@ impl Request for Queue {
         } else {
             self.limit.min(LIMIT_MAX)
         };
-        self.up_to(operator, limit)
+        self.up_to(operator, Extent::of(limit))
     }
 }
 
 impl Queue {
-    /// A page of `limit` messages, which may be more than a request can ask for.
-    pub(crate) fn up_to(&self, operator: &Operator, limit: u32) -> Result<Page, Refusal> {
+    /// A page that may have more messages than a request can ask for.
+    pub(crate) fn up_to(&self, operator: &Operator, extent: Extent) -> Result<Page, Refusal> {
+        let limit = extent.limit;
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
         let mut page = Page {
@@ -76,6 +109,7 @@ impl Queue {
             recipients: 0,
             unread: Vec::new(),
             next: None,
+            undescribed: Vec::new(),
         };
         let mut recipients = HashSet::new();
 
@@ -111,14 +145,12 @@ impl Queue {
         page.next = found.next;
         page.messages = not_here;
 
-        let mut records = inbox::records(&snapshot, &found.ids)?;
+        let (mut records, mut undescribed) = extent.read(&snapshot, &found.ids)?;
         // A message that went to another agent leaves a record here with the id `ID#...`. List it
         // only once.
-        records.retain(|record| {
-            !tombstone_prefixes
-                .iter()
-                .any(|id| record.message.message_id.as_str().starts_with(id))
-        });
+        let is_tombstone = |id: &str| tombstone_prefixes.iter().any(|one| id.starts_with(one));
+        records.retain(|record| !is_tombstone(record.message.message_id.as_str()));
+        undescribed.retain(|one| !is_tombstone(&one.message_id));
         let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
         let summaries = records.iter().map(Summary::from).zip(&outgoing);
         page.messages.extend(with_opt_outs(operator, summaries));
@@ -140,9 +172,11 @@ impl Queue {
         for record in &records {
             recipients.insert(recipient_key(operator, &record.message));
         }
+        recipients.extend(undescribed.iter().map(|one| one.phone.clone()));
         page.recipients = recipients.len() as u32;
+        page.undescribed = undescribed;
 
-        if page.messages.is_empty() && page.next.is_none() && self.after.is_none() {
+        if page.count() == 0 && page.next.is_none() && self.after.is_none() {
             page.remarks.push(nothing_selected(&self.filter, &[]));
             if let Some(why) = inbox::needs_adopt(&snapshot)? {
                 page.remarks.push(format!("{}. {MAY_MISS}.", why));
@@ -150,7 +184,7 @@ impl Queue {
         }
 
         let omits_others = !operator.settings.sources.is_empty() && !self.filter.is_specific();
-        if omits_others && self.after.is_none() && (!may_wait || page.messages.is_empty()) {
+        if omits_others && self.after.is_none() && (!may_wait || page.count() == 0) {
             page.remarks.push(Queue::OMITS_OTHER_SERVERS.into());
         }
         Ok(page)
@@ -158,24 +192,38 @@ impl Queue {
 }
 
 impl Page {
+    /// The number of matches, whether they are described or not.
+    pub(crate) fn count(&self) -> usize {
+        self.messages.len() + self.undescribed.len()
+    }
+
+    pub(crate) fn has(&self, message_id: &str) -> bool {
+        self.messages.iter().any(|one| one.message_id == message_id)
+            || self
+                .undescribed
+                .iter()
+                .any(|one| one.message_id == message_id)
+    }
+
     /// The messages with these values of `inbox.id`, which are in descending order, from `after`
     /// on.
     pub(crate) fn of_ids(
         operator: &Operator,
         ids: &[i64],
         after: Option<i64>,
-        limit: u32,
+        extent: Extent,
     ) -> Result<Self, Refusal> {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
 
         let rest = &ids[ids.partition_point(|id| after.is_some_and(|after| *id >= after))..];
-        let (shown, later) = rest.split_at(rest.len().min(limit as usize));
-        let records = inbox::records(&reader, shown)?;
+        let (shown, later) = rest.split_at(rest.len().min(extent.limit as usize));
+        let (records, undescribed) = extent.read(&reader, shown)?;
 
         let recipients: HashSet<_> = records
             .iter()
             .map(|record| recipient_key(operator, &record.message))
+            .chain(undescribed.iter().map(|one| one.phone.clone()))
             .collect();
         let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
         let mut messages =
@@ -196,6 +244,7 @@ impl Page {
             recipients: recipients.len() as u32,
             unread: Vec::new(),
             next,
+            undescribed,
         })
     }
 }

@@ -1,6 +1,7 @@
 //! Queries for commands, the API, the page and metrics.
 
 pub(crate) mod attention;
+pub(crate) mod brief;
 pub(crate) mod counters;
 pub(super) mod filter;
 pub(crate) mod later;
