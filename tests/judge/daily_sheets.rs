@@ -142,6 +142,7 @@ fn a_refusal_that_arrives_during_a_request_stops_its_retry() {
     upload(&world, "tuesday", TUESDAY, REMINDERS);
 
     wait("the vendor has answered", || world.count("SENDING") == 0);
+    world.skip(Duration::from_secs(600));
     world.hurry("the others are retried", || {
         world.count("SENT") + world.count("HELD") == 4
     });
