@@ -20,7 +20,8 @@ use crate::service::loss::{Backups, LOST_OUTBOX, WRITTEN_OUTBOXES};
 use crate::store::db::Use;
 use crate::store::db::migrate::{INBOX, OUTBOX};
 use crate::store::inbox;
-use crate::store::inbox::recovery::{forgotten, progress};
+use crate::store::inbox::identity::forgotten;
+use crate::store::inbox::recovery::progress;
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 

@@ -9,7 +9,7 @@ use super::reach::Context;
 use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::confirmation::{BeginQuestion, Confirmed};
 use crate::operations::{Refusal, Request};
-use crate::store::inbox::actions::seen::Seen;
+use crate::store::inbox::rules::seen::Seen;
 
 /// The requests and prompts of one action that a person may have to confirm.
 pub(super) struct Question<'a> {

@@ -17,7 +17,7 @@ use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
 use crate::service::offsite;
 use crate::store::db::{self, DbError};
-use crate::store::inbox::actions::event_group::{self, Lineage};
+use crate::store::inbox::record::event_group::{self, Lineage};
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By, Record, SourceKind};
 use crate::store::outbox::follow::files;

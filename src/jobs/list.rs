@@ -14,14 +14,13 @@ use super::run::{Findings, Run, digest_of};
 use super::{JobRun, Session, Succeeded};
 use crate::base::clock;
 use crate::lists::{ListOptions, ListReport, PreviewList, RowRemark};
-use crate::model::job_warning;
-use crate::model::remark_code;
+use crate::model::{job_warning, remark_code};
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::table::{Cell, Row, Sheet};
+use crate::store::inbox::identity::missing;
 use crate::store::inbox::jobs::{self, Digest};
-use crate::store::inbox::lists::batches;
 use crate::store::inbox::problems::unused;
-use crate::store::inbox::recovery::missing;
+use crate::store::inbox::record::list_keys;
 use crate::store::outbox::OWN;
 
 /// For this long after `adopt --accounted`, an unknown job may be one that the restore has lost.
@@ -111,7 +110,7 @@ impl SendJob {
         run.setup.batch = self
             .options
             .key()
-            .strip_prefix(batches::PREFIX)
+            .strip_prefix(list_keys::PREFIX)
             .map(Into::into);
         run.findings = findings(run.operator, &self.options, file, &report)?;
         run.findings

@@ -33,10 +33,11 @@ use crate::model::{fingerprint, first, job_warning, unused};
 use crate::operations::{Kind, Operator, Refusal};
 use crate::policy::route;
 use crate::store::inbox::OWN;
-use crate::store::inbox::actions::{event_group, printed};
 use crate::store::inbox::jobs::Digest;
 use crate::store::inbox::jobs::lines::{self, KnownKey, LastTenth};
 use crate::store::inbox::queue::keep_first;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::rules::printed;
 
 /// Maximum number of invalid lines that are kept. Earlier ones are only counted, because a query
 /// prints its new rows last.

@@ -1,7 +1,7 @@
 //! Why an unfinished message waits.
 //!
 //! The view `wait_reason` in `schema.sql` alone decides that. Rust runs its text
-//! (`src/store/inbox/queries/views.rs`), so SQL and the agent cannot disagree. A new gate of the
+//! (`src/store/inbox/rules/views.rs`), so SQL and the agent cannot disagree. A new gate of the
 //! dispatcher needs a case in that view.
 
 use crate::base::named::named_enum;

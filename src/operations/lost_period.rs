@@ -3,8 +3,8 @@
 
 use rusqlite::{Connection, Result};
 
+use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::jobs;
-use crate::store::inbox::recovery::missing::MissingPeriod;
 
 /// What can still bring back lost messages, as the subject of a sentence. `None` if no period is
 /// missing.

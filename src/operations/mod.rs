@@ -84,7 +84,7 @@ use crate::store::db::DbError;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
 pub use crate::store::inbox::Filter;
-use crate::store::inbox::actions::seen::Seen;
+use crate::store::inbox::rules::seen::Seen;
 use crate::store::inbox::{self, SourceKind, SourceState, Turn};
 use crate::store::outbox::shared::ReportExchange;
 use crate::store::outbox::sqlite::own_path;

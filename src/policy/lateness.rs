@@ -1,6 +1,6 @@
 //! The rules for messages that are late, as after an outage: quiet hours, and a route's `max_age`.
 //!
-//! A message's age counts from `age_from_ms`: see `src/store/inbox/actions/age.rs`.
+//! A message's age counts from `age_from_ms`: see `src/store/inbox/record/age.rs`.
 
 use jiff::ToSpan;
 

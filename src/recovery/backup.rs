@@ -15,7 +15,7 @@ use crate::operations::{Kind, Refusal};
 use crate::service::last_backup;
 use crate::store::db::migrate::{INBOX, OUTBOX, Store};
 use crate::store::db::{self, DbError, Use, damage};
-use crate::store::inbox::recovery::missing;
+use crate::store::inbox::identity::missing;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Witnessed};
 use crate::store::outbox::follow::files;

@@ -7,7 +7,7 @@
 //! | `outbox.db`, or its tables in an application's database | Applications insert rows, and the relay writes results back (`outbox/sqlite/`). |
 //! | A followed file | Only the application (`db/read_only.rs`). |
 //! | A mirror | Only the agent (`outbox/follow/`). |
-//! | The witness, beside the state directory | The dispatcher, after each commit (`inbox/recovery/witness.rs`). |
+//! | The witness, beside the state directory | The dispatcher, after each commit (`inbox/identity/witness.rs`). |
 
 pub(crate) mod db;
 pub(crate) mod inbox;

@@ -6,9 +6,9 @@
 use super::{removals, undelivered};
 use crate::base::text::language::{Language, say};
 use crate::model::reason::{Reason, ReasonCode, Settlement};
-use crate::store::inbox::lists::removal::Removal;
+use crate::store::inbox::doubt::restore;
 use crate::store::inbox::lists::update::RowHold;
-use crate::store::inbox::recovery::adopt;
+use crate::store::inbox::record::removal::Removal;
 
 /// A reason as a sentence without its full stop. The detail only chooses among fixed sentences.
 pub(crate) fn explain(language: Language, reason: Reason<'_>) -> &'static str {
@@ -97,7 +97,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Internal => ("Onceward had an internal error", "처리 중에 프로그램 오류가 발생했습니다"),
         InDoubt => ("The vendor never confirmed it", "발송 업체의 접수 여부를 확인하지 못했습니다"),
         ClaimFailed => ("The server could not write to its disk", "서버 디스크에 기록하지 못했습니다"),
-        Adopted if reason == Reason::parse(adopt::NOT_SENT) => ("It was waiting when the data was restored", "데이터를 복원할 때 대기 중이던 메시지입니다"),
+        Adopted if reason == Reason::parse(restore::NOT_SENT) => ("It was waiting when the data was restored", "데이터를 복원할 때 대기 중이던 메시지입니다"),
         Adopted => ("It may have been sent before the data was restored or copied", "데이터를 복원하거나 옮기기 전에 이미 보냈을 수 있습니다"),
         Reassigned => ("A server that was lost may have sent it", "장애가 난 서버에서 이미 보냈을 수 있습니다"),
         MayBeSent => ("Another server or program may have sent it", "다른 서버나 프로그램에서 이미 보냈을 수 있습니다"),

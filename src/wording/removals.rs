@@ -1,6 +1,6 @@
 //! Explains why an update of a list cancelled a message, in English and Korean.
 
-use crate::store::inbox::lists::removal::Removal;
+use crate::store::inbox::record::removal::Removal;
 
 #[rustfmt::skip]
 pub(crate) fn explain(removal: Removal) -> (&'static str, &'static str) {

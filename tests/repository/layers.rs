@@ -1,7 +1,7 @@
 //! Each module imports only from those before it. `src/lib.rs` declares the top-level modules in
 //! that order.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -34,6 +34,36 @@ const INNER_ORDERS: &[(&str, &[&str])] = &[
             "agent",
         ],
     ),
+];
+
+/// The floors of `store/inbox`, and the order within each.
+const FLOORS: &[&[&str]] = &[
+    &[
+        "meta_keys",
+        "history",
+        "inspection",
+        "sources",
+        "identity",
+        "record",
+    ],
+    &["rules"],
+    &[
+        "problems",
+        "doubt",
+        "queue",
+        "holds",
+        "results",
+        "actions",
+        "shared",
+        "destinations",
+        "opt_outs",
+        "privacy",
+        "lists",
+        "jobs",
+        "events",
+        "logins",
+    ],
+    &["recovery", "queries"],
 ];
 
 fn source_files(folder: &Path) -> Vec<PathBuf> {
@@ -156,6 +186,102 @@ fn each_module_imports_only_from_those_before_it() {
         );
     }
     assert!(found.is_empty(), "{}", found.join("\n"));
+}
+
+/// The files in the folders of `store/inbox`, each with its module's path and its code.
+fn inbox_files() -> Vec<(Vec<String>, String)> {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut files = Vec::new();
+    for file in source_files(&src.join("store/inbox")) {
+        let name = file.strip_prefix(&src).unwrap().with_extension("");
+        let mut module = Vec::from_iter(name.iter().map(|part| part.display().to_string()));
+        module.retain(|part| part != "mod");
+        if module.len() > 2 && !name.ends_with("tests") {
+            let code = fs::read_to_string(&file).unwrap();
+            let code = code.replace("pub(in crate::store::inbox)", "pub");
+            let code = code.replace(",\n};", "};");
+            files.push((module, without_tests_and_comments(&code)));
+        }
+    }
+    files
+}
+
+#[test]
+fn each_folder_of_the_inbox_imports_only_from_those_before_it() {
+    let order = FLOORS.concat();
+    let rank = |name: &str| order.iter().position(|known| *known == name);
+
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/store/inbox/mod.rs");
+    let root = expand_groups(&fs::read_to_string(root).unwrap());
+    let export = Regex::new(r"\bself::(\w+)::(?:\w+::)*(\w+)").unwrap();
+    let mut homes = BTreeMap::new();
+    for found in export.captures_iter(&root) {
+        homes.insert(found[2].to_owned(), found[1].to_owned());
+    }
+    assert_eq!(homes["Record"], "record");
+
+    let mut found = Vec::new();
+    for (module, code) in inbox_files() {
+        let own = rank(&module[2]).unwrap_or_else(|| panic!("{module:?} has no floor"));
+        let module = Vec::from_iter(module.iter().map(String::as_str));
+        for path in imports(&module, &code) {
+            let name = match &path[..] {
+                [_, inbox] if inbox == "inbox" => "queries", // the whole parent reaches the last
+                [_, inbox, name] if inbox == "inbox" => homes.get(name).unwrap_or(name),
+                [_, inbox, name, ..] if inbox == "inbox" && rank(name).is_some() => name,
+                [_, inbox, name, ..] if inbox == "inbox" => homes.get(name).unwrap_or(name),
+                _ => continue,
+            };
+            if rank(name) > Some(own) {
+                found.push(format!("{} imports {}", module.join("/"), path.join("::")));
+            }
+        }
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}
+
+/// A method needs no import, so the order of the imports does not cover it.
+#[test]
+fn no_floor_of_the_inbox_calls_a_method_of_a_higher_one() {
+    let floor = |module: &[String]| FLOORS.iter().position(|all| all.contains(&&*module[2]));
+    let block = Regex::new(r"(?ms)^impl (Turn<'_>|Record) \{.*?^\}").unwrap();
+    let function = Regex::new(r"\bfn (\w+)").unwrap();
+    let call = Regex::new(r"\b(?:self|turn|record)\s*\.(\w+)\(").unwrap();
+
+    let files = inbox_files();
+    let mut lowest = BTreeMap::new();
+    for (module, code) in &files {
+        for block in block.find_iter(code) {
+            for found in function.captures_iter(block.as_str()) {
+                let known = lowest.entry(found[1].to_owned()).or_insert(floor(module));
+                *known = floor(module).min(*known);
+            }
+        }
+    }
+    assert_eq!(lowest["claim"], Some(2));
+
+    let mut found = Vec::new();
+    for (module, code) in &files {
+        for call in call.captures_iter(code) {
+            let is_own = code.contains(&format!("fn {}", &call[1]));
+            if !is_own && lowest.get(&call[1]) > Some(&floor(module)) {
+                found.push(format!("{} calls {}", module.join("/"), &call[1]));
+            }
+        }
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}
+
+#[test]
+fn the_rules_of_the_inbox_only_read() {
+    let write = Regex::new(r"\bTurn\b|\.execute(_batch)?\(|\b(set|remove)_meta\b").unwrap();
+
+    let mut rules = inbox_files();
+    rules.retain(|(module, _)| module[2] == "rules");
+    assert!(rules.len() > 10);
+    for (module, code) in rules {
+        assert!(!write.is_match(&code), "{}", module.join("/"));
+    }
 }
 
 /// Lists are a feature at the edge. Beside their own front ends, modules get only these items.

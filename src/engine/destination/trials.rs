@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use super::Destination;
 use super::breaker::{BreakerState, CircuitBreaker};
 use crate::model::reason::Reason;
-use crate::store::inbox::destinations::trials::TrialRequest;
+use crate::store::inbox::queue::signal::TrialRequest;
 
 /// The shortest time between two trials that staff have asked for.
 const INTERVAL: Duration = Duration::from_secs(60);

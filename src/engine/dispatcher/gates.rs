@@ -29,10 +29,10 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::policy::{Stage, Verdict, wait_for_clock};
-use crate::store::inbox::actions::age;
-use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::doubt::restore;
 use crate::store::inbox::jobs::first_run;
-use crate::store::inbox::recovery::adopt;
+use crate::store::inbox::record::age;
+use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against
@@ -296,7 +296,7 @@ fn doubt_allows_it(
         // `release` would have cleared this doubt, so the message returned to the queue some other
         // way. Hold it again.
         Some(Cause::Restore | Cause::Unrecorded) => {
-            turn.hold(&[id], adopt::MAY_BE_SENT)?;
+            turn.hold(&[id], restore::MAY_BE_SENT)?;
             Ok(Decision::Recorded)
         }
     }

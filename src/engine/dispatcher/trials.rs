@@ -10,7 +10,7 @@ use super::failover::Failover;
 use super::plan::{Plan, Planner};
 use crate::engine::destination::{Destination, NextTrial};
 use crate::model::message::DestinationName;
-use crate::store::inbox::destinations::trials::Occasion;
+use crate::store::inbox::queue::signal::Occasion;
 use crate::store::inbox::{By, Did};
 
 /// The destinations whose accounts are in trouble, as of the last turn.

@@ -16,7 +16,7 @@ use crate::model::message::{MessageId, Outcome};
 use crate::model::reports::LookedUp;
 use crate::policy::route;
 use crate::store::inbox::Signal;
-use crate::store::inbox::doubt::{Grounds, objection};
+use crate::store::inbox::rules::objection::{Grounds, objection};
 
 /// The most messages in doubt that one search examines to find the next one to look up.
 const COMPARED_MAX: usize = 256;

@@ -10,8 +10,8 @@ use crate::base::clock;
 use crate::ingest::route;
 use crate::model::fingerprint;
 use crate::model::message::Message;
-use crate::store::inbox::actions::relation::Role;
-use crate::store::inbox::sources::drift::{Options, former_options};
+use crate::store::inbox::queue::drift::{self, Options, former_options};
+use crate::store::inbox::record::relation::Role;
 use crate::store::inbox::{self, Arrival, InitialStatus, Record};
 use crate::store::outbox::Row;
 use crate::store::outbox::drift::Drift;
@@ -40,8 +40,7 @@ impl Link {
     pub(super) fn follow_drift(&mut self, drift: &Drift) -> Result<(), RelayError> {
         let now = clock::mono();
         if self.drift.next_refresh.is_none_or(|next| next <= now) {
-            self.drift.is_suspended =
-                inbox::sources::drift::is_suspended(&self.inbox, &self.source.name)?;
+            self.drift.is_suspended = drift::is_suspended(&self.inbox, &self.source.name)?;
             self.drift.next_refresh = Some(now + REFRESH);
         }
 
@@ -76,7 +75,7 @@ impl Link {
         }
 
         let source = self.source.name.clone();
-        for ids in inbox::sources::drift::queued(&self.inbox, &source)?.chunks(BATCH as usize) {
+        for ids in drift::queued(&self.inbox, &source)?.chunks(BATCH as usize) {
             self.hold_changed(&inbox::records(&self.inbox, ids)?)?;
         }
 

@@ -18,11 +18,11 @@ use crate::model::reason::{self, ReasonCode};
 use crate::policy::route;
 use crate::store::db::descriptors::Mark;
 use crate::store::db::{self, DbError, side_files};
-use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::recovery::lost_rows;
 use crate::store::inbox::sources::followed_path::FollowedPath;
-use crate::store::inbox::{self, sources};
+use crate::store::inbox::{self, identity};
 use crate::store::outbox::follow::{
     Copied, CopyRules, Edit, Ignored, Mirror, Position, Review, SqliteLog, TABLE,
 };
@@ -243,7 +243,7 @@ impl Link {
                 self.source.name
             );
             let review =
-                Review::of_lost_mirror(sources::known_since_ms(&self.inbox, &self.source.name)?);
+                Review::of_lost_mirror(identity::known_since_ms(&self.inbox, &self.source.name)?);
             Mirror::create(&self.source, agent, review, |_| Ok(()))?;
         }
 

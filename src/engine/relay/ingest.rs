@@ -7,7 +7,7 @@ use crate::base::kill;
 use crate::engine::dispatcher::NamesVersion;
 use crate::model::message::MessageId;
 use crate::policy::consent::OptOut;
-use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{self, Turn};
 use crate::store::outbox::{Place, Row, Taken};
 

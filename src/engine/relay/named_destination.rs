@@ -6,9 +6,10 @@ use super::{BATCH, Link, RelayError};
 use crate::model::message::{DestinationName, Message};
 use crate::policy::route;
 use crate::store::inbox;
-use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::destinations::named::{has_read_rows, sendable};
 use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::event_group::Lineage;
+use crate::store::inbox::record::list_keys;
 use crate::store::outbox::batches::Definition;
 
 impl Link {
@@ -20,7 +21,8 @@ impl Link {
         }
 
         // Lists and the page fill in the route's destination themselves.
-        let is_ours = row.dedup_key.starts_with(batches::PREFIX) || row.kind == route::MANUAL_KIND;
+        let is_ours =
+            row.dedup_key.starts_with(list_keys::PREFIX) || row.kind == route::MANUAL_KIND;
         if is_ours && route::destination(&self.context.intake.routes, &row.kind) == Some(name) {
             return None;
         }

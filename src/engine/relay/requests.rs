@@ -10,7 +10,7 @@ use crate::base::kill;
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, Decision, OutboxRequest, revised};
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::requests::{RequestTable, Selection, log_unmatched, number_of_log_row};
@@ -218,7 +218,7 @@ impl Link {
     pub(super) fn write_send_times(&mut self, changes: &[StatusChange]) -> Result<(), RelayError> {
         // The row of a list may have been updated just before it was sent.
         let is_list_row = |change: &StatusChange| {
-            change.dedup_key.starts_with(batches::PREFIX) && change.fingerprint.is_none()
+            change.dedup_key.starts_with(list_keys::PREFIX) && change.fingerprint.is_none()
         };
         let may_differ = |change: &&StatusChange| {
             !change.status.is_finished() || (self.source.name == OWN && is_list_row(change))

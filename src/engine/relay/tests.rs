@@ -442,7 +442,7 @@ fn a_drifted_source_forgets_its_claims_and_stays_suspended_during_a_request() {
 
     run(&outbox, &trigger);
     serve(&mut relay);
-    assert!(crate::store::inbox::sources::drift::is_suspended(&server.inbox(), "outbox").unwrap());
+    assert!(crate::store::inbox::queue::drift::is_suspended(&server.inbox(), "outbox").unwrap());
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::lists::plan::update::Update;
 use crate::operations::{Operator, Refusal};
 use crate::spreadsheet::meaning::{Objection, Topic};
 use crate::store::inbox::Fact;
-use crate::store::inbox::lists::removal::Removal;
+use crate::store::inbox::record::removal::Removal;
 
 pub(crate) type Causes = BTreeMap<RowKey, Removal>;
 

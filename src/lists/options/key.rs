@@ -15,7 +15,7 @@ use unicode_normalization::UnicodeNormalization;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::mark::{fold_key_cell, fold_words};
 use crate::operations::{Kind, Refusal};
-use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::record::list_keys::PREFIX;
 
 const NAME_CHARS_MAX: usize = 60;
 

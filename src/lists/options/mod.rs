@@ -18,7 +18,7 @@ use self::schedule::{NO_DEADLINE, SENDING_DAY};
 use crate::base::text::time;
 use crate::spreadsheet::list::mailing::{Choices, Mailing};
 use crate::spreadsheet::table::exact::Format;
-use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::outbox::batches::{Definition, Written};
 
 #[derive(Clone, Default, Serialize, Deserialize, clap::Args)]

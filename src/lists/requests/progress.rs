@@ -19,10 +19,10 @@ use crate::model::remark_code;
 use crate::model::reports::Delivery;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
+use crate::store::inbox::rules::list_hold::ListHold;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 

@@ -37,7 +37,7 @@ use crate::operations::upload_lock::{UPLOAD, Writing};
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::list::mailing::Mailing;
 use crate::spreadsheet::table::{Sheet, UNKNOWN_ENCODING, exact, shown};
-use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::rules::names::Names;
 
 /// Checks a list without queueing anything.
 #[derive(Serialize, Deserialize)]

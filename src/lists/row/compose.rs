@@ -32,8 +32,8 @@ use crate::policy::route;
 use crate::spreadsheet::list::mailing::{self, Mailing};
 use crate::spreadsheet::meaning::cell::is_unreadable;
 use crate::spreadsheet::table::{Cell, Row};
-use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
+use crate::store::inbox::rules::names::Names;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 

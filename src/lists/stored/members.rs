@@ -14,11 +14,11 @@ use crate::model::lifecycle::Status;
 use crate::model::mark::{self, Identity, Mark, MarkKind};
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::actions::relation::list_row_key;
-use crate::store::inbox::holds::whole_list::ListHold;
 use crate::store::inbox::lists::batches::{self, Member, MemberQuery, RowFacts};
 use crate::store::inbox::lists::{marks, sheet_rows};
 use crate::store::inbox::privacy::erase::cancel_reason;
+use crate::store::inbox::record::relation::list_row_key;
+use crate::store::inbox::rules::list_hold::ListHold;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 

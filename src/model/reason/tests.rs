@@ -43,7 +43,7 @@ fn prefixes_of_0_1_0_keep_their_spelling_and_start_no_other_code() {
         );
     }
     assert_eq!(
-        Reason::parse(crate::store::inbox::recovery::adopt::MAY_BE_SENT).code,
+        Reason::parse(crate::store::inbox::doubt::restore::MAY_BE_SENT).code,
         Adopted
     );
 }

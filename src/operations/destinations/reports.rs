@@ -3,7 +3,7 @@
 use crate::adapters::contract::{WebhookError, WebhookRequest};
 use crate::model::message::DestinationName;
 use crate::operations::{Kind, Operator, Refusal};
-use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::rules::names::Names;
 
 impl Operator {
     /// Has the destination's adapter verify and read a request, and stores its content.

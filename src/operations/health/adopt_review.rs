@@ -14,9 +14,9 @@ use crate::operations::sources::unreadable;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
-use crate::store::inbox::recovery::forgotten::{self, Forgotten};
-use crate::store::inbox::recovery::missing::{MissingPeriod, UNKNOWN_START};
-use crate::store::inbox::recovery::unadopted;
+use crate::store::inbox::identity::forgotten::{self, Forgotten};
+use crate::store::inbox::identity::missing::{MissingPeriod, UNKNOWN_START};
+use crate::store::inbox::identity::unadopted;
 
 /// `status` reads no more held messages than this.
 const STATUS_LIMIT: usize = 1_000;

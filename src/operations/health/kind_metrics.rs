@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use rusqlite::Connection;
 
 use crate::operations::Operator;
-use crate::store::inbox::queries::counters::OTHER;
 use crate::store::inbox::queries::usage::Results;
+use crate::store::inbox::queue::counters::OTHER;
 
 pub(super) const HELP: &str = "Today's messages by kind and result, as `report` counts them. Delivered and undelivered are parts of sent.";
 const KINDS_MAX: usize = 20;

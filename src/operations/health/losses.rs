@@ -6,7 +6,7 @@ use crate::config::Settings;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::service::loss::{self, Loss, own_files};
 use crate::store::db::damage;
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 
 /// Looks for damage in pages that the agent has not needed yet, and for forgotten sources.
 pub(super) fn check(

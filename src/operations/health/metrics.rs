@@ -18,8 +18,7 @@ use crate::base::health::Thread;
 use crate::base::{clock, disk};
 use crate::model::condition::Scope;
 use crate::model::lifecycle::Status as State;
-use crate::model::problem::Problem;
-use crate::model::problem::ProblemKind;
+use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::jobs::JobStatus;
@@ -28,7 +27,7 @@ use crate::operations::sources::status::SourceStatus;
 use crate::operations::{GetStatus, Operator, Refusal, Request};
 use crate::service::{last_backup, offsite, problems};
 use crate::store::db;
-use crate::store::inbox::queries::counters::{self, OTHER};
+use crate::store::inbox::queue::counters::{self, OTHER};
 use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::sqlite;
 

@@ -17,7 +17,7 @@ use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::service::unused;
 use crate::store::inbox::queries::later::Later;
-use crate::store::inbox::queries::views;
+use crate::store::inbox::rules::views;
 use crate::store::inbox::{self, EventWebhookStatus, Load, SourceKind};
 
 /// How everything stands.

@@ -21,7 +21,7 @@ use crate::base::{clock, user};
 use crate::config::{DEFAULT_PATH, Reference, Settings};
 use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::lock::Lock;
 use crate::store::outbox::follow::files;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::base::text::remark::{Remark, remark};
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::jobs;
 use crate::store::inbox::opt_outs::reported::VENDOR_NOTE;
+use crate::store::inbox::rules::names::Names;
 use crate::store::outbox::suppress::rows::JOB_NOTE;
 
 /// Who has added an opt-out, according to its note.

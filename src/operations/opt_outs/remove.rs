@@ -8,7 +8,7 @@ use super::{Covers, OptOutsChanged, find, of_jobs, origin, record, replicate, sc
 use crate::base::text::remark::remark;
 use crate::model::recipient::{Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::log;
 use crate::store::outbox::suppress::search::Matches;

@@ -6,8 +6,8 @@ use crate::model::content::MessageType;
 use crate::model::message::Message;
 use crate::operations::Operator;
 use crate::policy::consent;
-use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::opt_outs::refusals;
+use crate::store::inbox::rules::names::Names;
 use crate::store::outbox::suppress::search::Matches;
 
 /// For each message, whether an opt-out covers it now. Empty if the list is unreadable, which must

@@ -9,7 +9,7 @@ use super::registration::{check_name, check_not_registered, real_path, with_warn
 use crate::base::storage;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{self, DbError, location};
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::follow::{Mirror, files};

@@ -14,7 +14,7 @@ use super::registration::{check_name, check_not_registered, real_path, with_warn
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{self, DbError, descriptors, location};
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::sources::former_names;
 use crate::store::inbox::{self, By, Did};

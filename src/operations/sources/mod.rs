@@ -66,7 +66,7 @@ impl Request for RemoveSource {
         };
 
         forgotten::check_removal(operator, &name)?;
-        let was_forgotten = inbox::recovery::forgotten::contains(&*operator.read()?, &name)?;
+        let was_forgotten = inbox::identity::forgotten::contains(&*operator.read()?, &name)?;
         let by = By::new(who, Did::RemoveSource, None);
         let (removed, is_held) = operator.write(move |turn| {
             let removed = turn.remove_source(&name)?;

@@ -7,7 +7,7 @@ use crate::config::SourceSettings;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::db::{self, DbError};
 use crate::store::inbox;
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::sources::leads_to;
 use crate::store::outbox::OWN;

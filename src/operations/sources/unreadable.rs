@@ -6,7 +6,7 @@ use std::path::Path;
 use rusqlite::Connection;
 use rustix::fs::{Access, AtFlags, CWD, accessat};
 
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, OWN, SourceKind};
 use crate::store::outbox::Source;

@@ -9,9 +9,8 @@ use crate::lists::witness;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::jobs;
-use crate::store::inbox::recovery::missing::MissingPeriod;
-use crate::store::inbox::{self, By, Did};
+use crate::store::inbox::identity::missing::MissingPeriod;
+use crate::store::inbox::{self, By, Did, jobs};
 use crate::store::outbox::sqlite::batches;
 
 #[derive(Serialize, Deserialize)]

@@ -34,7 +34,7 @@ use crate::operations::sources::forgotten::unblock;
 use crate::operations::sources::unreadable;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::loss::{WRITTEN_OUTBOXES, revert};
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 use crate::store::inbox::{self, By, Did, OWN, Revocation, Witness};
 use crate::store::outbox::sqlite::{adopt, own_path};
 

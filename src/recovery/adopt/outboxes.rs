@@ -10,10 +10,10 @@ use crate::engine::dispatcher::RequestProgress;
 use crate::ingest::route;
 use crate::operations::{Operator, Refusal};
 use crate::policy;
-use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::doubt::trace;
+use crate::store::inbox::identity::{forgotten, unadopted};
 use crate::store::inbox::recovery::adopt::{AdoptedRow, Knowledge};
-use crate::store::inbox::recovery::unadopted;
+use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{self, By, Did, Witnessed};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite::adopt::{self, Position};
@@ -168,8 +168,7 @@ fn take(
         mirrors::replay_requests(operator, source, Position::AfterItsMessage)?;
 
         let name = source.name.clone();
-        operator
-            .write(move |turn| inbox::recovery::forgotten::narrow_doubt_of_newcomer(turn, &name))?;
+        operator.write(move |turn| forgotten::narrow_doubt_of_newcomer(turn, &name))?;
     }
 
     await_requests(operator, source)?;

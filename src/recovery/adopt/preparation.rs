@@ -9,7 +9,7 @@ use crate::operations::{Operator, Refusal, Request};
 use crate::service::loss::{Backups, revert, unrestored};
 use crate::service::offsite::Standing;
 use crate::store::inbox;
-use crate::store::inbox::recovery::missing::{MissingPeriod, UNKNOWN_START};
+use crate::store::inbox::identity::missing::{MissingPeriod, UNKNOWN_START};
 
 pub(in crate::recovery) const STEPS_BEFORE_ADOPT: &str = "  \
     1. If this server replaces another, keep the old server off for good. Both would send the same messages.\n  \

@@ -10,7 +10,7 @@ use crate::operations::maintenance::init::make_folder;
 use crate::operations::sources::unreadable;
 use crate::recovery::backup::Database;
 use crate::store::db;
-use crate::store::inbox::recovery::forgotten::{self, Forgotten};
+use crate::store::inbox::identity::forgotten::{self, Forgotten};
 use crate::store::outbox::follow::files;
 
 /// Copies each mirror of the backup beside its place, in the current format.

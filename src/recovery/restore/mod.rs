@@ -30,7 +30,7 @@ use crate::operations::maintenance::init::{put_in_place, remove};
 use crate::operations::sources::unreadable;
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::lock::Lock;
 use crate::store::outbox::{sqlite, suppress};

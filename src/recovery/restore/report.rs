@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use crate::operations::text::words;
 use crate::recovery::adopt::STEPS_BEFORE_ADOPT;
 use crate::service::loss::LOST_OUTBOX;
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::identity::missing::MissingPeriod;
 
 /// Why a file that was lost could not be read.
 pub(super) const ABSENT: &str = "it does not exist";

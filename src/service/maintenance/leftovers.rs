@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock::{self, DAY_MS, Now};
 use crate::service::last_start;
 use crate::store::inbox;
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::outbox::follow::files;
 
 const FILE: &str = "leftovers.json";

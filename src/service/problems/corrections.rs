@@ -12,16 +12,16 @@ use crate::model::content;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{self, Reason, ReasonCode};
 use crate::policy::{Policy, Stage, Verdict, consent};
-use crate::store::inbox::actions::event_group::{self, Lineage};
-use crate::store::inbox::actions::versions::{OtherVersions, Standing};
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::rules::versions::{OtherVersions, Standing};
 use crate::store::inbox::{self, Record, opt_outs};
 use crate::wording::corrections::Uncorrected;
 
 /// Whether "Send this one instead" would be offered for a correction of this message. A list's
 /// message is corrected by an upload instead.
 pub(crate) fn can_be_replaced(inbox: &Connection, record: &Record) -> Result<bool> {
-    if record.message.dedup_key.starts_with(batches::PREFIX) {
+    if record.message.dedup_key.starts_with(list_keys::PREFIX) {
         return Ok(false);
     }
 

@@ -10,12 +10,12 @@ use crate::model::reason::ReasonCode;
 use crate::model::unused::{CONSENT, KEPT_MAX, OPT_OUTS};
 use crate::policy::opt_out_validity::Defect;
 use crate::service::unused;
-use crate::store::inbox::actions::resend::{
+use crate::store::inbox::identity::missing::MissingPeriod;
+use crate::store::inbox::queries::attention;
+use crate::store::inbox::rules::resend::{
     Proof, forbidding_bulk_resend, has_invalid_number, is_advisable,
 };
-use crate::store::inbox::queries::attention;
-use crate::store::inbox::queries::views::{self, COUNT_MAX};
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::rules::views::{self, COUNT_MAX};
 use crate::store::inbox::{self, Record, SourceState};
 
 /// The advice for held messages among which is a key conflict.

@@ -12,9 +12,9 @@ use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::destinations::failover::ActiveFailover;
-use crate::store::inbox::destinations::names::Names;
-use crate::store::inbox::queries::views::COUNT_MAX;
 use crate::store::inbox::results::no_result;
+use crate::store::inbox::rules::names::Names;
+use crate::store::inbox::rules::views::COUNT_MAX;
 use crate::store::inbox::shared::pauses::applied;
 use crate::store::inbox::{self, AccountFacts, DestinationRow};
 

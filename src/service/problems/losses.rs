@@ -7,7 +7,7 @@ use crate::model::problem::ProblemKind::SourceUnusable;
 use crate::model::problem::Severity::Critical;
 use crate::model::reason::ReasonCode;
 use crate::service::loss::Loss;
-use crate::store::inbox::recovery::forgotten;
+use crate::store::inbox::identity::forgotten;
 
 impl Survey<'_> {
     /// The followed sources that a rebuilt inbox knows only by their mirrors.

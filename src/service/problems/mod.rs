@@ -14,7 +14,7 @@
 //! - **Every view of the agent's health renders this one list.**
 //! - Detection only reads facts. Probes belong in `check`.
 //! - The view `troubled_message` in `schema.sql` alone decides which messages are a problem. Rust
-//!   runs its text (`src/store/inbox/queries/views.rs`), so SQL and the agent cannot disagree.
+//!   runs its text (`src/store/inbox/rules/views.rs`), so SQL and the agent cannot disagree.
 
 mod agent;
 mod commands;

@@ -6,7 +6,7 @@ use crate::base::text::format;
 use crate::model::problem::ProblemKind::{ClockDiffers, ClockUntrusted};
 use crate::model::problem::Severity::{Notice, Warning};
 use crate::store::inbox::queries::overview::wait_for_clock_up_to;
-use crate::store::inbox::queries::views::COUNT_MAX;
+use crate::store::inbox::rules::views::COUNT_MAX;
 
 impl Survey<'_> {
     pub(super) fn untrusted_clock(&mut self) -> rusqlite::Result<()> {

@@ -2,23 +2,28 @@
 //! [`Turn`].
 //!
 //! A message is one row of the table `inbox`, from its ingest until retention deletes it. This file
-//! opens the database and has the transaction. The folders add the statements, as methods of
-//! `Turn`:
+//! opens the database and has the transaction. The folders add the statements, on four floors:
 //!
-//! - `queue`: ingest, scheduling, claims and outcomes.
-//! - `results`: delivery reports, lookups and the state of vendor accounts.
-//! - `doubt`: messages that may have been sent, and whether they may be sent again.
-//! - `holds`: the rules by which the agent puts a message on hold.
-//! - `actions`: hold, release, cancel, reschedule, settle and resend.
-//! - `history`: the audit log, and the facts that actions establish.
-//! - `queries`, `events`: what operators read, and the event feed for applications.
-//! - `opt_outs`, `privacy`: the opt-out index; retention and `erase`.
-//! - `recovery`: restores, copies and planned moves.
-//! - `shared`: state for outboxes that several agents share.
-//! - `sources`, `destinations`: where messages come from, and where they go.
-//! - `problems`: alerts, outages and unused input.
-//! - `lists`, `jobs`: the records of those two features.
-//! - `logins`, `inspection`: access to the page, and the settings and problems for SQL readers.
+//! 1. **A record and its facts.**
+//!    - `meta_keys`, `history`: single values; the audit log, and the facts that actions establish.
+//!    - `inspection`: the settings and problems for SQL readers.
+//!    - `sources`, `identity`: where messages come from; whose inbox this is, and what a restore lost.
+//!    - `record`: one message, and how the messages of one event are linked.
+//! 2. **`rules`, which only read.** A write, its dry run and the page ask the same rule.
+//! 3. **The writes,** as methods of `Turn`.
+//!    - `problems`: alerts, outages and unused input.
+//!    - `doubt`: messages that may have been sent.
+//!    - `queue`: ingest, scheduling, claims and outcomes.
+//!    - `holds`: puts messages on hold.
+//!    - `results`: delivery reports, lookups and the state of vendor accounts.
+//!    - `actions`: cancel, reschedule, replace and resend.
+//!    - `shared`, `destinations`: outboxes that several agents share; where messages go.
+//!    - `opt_outs`, `privacy`: the opt-out index; retention and `erase`.
+//!    - `lists`, `jobs`, `events`, `logins`: the records of those features.
+//! 4. **What is built on those:** `recovery` from restores and copies, and operators' `queries`.
+//!
+//! Each folder imports only from those before it, and calls no method of a higher floor.
+//! `tests/repository/layers.rs` checks that.
 
 pub(crate) mod actions;
 pub(crate) mod destinations;
@@ -26,6 +31,7 @@ pub(crate) mod doubt;
 pub(crate) mod events;
 pub(crate) mod history;
 pub(crate) mod holds;
+pub(crate) mod identity;
 pub(crate) mod inspection;
 pub(crate) mod jobs;
 pub(crate) mod lists;
@@ -36,8 +42,10 @@ pub(crate) mod privacy;
 pub(crate) mod problems;
 pub(crate) mod queries;
 pub(crate) mod queue;
+pub(crate) mod record;
 pub(crate) mod recovery;
 pub(crate) mod results;
+pub(crate) mod rules;
 pub(crate) mod shared;
 pub(crate) mod sources;
 
@@ -47,56 +55,60 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
-pub(crate) use self::actions::manual::Move;
 pub use self::destinations::DestinationState;
 pub(crate) use self::events::EventWebhookStatus;
 pub(crate) use self::history::By;
 pub(crate) use self::history::{Did, Fact};
 pub(crate) use self::holds::{has_restore_holds, held_for, on_hold};
+pub(crate) use self::identity::last_adoption_ms;
+pub(crate) use self::identity::witness::machine;
+pub(crate) use self::identity::witness::witness_dir;
+pub(crate) use self::identity::witness::{Revocation, Witness};
+pub(crate) use self::identity::{
+    RESTORE_TOKEN, Witnessed, adopted_up_to, predates_adoption, restore_token, restored_backup_ms,
+    set_restore_token,
+};
+pub use self::identity::{agent_id, path, set_agent_id};
+pub(crate) use self::identity::{needs_adopt, new_agent_id};
 pub(crate) use self::logins::Login;
 pub(crate) use self::logins::{StoredLogin, login};
 pub(crate) use self::meta_keys::Meta;
 use self::meta_keys::{meta, remove_meta, set_meta};
 pub(crate) use self::privacy::remnants::Erasure;
 pub(crate) use self::privacy::retention::forgotten_before_ms;
-pub(crate) use self::privacy::retention::is_retained;
 pub(crate) use self::problems::alerts::{Explained, explained_trouble, trouble_between};
 pub(crate) use self::problems::alerts::{NewTrouble, heard};
-pub(crate) use self::queries::counters::taken_over;
 pub use self::queries::filter::Filter;
-pub(crate) use self::queries::filter::{has_key, named};
+pub(crate) use self::queries::line::{ahead, first_in_line};
+pub(crate) use self::queries::overview::Load;
 pub(crate) use self::queries::overview::{
-    DestinationRow, ages, count, deadlines, delivered_on, destinations, ended_on, loads, sources,
+    DestinationRow, ages, count, deadlines, delivered_on, destinations, ended_on, loads,
     wait_for_clock,
 };
-pub(crate) use self::queries::overview::{Load, SourceState};
-pub(crate) use self::queries::record::{Attempt, AuditEntry, KeptReport};
-pub use self::queries::record::{Record, records};
-pub(crate) use self::queries::record::{
-    actions, ahead, attempts, first_in_line, other_content, reports,
-};
 pub use self::queue::changes::{StatusChange, changes_after};
-pub(crate) use self::queue::changes::{last_change, last_changes_of, reason_in_outbox};
+pub(crate) use self::queue::changes::{last_changes_of, reason_in_outbox};
 pub use self::queue::claim::NextStatus;
+pub(crate) use self::queue::counters::taken_over;
 pub(crate) use self::queue::due::Waiting;
 pub(crate) use self::queue::due::next_due_ms;
 pub(crate) use self::queue::due::queue_heads;
-pub(crate) use self::queue::epoch::last_row;
-pub(crate) use self::queue::ingest::known_key;
 pub(crate) use self::queue::ingest::new_message_id;
 pub use self::queue::ingest::{Arrival, InitialStatus};
 pub(crate) use self::queue::keys::{BINARY_KEY_PREFIX, by_key_after};
 pub(crate) use self::queue::lost_keys::has_lost_keys;
+pub(crate) use self::queue::moves::Move;
 pub(crate) use self::queue::signal::Signal;
-pub(crate) use self::recovery::adopt::last_adoption_ms;
+pub(crate) use self::record::event_group::other_content;
+pub(crate) use self::record::lookup::is_retained;
+pub(crate) use self::record::lookup::known_key;
+pub(crate) use self::record::lookup::last_change;
+pub(crate) use self::record::lookup::last_row;
+pub(crate) use self::record::lookup::{has_key, named};
+pub(crate) use self::record::{Attempt, AuditEntry, KeptReport};
+pub use self::record::{Record, records};
+pub(crate) use self::record::{actions, attempts, reports};
 pub(crate) use self::recovery::adopt::unfinished;
-pub(crate) use self::recovery::identity::{
-    RESTORE_TOKEN, Witnessed, adopted_up_to, machine, predates_adoption, restore_token,
-    restored_backup_ms, set_restore_token,
-};
-pub(crate) use self::recovery::identity::{Revocation, Witness};
-pub use self::recovery::identity::{agent_id, path, set_agent_id};
-pub(crate) use self::recovery::identity::{mark_as_copy, needs_adopt, new_agent_id, witness_dir};
+pub(crate) use self::recovery::copies::mark_as_copy;
 pub(crate) use self::results::account::AccountBalance;
 pub(crate) use self::results::account::{AccountFacts, AccountState};
 pub(crate) use self::results::lookups::LookupFindings;
@@ -104,17 +116,17 @@ pub(crate) use self::results::reports::ReportsTaken;
 pub(crate) use self::shared::ownership::{
     MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from,
 };
+pub(crate) use self::sources::SourceState;
+pub(crate) use self::sources::sources;
 pub(crate) use self::sources::{OWN, SourceKind};
 use crate::base::kill;
-use crate::model::lifecycle::Status;
 use crate::model::message::{Class, DestinationName, Message};
 use crate::model::recipient::Region;
 use crate::store::db::boot::{self, LastWrite};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::{self, RewriteError};
-use crate::store::db::{self, DbError, FilePlace, Lossy, Use, from_row};
+use crate::store::db::{self, DbError, FilePlace, Use, from_row};
 use crate::store::inbox::holds::other_sources::SourcesWithMessages;
-use crate::store::inbox::queue::behind::Behind::Requests;
 
 /// The open database.
 #[derive(Debug)]
@@ -407,63 +419,6 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Changes a message's status; false if it is no longer `from`. A message that waits for a
-    /// retry after an unknown outcome can only become SENT or ERROR: any other change makes it
-    /// ERROR, and returns false.
-    pub fn move_on(
-        &self,
-        id: i64,
-        from: Status,
-        to: Status,
-        reason: Option<&str>,
-    ) -> rusqlite::Result<bool> {
-        let leaves_the_retries = !from.is_finished() && !matches!(to, Status::Sent | Status::Error);
-        if leaves_the_retries && self.retry_doubt(id)?.is_some() {
-            self.stop_retries(id, from, reason)?;
-            return Ok(false);
-        }
-
-        let sql = format!(
-            "UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~{Requests} WHERE id = ?1 AND status = ?2"
-        );
-        let moved = self.prepare_cached(&sql)?.execute(params![
-            id,
-            from,
-            to,
-            reason,
-            self.next_change(),
-            self.now_ms
-        ])?;
-        if moved != 1 {
-            return Ok(false);
-        }
-
-        if from.is_finished() || to.is_finished() {
-            self.account_for_result(id, from, to)?;
-        }
-        Ok(true)
-    }
-
-    /// Updates the doubt and the tally of a message that has gained, lost or changed its result.
-    fn account_for_result(&self, id: i64, from: Status, to: Status) -> rusqlite::Result<()> {
-        if matches!(to, Status::Sent | Status::Failed) {
-            self.remove_doubt(id)?;
-        } else {
-            self.remove_retry_doubt(id)?;
-        }
-
-        let destination = self
-            .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
-            .query_row([id], |row| row.lossy(0))?;
-        if from.is_finished() {
-            self.count(&destination, from.as_str(), -1);
-        }
-        if to.is_finished() {
-            self.count(&destination, to.as_str(), 1);
-        }
-        Ok(())
-    }
-
     /// Allocates a change number. The relay writes changes back in this order.
     pub(crate) fn next_change(&self) -> i64 {
         let mut next = self.next.get();
@@ -474,7 +429,12 @@ impl Turn<'_> {
 
     /// Notes a change of the tally. Gains and losses stay apart, because only gains enter the
     /// all-time totals.
-    fn count(&self, destination: &DestinationName, status: &'static str, delta: i64) {
+    pub(in crate::store::inbox) fn count(
+        &self,
+        destination: &DestinationName,
+        status: &'static str,
+        delta: i64,
+    ) {
         let mut tally_deltas = self.tally_deltas.borrow_mut();
         let is_same = |(name, known, count): &&mut (DestinationName, &str, i64)| {
             name == destination && *known == status && (*count > 0) == (delta > 0)

@@ -56,7 +56,7 @@ pub(crate) fn queue(turn: &Turn<'_>, message: Message) -> Result<i64> {
 
 /// Ingests a message that is HELD, because another agent may have sent it.
 pub(crate) fn held_in_doubt(turn: &Turn<'_>, message: Message) -> Result<i64> {
-    let reason = super::recovery::adopt::MAY_BE_SENT.into();
+    let reason = crate::store::inbox::doubt::restore::MAY_BE_SENT.into();
     ingest(turn, message, InitialStatus::Hold(reason))
 }
 

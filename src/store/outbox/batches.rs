@@ -13,8 +13,8 @@ use super::{OWN, sqlite};
 use crate::model::mark::{self, Digest};
 use crate::store::db::{self, Use};
 use crate::store::inbox;
-use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::lists::ties::{self, TieKind};
+use crate::store::inbox::record::list_keys::PREFIX;
 
 /// The settings of a batch, from its first upload or its last update. A definition has no personal
 /// data, and is never deleted.

@@ -18,7 +18,7 @@ use rusqlite::functions::FunctionFlags;
 use crate::model::revision::Revision;
 use crate::store::inbox::Meta;
 use crate::store::inbox::meta_keys::OnRestore;
-use crate::store::inbox::recovery::revisions::FORKED;
+use crate::store::inbox::recovery::forks::FORKED;
 
 pub(crate) struct Table {
     pub(crate) name: &'static str,

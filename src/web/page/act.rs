@@ -22,8 +22,8 @@ use crate::operations::{
     Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
     Show,
 };
-use crate::store::inbox::actions::seen::Seen;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::rules::seen::Seen;
 use crate::store::inbox::{Load, holds};
 
 const OTHERS_SHOWN: u32 = 10;

@@ -8,7 +8,7 @@ use crate::operations::Refusal;
 use crate::operations::messages::actions::sendable::content_fault;
 use crate::operations::messages::queries::queue::Summary;
 use crate::service::problems::corrections::{can_be_replaced, is_template_at_fault, uncorrected};
-use crate::store::inbox::actions::event_group;
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{self, Record};
 use crate::wording::buttons::{self, Button};
 use crate::wording::messages::{self, Trouble};

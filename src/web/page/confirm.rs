@@ -10,8 +10,8 @@ use super::{Handler, Visit, redirect};
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::seen::Seen;
-use crate::store::inbox::actions::versions::OtherVersions;
+use crate::store::inbox::rules::seen::Seen;
+use crate::store::inbox::rules::versions::OtherVersions;
 
 /// The field that makes a page begin with `outdated.html`. Its value says what was left undone.
 const OUTDATED: &str = "outdated";

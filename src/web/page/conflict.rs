@@ -15,13 +15,13 @@ use crate::operations::messages::queries::story::Choice;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::event_group;
-use crate::store::inbox::actions::handled::is_result_handled;
-use crate::store::inbox::actions::resend::{Proof, eligibility, forbidding_bulk_resend};
-use crate::store::inbox::actions::skips::has_matched_cancellation;
-use crate::store::inbox::actions::versions::{self, OtherVersions, Standing};
 use crate::store::inbox::holds::corrected_number;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::rules::handled::is_result_handled;
+use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::rules::resend::{Proof, eligibility, forbidding_bulk_resend};
+use crate::store::inbox::rules::skips::has_matched_cancellation;
+use crate::store::inbox::rules::versions::{self, OtherVersions, Standing};
 
 /// Whether a message reuses a key. The key has no fingerprint if the original never reached this
 /// agent, so the reason counts too.

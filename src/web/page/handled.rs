@@ -10,7 +10,7 @@ use crate::operations::messages::queries::queue::{Extent, Page};
 use crate::operations::{Filter, MarkHandled, Refusal, Show};
 use crate::store::inbox;
 use crate::store::inbox::queries::attention;
-use crate::store::inbox::queries::views::COUNT_MAX;
+use crate::store::inbox::rules::views::COUNT_MAX;
 
 const ROWS_PER_CARD: u32 = 5;
 

@@ -13,8 +13,8 @@ use crate::model::reports::Delivery;
 use crate::operations::Refusal;
 use crate::operations::messages::queries::queue::{Page, Summary};
 use crate::policy::number;
-use crate::store::inbox::actions::relation::is_copy_id;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::relation::is_copy_id;
+use crate::store::inbox::rules::lost_fallback;
 
 impl Visit<'_> {
     /// The heading for a tab or a state name.

@@ -16,7 +16,7 @@ use crate::operations::messages::queries::show::Story;
 use crate::operations::{Refusal, Show};
 use crate::policy::route;
 use crate::store::inbox::KeptReport;
-use crate::store::inbox::actions::versions::names_replacement;
+use crate::store::inbox::rules::versions::names_replacement;
 
 /// Stands for the note of a hold or a cancellation.
 pub(super) const HIDDEN_NOTE: &str = "Its note is hidden";

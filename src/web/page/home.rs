@@ -22,7 +22,7 @@ use crate::operations::{Action, Refusal};
 use crate::store::inbox::Load;
 use crate::store::inbox::queries::attention::{self, Undecided};
 use crate::store::inbox::queries::usage::Results;
-use crate::store::inbox::queries::views::COUNT_MAX;
+use crate::store::inbox::rules::views::COUNT_MAX;
 use crate::wording::buttons::Button;
 use crate::wording::messages::{self, Trouble};
 

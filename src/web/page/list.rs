@@ -23,10 +23,10 @@ use crate::operations::messages::queries::queue::{Extent, Page, Summary};
 use crate::operations::messages::queries::successor::Successor;
 use crate::operations::{Filter, Queue, Refusal, Show};
 use crate::store::inbox;
-use crate::store::inbox::actions::event_group::is_resent;
-use crate::store::inbox::actions::handled::is_result_handled;
-use crate::store::inbox::queries::record::meant_ms;
 use crate::store::inbox::queries::search::kind_named;
+use crate::store::inbox::record::event_group::is_resent;
+use crate::store::inbox::record::meant_ms;
+use crate::store::inbox::rules::handled::is_result_handled;
 
 const PAGE_SIZE: u32 = 100;
 /// Maximum messages that a search by number counts.

@@ -14,7 +14,7 @@ use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::lift::Lift;
 use crate::operations::messages::queries::queue::Extent;
 use crate::operations::{Action, Change, Filter, Queue, Refusal};
-use crate::store::inbox::queries::views::COUNT_MAX;
+use crate::store::inbox::rules::views::COUNT_MAX;
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;

@@ -7,8 +7,8 @@ use crate::model::{reason, recipient};
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 use crate::store::inbox::Fact;
-use crate::store::inbox::actions::versions::names_replacement;
 use crate::store::inbox::privacy::erase::{IN_KEY, IN_NOTES};
+use crate::store::inbox::rules::versions::names_replacement;
 
 impl Visit<'_> {
     /// A text as this login may see it. `own` is the recipient that it is about, or empty.

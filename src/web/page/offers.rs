@@ -4,14 +4,13 @@ use super::Visit;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::actions::change::way_to_send;
-use crate::operations::messages::actions::lift::OperatorHold;
-use crate::operations::messages::actions::lift::is_kept_in_bulk;
+use crate::operations::messages::actions::lift::{OperatorHold, is_kept_in_bulk};
 use crate::operations::messages::actions::resend::offers::{is_possible, is_possible_in_bulk};
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Action, Filter, Refusal};
-use crate::store::inbox::actions::resend::Proof;
-use crate::store::inbox::actions::skips::SameTexts;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::rules::resend::Proof;
+use crate::store::inbox::rules::same_text::SameTexts;
 use crate::store::inbox::{self, Record};
 
 /// Maximum messages read. Beyond either limit, a button is offered anyway, and its confirmation

@@ -11,7 +11,7 @@ use crate::operations::messages::queries::queue::Summary;
 use crate::operations::text::words;
 use crate::policy::consent;
 use crate::store::inbox::KeptReport;
-use crate::store::inbox::actions::versions;
+use crate::store::inbox::rules::versions;
 use crate::wording::{notes, reasons, rejections};
 
 impl Visit<'_> {

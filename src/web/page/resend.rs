@@ -13,8 +13,8 @@ use crate::operations::messages::actions::resend::offers::has_correction;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::show::Story;
 use crate::operations::{Filter, Refusal, Resend, Show};
-use crate::store::inbox::actions::overtaken;
-use crate::store::inbox::actions::skips::SameTexts;
+use crate::store::inbox::rules::overtaken;
+use crate::store::inbox::rules::same_text::SameTexts;
 use crate::store::inbox::{self, AuditEntry, Did};
 
 const SKIPPED_SHOWN: usize = 10;

@@ -15,7 +15,7 @@ use super::{Handler, Visit};
 use crate::base::clock;
 use crate::operations::Refusal;
 use crate::operations::access::page::digest_of;
-use crate::store::inbox::actions::seen::Seen;
+use crate::store::inbox::rules::seen::Seen;
 
 const KEPT_FOR: Duration = Duration::from_secs(120);
 const KEPT_MAX: usize = 64;

@@ -17,10 +17,10 @@ use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 use crate::operations::messages::queries::successor::Successor;
 use crate::operations::{Action, Refusal, Show};
-use crate::store::inbox::actions::event_group;
-use crate::store::inbox::actions::resend::has_invalid_number;
-use crate::store::inbox::actions::skips::has_matched_cancellation;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::rules::resend::has_invalid_number;
+use crate::store::inbox::rules::skips::has_matched_cancellation;
 use crate::store::outbox::OWN;
 
 impl Visit<'_> {

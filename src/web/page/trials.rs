@@ -15,7 +15,7 @@ use crate::model::message::DestinationName;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::Refusal;
 use crate::operations::messages::actions::resend::Resent;
-use crate::store::inbox::destinations::trials::{Occasion, TrialRequest};
+use crate::store::inbox::queue::signal::{Occasion, TrialRequest};
 use crate::wording::buttons::Button;
 
 pub(super) fn trial_url(destination: &str) -> String {

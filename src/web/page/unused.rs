@@ -14,6 +14,7 @@ use crate::operations::text::words::sentence;
 use crate::service::unused;
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::problems::unused::part_of_recipient;
+use crate::store::inbox::record::list_keys;
 
 const WRONG_NUMBER: &str = "전화번호가 없거나 올바르지 않습니다";
 const UNFIT_CHARACTER: &str = "이모지처럼 문자로 보낼 수 없는 글자가 있습니다";
@@ -53,7 +54,7 @@ impl Visit<'_> {
 /// The name of the list that an entry is about, or whose row it is about.
 fn list_name(input: &UnusedInput) -> Option<&str> {
     let key = input.dedup_key.as_ref()?;
-    key.strip_prefix(batches::PREFIX)?.split(':').next()
+    key.strip_prefix(list_keys::PREFIX)?.split(':').next()
 }
 
 impl Words {

@@ -4,9 +4,8 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::{Answer, Head};
 
-use super::search;
 use super::words::Words;
-use super::{PAGES, html, is_same_origin, render, upload, url_encode};
+use super::{PAGES, html, is_same_origin, render, search, upload, url_encode};
 use crate::base::text::remark::Remark;
 use crate::model::condition::Scope;
 use crate::model::reason::Reason;
@@ -15,7 +14,7 @@ use crate::operations::health::status::Overview;
 use crate::operations::text::words::sentence;
 use crate::operations::{GetStatus, Kind, Operator, Refusal, Request};
 use crate::store::inbox::StoredLogin;
-use crate::store::inbox::actions::seen::Seen;
+use crate::store::inbox::rules::seen::Seen;
 
 /// One request of a logged-in user.
 pub(super) struct Visit<'a> {

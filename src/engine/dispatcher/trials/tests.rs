@@ -10,8 +10,8 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Message, NotSentKind};
 use crate::model::reports::{Progress, VendorReport};
 use crate::store::inbox::AccountState;
-use crate::store::inbox::destinations::trials::Occasion::{Confirmed, Resend};
-use crate::store::inbox::destinations::trials::TrialRequest;
+use crate::store::inbox::queue::signal::Occasion::{Confirmed, Resend};
+use crate::store::inbox::queue::signal::TrialRequest;
 use crate::store::inbox::tests::*;
 
 const TEXTS: &str = "type = 'http'\nurl = 'http://127.0.0.1/send'\nthreads = 1

@@ -13,8 +13,8 @@ use crate::base::clock;
 use crate::engine::relay::{BATCH, Link, RelayError};
 use crate::model::lifecycle::Status;
 use crate::store::inbox;
-use crate::store::inbox::destinations::names::Names;
-use crate::store::inbox::queries::counters;
+use crate::store::inbox::queue::counters;
+use crate::store::inbox::rules::names::Names;
 
 /// A claim should keep the workers busy this long at the measured rate. The next claim begins when
 /// half of the messages are left.

@@ -29,8 +29,9 @@ use crate::model::reason::{Holds, ReasonCode};
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::policy::Policy;
-use crate::store::inbox::actions::versions::OtherVersions;
-use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::rules::versions::OtherVersions;
 use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 
 /// Messages per turn of the dispatcher, which delays other events.
@@ -280,10 +281,7 @@ impl Changes<'_> {
             done.oldest_days = done.oldest_days.max(days.try_into().unwrap_or(0));
         }
         done.conflicts += u32::from(plan.to == Status::Pending && record.is_conflict());
-        let is_list_row = record
-            .message
-            .dedup_key
-            .starts_with(inbox::lists::batches::PREFIX);
+        let is_list_row = record.message.dedup_key.starts_with(list_keys::PREFIX);
         done.has_list_rows |=
             is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
 

@@ -17,8 +17,8 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode, markers};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
-use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{self, By, Filter, Record, Turn};
 use crate::store::outbox::batches::relying_on;
 

@@ -20,8 +20,8 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode, markers};
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
-use crate::store::inbox::doubt::{Objection, awaits_its_outbox};
-use crate::store::inbox::holds::whole_list::ListHold;
+use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::inbox::rules::objection::{Objection, awaits_its_outbox};
 use crate::store::inbox::{Did, Move, Record};
 
 /// Holds, releases or cancels messages.

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::for_each_match;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
-use crate::store::inbox::actions::seen::Seen;
+use crate::store::inbox::rules::seen::Seen;
 use crate::store::inbox::{self, Record, Turn};
 
 /// The name of [`Confirmed`] in the local API.

@@ -11,9 +11,9 @@ use crate::model::fingerprint;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
-use crate::store::inbox::actions::event_group::{self, Lineage};
-use crate::store::inbox::actions::printed;
-use crate::store::inbox::actions::versions::OtherVersions;
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::rules::printed;
+use crate::store::inbox::rules::versions::OtherVersions;
 use crate::store::inbox::{self, Record};
 
 /// Times are shown to the minute.

@@ -12,8 +12,9 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::versions::{cancel_note, names_replacement, replacement_word};
-use crate::store::inbox::doubt::{CANCELLED_IN_DOUBT, Objection};
+use crate::store::inbox::record::doubt::CANCELLED_IN_DOUBT;
+use crate::store::inbox::rules::objection::Objection;
+use crate::store::inbox::rules::versions::{cancel_note, names_replacement, replacement_word};
 
 /// Why an action on one message has failed, for the page.
 pub(crate) enum Denial {

@@ -8,8 +8,8 @@ use crate::base::clock;
 use crate::base::text::shell;
 use crate::operations::Operator;
 use crate::store::inbox::Record;
-use crate::store::inbox::lists::batches::PREFIX;
 use crate::store::inbox::lists::sheet_rows;
+use crate::store::inbox::record::list_keys::PREFIX;
 
 const TIME_FORMAT: &str = "%a %-d %b %H:%M";
 

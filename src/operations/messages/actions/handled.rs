@@ -12,9 +12,9 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
-use crate::store::inbox::actions::event_group;
 use crate::store::inbox::problems::unused::Handled;
 use crate::store::inbox::queries::attention;
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{self, By, Did, Fact, Record};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -10,8 +10,8 @@ use super::apply::Changed;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, InBulk, Reason, ReasonCode, markers};
 use crate::store::inbox::Record;
-use crate::store::inbox::holds::whole_list::ListHold;
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::rules::list_hold::ListHold;
 
 /// How many causes a response lists.
 pub(crate) const CAUSES_MAX: usize = 20;
@@ -48,7 +48,7 @@ impl Lift {
             Self::Only(code) => holds.without(*code),
             Self::Operators(hold, spared) => {
                 let has_note = hold.is_among(&holds);
-                let list = batches::list_key(&record.message.dedup_key);
+                let list = list_keys::list_key(&record.message.dedup_key);
                 let is_spared = spared.iter().any(|one| Some(one.as_str()) == list);
                 // The list's note does not stand for a message's own hold that has it too.
                 let is_own = hold.note.is_some() && holds.has(ReasonCode::ListHold) && !is_spared;

@@ -18,8 +18,9 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal};
-use crate::store::inbox::holds::whole_list::ListHold;
-use crate::store::inbox::lists::batches::{self, PREFIX};
+use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::list_keys::{self, PREFIX};
+use crate::store::inbox::rules::list_hold::ListHold;
 use crate::store::inbox::{By, Record};
 
 /// The lists whose holds a bulk release or cancellation may end.
@@ -55,7 +56,7 @@ pub(super) fn list_to_hold<'a>(
     change: &Change,
     filter: &'a Filter,
 ) -> Result<Option<&'a str>, Refusal> {
-    let Some(list) = filter.key.as_deref().and_then(batches::list_key) else {
+    let Some(list) = filter.key.as_deref().and_then(list_keys::list_key) else {
         return Ok(None);
     };
     if change.action != Action::Hold || list.contains('*') || *filter != rows_of(list) {

@@ -26,9 +26,9 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::event_group::{self, Lineage};
-use crate::store::inbox::actions::printed;
-use crate::store::inbox::actions::versions::{Obstacle, OtherVersions};
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::rules::printed;
+use crate::store::inbox::rules::versions::{Obstacle, OtherVersions};
 use crate::store::outbox::shared::Among;
 
 /// The row limit when a shared outbox is searched for versions. A wildcard in a key can match other

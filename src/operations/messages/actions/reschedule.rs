@@ -10,8 +10,8 @@ use crate::model::reason;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::text::moment::send_time;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{Decision, VALID_TIMES};
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{self, By, Did};
 
 /// A time may be this far in the past, so that "now" is still valid when it arrives.

@@ -25,17 +25,17 @@ use crate::model::reason::Reason;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
-use crate::store::inbox::actions::event_group::{self, is_superseded};
-use crate::store::inbox::actions::handled::is_result_handled;
-use crate::store::inbox::actions::requests::was_cancelled;
-use crate::store::inbox::actions::resend::{
-    CopyTerms, Eligibility, Proof, eligibility, is_advisable,
-};
-use crate::store::inbox::actions::skips::{SameTexts, has_matched_cancellation};
-use crate::store::inbox::actions::{age, overtaken};
-use crate::store::inbox::doubt::Objection;
+use crate::store::inbox::actions::resend::CopyTerms;
+use crate::store::inbox::history::facts::was_cancelled;
 use crate::store::inbox::holds::day_passed;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::age;
+use crate::store::inbox::record::event_group::{self, is_superseded};
+use crate::store::inbox::rules::handled::is_result_handled;
+use crate::store::inbox::rules::objection::Objection;
+use crate::store::inbox::rules::resend::{Eligibility, Proof, eligibility, is_advisable};
+use crate::store::inbox::rules::same_text::SameTexts;
+use crate::store::inbox::rules::skips::has_matched_cancellation;
+use crate::store::inbox::rules::{lost_fallback, overtaken};
 use crate::store::inbox::{self, By, Did, Record};
 
 /// Held by a bulk resend, so that the next one sees its copies when it compares texts.

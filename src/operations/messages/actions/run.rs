@@ -43,8 +43,8 @@ use crate::operations::messages::queries::queue::nothing_selected;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Queue, Refusal, Request};
 use crate::policy::Policy;
-use crate::store::inbox::actions::skips::Failure;
 use crate::store::inbox::holds::corrected_number;
+use crate::store::inbox::rules::skips::Failure;
 use crate::store::inbox::{self, By, Move, Record};
 
 /// How many matches are looked for in SQLite outboxes.

@@ -24,7 +24,7 @@ use crate::operations::messages::queries::summary::batch_of;
 use crate::policy::{Policy, fitness, number};
 use crate::service::problems::corrections::{can_be_replaced, has_named_character};
 use crate::store::inbox::Record;
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::list_keys;
 
 /// Fails if the message would expire as soon as it is queued. With `at_once`, its age counts from
 /// now.
@@ -167,7 +167,7 @@ fn advice(record: &Record, unfit: &Unfit, operator: &Operator) -> String {
     // Under a new key, a correction would go beside its original.
     let how = if batch_of(&record.message.dedup_key).is_some_and(is_from_job) {
         "in the program that the list's job reads"
-    } else if record.message.dedup_key.starts_with(batches::PREFIX) {
+    } else if record.message.dedup_key.starts_with(list_keys::PREFIX) {
         "in the list, and upload the list again"
     } else if record.is_conflict() || !is_replaceable() {
         // Another version may have gone, and then cannot be replaced.

@@ -18,8 +18,8 @@ use crate::model::reason::{self, Reason, ReasonCode, Settlement, markers};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
-use crate::store::inbox::actions::overtaken;
-use crate::store::inbox::doubt::{Grounds, Objection, objection};
+use crate::store::inbox::rules::objection::{Grounds, Objection, objection};
+use crate::store::inbox::rules::overtaken;
 use crate::store::inbox::{self, By, Did, Move, Record};
 
 /// For how long a request without a response can still reach the vendor.

@@ -1,5 +1,5 @@
 //! Counts and reports the messages that a bulk action skips. The rule is in
-//! `src/store/inbox/actions/skips.rs`.
+//! `src/store/inbox/rules/skips.rs`.
 
 use std::fmt::Display;
 
@@ -9,8 +9,8 @@ use super::apply::{Changed, REFUSED_MAX, Unchanged};
 use crate::config::Settings;
 use crate::operations::text::words;
 use crate::store::inbox::Record;
-pub(crate) use crate::store::inbox::actions::skips::{Bulk, Skip};
-use crate::store::inbox::actions::versions;
+pub(crate) use crate::store::inbox::rules::skips::{Bulk, Skip};
+use crate::store::inbox::rules::versions;
 
 impl Changed {
     pub(super) const NAME_ITS_ID: &str = " To send one anyway, name its ID.";

@@ -8,7 +8,7 @@ use crate::model::reason::{ReasonCode, markers};
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::upload_lock::wait_for_upload;
 use crate::operations::{Action, Change, Filter, Operator, Refusal};
-use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::{self, Arrival, By, InitialStatus, Move, Turn};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::batches;

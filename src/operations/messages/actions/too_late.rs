@@ -7,9 +7,9 @@ use super::apply::BATCH;
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::actions::resend::{Proof, eligibility};
-use crate::store::inbox::actions::skips::{self, Failure};
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::rules::resend::{Proof, eligibility};
+use crate::store::inbox::rules::skips::{self, Failure};
 use crate::store::inbox::{self, By, Filter, Record};
 
 /// The audit log's target. Its entry also makes the next off-site run store the marks.

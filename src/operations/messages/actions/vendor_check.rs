@@ -3,7 +3,7 @@
 //!
 //! The check fetches the waiting reports and runs a lookup at every destination that may have the
 //! message, and stores what it learns in the inbox. It decides nothing from the answers itself:
-//! after each step, it asks `src/store/inbox/doubt/objection.rs` again.
+//! after each step, it asks `src/store/inbox/rules/objection.rs` again.
 //!
 //! A failed lookup at the message's destination or its fallback refuses the message. If its history
 //! is incomplete, other destinations that could have sent it are asked too, but their failures are
@@ -36,9 +36,9 @@ use crate::model::reason;
 use crate::operations::vendors::Logins;
 use crate::operations::{Operator, Refusal};
 use crate::policy::route;
-use crate::store::inbox::actions::event_group::{Lineage, later_versions};
-use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
-use crate::store::inbox::doubt::{Grounds, objection, trace};
+use crate::store::inbox::doubt::trace;
+use crate::store::inbox::record::event_group::{Lineage, later_versions};
+use crate::store::inbox::rules::objection::{Grounds, may_have_moved_unrecorded, objection};
 use crate::store::inbox::{By, LookupFindings, Record};
 use crate::store::outbox::shared::ReportExchange;
 

@@ -20,8 +20,8 @@ use crate::model::message::MessageId;
 use crate::operations::text::words;
 use crate::policy::route;
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::event_group::{self, Lineage};
-use crate::store::inbox::actions::versions::{self, OtherVersions, Standing};
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::rules::versions::{self, OtherVersions, Standing};
 
 /// How many messages get a warning, and how many versions each warning names.
 const NAMED_MAX: usize = 3;

@@ -12,8 +12,8 @@ use crate::operations::messages::actions::replace;
 use crate::operations::messages::actions::resend::offers;
 use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_until};
 use crate::policy::Policy;
-use crate::store::inbox::actions::resend::Proof;
-use crate::store::inbox::actions::skips::SameTexts;
+use crate::store::inbox::rules::resend::Proof;
+use crate::store::inbox::rules::same_text::SameTexts;
 
 /// An action that is available for a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

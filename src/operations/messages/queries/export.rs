@@ -11,7 +11,7 @@ use super::queue::Summary;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request};
-use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::{self, By, Did, Record};
 use crate::store::outbox::shared::SharedRow;
 

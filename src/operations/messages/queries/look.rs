@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::operations::messages::actions::settle;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
-use crate::store::inbox::actions::overtaken;
-use crate::store::inbox::actions::seen::Seen;
+use crate::store::inbox::rules::overtaken;
+use crate::store::inbox::rules::seen::Seen;
 
 /// Changes nothing, and asks no vendor.
 #[derive(Serialize, Deserialize)]

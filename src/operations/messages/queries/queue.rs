@@ -18,7 +18,7 @@ use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::policy::{consent, number};
 use crate::store::inbox::queries::brief::{self, Brief};
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::{self, Record, SourceKind};
 
 const LIMIT_MAX: u32 = 1_000;

@@ -23,8 +23,8 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::fitness;
 use crate::service::unused;
+use crate::store::inbox::history::time_changes::{TimeChange, time_changes};
 use crate::store::inbox::queries::attention;
-use crate::store::inbox::queue::schedule::{TimeChange, time_changes};
 use crate::store::inbox::{self, Attempt, AuditEntry, By, Did, KeptReport};
 
 /// One message.

@@ -21,12 +21,12 @@ use crate::operations::messages::actions::sendable::can_go;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
-use crate::store::inbox::actions::resend::{Proof, has_invalid_number};
-use crate::store::inbox::actions::skips::has_matched_cancellation;
-use crate::store::inbox::actions::versions::{self, OtherVersions};
-use crate::store::inbox::actions::{event_group, printed};
-use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::rules::resend::{Proof, has_invalid_number};
+use crate::store::inbox::rules::skips::has_matched_cancellation;
+use crate::store::inbox::rules::versions::{self, OtherVersions};
+use crate::store::inbox::rules::{lost_fallback, printed};
 use crate::store::inbox::{self, Record};
 use crate::store::outbox::OWN;
 

@@ -11,8 +11,8 @@ use crate::model::recipient::Region;
 use crate::model::reports::Delivery;
 use crate::policy::consent;
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::{event_group, versions};
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::rules::{lost_fallback, versions};
 
 /// A message that has taken the place of another.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]

@@ -12,8 +12,9 @@ use crate::operations::Operator;
 use crate::operations::opt_outs::verdict;
 use crate::operations::text::words;
 use crate::policy::Policy;
+use crate::store::inbox::Record;
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
-use crate::store::inbox::{self, Record};
+use crate::store::inbox::record::list_keys;
 use crate::store::outbox::shared::SharedRow;
 
 /// A message in a list. Names are those of the table `inbox`.
@@ -118,7 +119,7 @@ impl From<&Record> for Summary {
 
 /// The name of the batch, for the key of a message from a list.
 pub(crate) fn batch_of(dedup_key: &str) -> Option<&str> {
-    let rest = dedup_key.strip_prefix(inbox::lists::batches::PREFIX)?;
+    let rest = dedup_key.strip_prefix(list_keys::PREFIX)?;
     let (name, _) = rest.split_once(':')?;
     Some(name)
 }

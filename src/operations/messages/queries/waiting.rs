@@ -11,7 +11,7 @@ use crate::model::lifecycle::Status;
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::store::inbox;
-use crate::store::inbox::queries::views::{self, WaitFacts};
+use crate::store::inbox::rules::views::{self, WaitFacts};
 
 impl Summary {
     /// Sets [`Self::waits_for`].

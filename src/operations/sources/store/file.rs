@@ -17,6 +17,7 @@ use crate::operations::{Filter, Operator, Refusal};
 use crate::store::db::migrate::{Migrations, OUTBOX};
 use crate::store::db::{DbError, Use, location, side_files};
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
+use crate::store::inbox::queue::drift;
 use crate::store::inbox::sources::followed_path::{FollowedPath, followed_file};
 use crate::store::inbox::{self, Load, Record, SourceState};
 use crate::store::outbox::batches::Definition;
@@ -129,7 +130,7 @@ impl<'a> FileSource<'a> {
         let reader = self.operator.read()?;
         let path = self.path();
         let source = &self.state.name;
-        let table = inbox::sources::drift::table_of(&reader, source)?
+        let table = drift::table_of(&reader, source)?
             .and_then(|name| name.parse().ok())
             .unwrap_or_default();
         let is_known = |key: &str| inbox::has_key(&reader, source, key);

@@ -1,42 +1,11 @@
 //! Records that a person has dealt with one problem of a message. The status does not change: the
 //! view `troubled_message` reads the fact HANDLED, and stops listing the problem.
 
-use rusqlite::{Connection, Result};
+use rusqlite::Result;
 
-use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
-use crate::model::reports::Delivery;
+use crate::store::inbox::rules::handled::is_handled;
 use crate::store::inbox::{By, Fact, Turn};
-
-fn is_handled(inbox: &Connection, message_id: &str, problem: ProblemKind) -> Result<bool> {
-    Ok(Fact::Handled
-        .values(inbox, message_id)?
-        .iter()
-        .any(|handled| handled == problem.as_str()))
-}
-
-/// Whether somebody has dealt with the result that the message now has, and so may have told the
-/// customer.
-pub(crate) fn is_result_handled(
-    inbox: &Connection,
-    message_id: &str,
-    status: Status,
-    delivery: Option<Delivery>,
-) -> Result<bool> {
-    let problem = match (status, delivery) {
-        (Status::Failed, _) => ProblemKind::Rejected,
-        (Status::Expired, _) => ProblemKind::Expired,
-        (Status::Sent, Some(Delivery::Undelivered)) => ProblemKind::Undelivered,
-        // See `src/store/inbox/results/lost_fallback.rs`.
-        (Status::Sent, None) if is_handled(inbox, message_id, ProblemKind::Undelivered)? => {
-            return Ok(true);
-        }
-        (Status::Sent, None) => ProblemKind::NoResult,
-        _ => return Ok(false),
-    };
-
-    is_handled(inbox, message_id, problem)
-}
 
 impl Turn<'_> {
     /// Marks a problem as handled. Returns false if it was handled already, or if it is a call that

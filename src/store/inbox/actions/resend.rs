@@ -6,32 +6,27 @@
 //! # Invariants
 //!
 //! - **A message that a vendor had is sent again only as a copy, with stored proof of its
-//!   failure.** `src/store/inbox/doubt/objection.rs` checks that proof.
+//!   failure.** `src/store/inbox/rules/objection.rs` checks that proof.
 //!   A person can waive one part of it, the report of a fallback that the account could not pay for.
 //! - **A message has at most one copy.** The copy's id derives from its parent's (see
 //!   `relation.rs`), which makes a second one impossible.
 //! - **A waiting copy is cancelled if its original is delivered after all,** or if a correction is
 //!   released.
 
-use rusqlite::{Connection, OptionalExtension};
+use rusqlite::{OptionalExtension, Result};
 
-use super::age;
-use super::event_group::{self, Lineage};
-use super::relation::{self, Relation, Role, copy_id};
-use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
-use crate::model::reason::{self, ReasonCode};
+use crate::model::reason::ReasonCode;
 use crate::model::recipient::for_sending;
-use crate::policy::{consent, route};
 use crate::store::db::Lossy;
-use crate::store::inbox::destinations::names::Names;
-use crate::store::inbox::doubt::{Grounds, Objection, objection};
-use crate::store::inbox::results::lost_fallback;
-use crate::store::inbox::{
-    Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption,
-    records, reports,
-};
+use crate::store::inbox::record::age;
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::record::relation::{self, Relation, Role, copy_id};
+use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::rules::objection::Objection;
+use crate::store::inbox::rules::resend::{Eligibility, Proof, eligibility};
+use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, records};
 
 /// How `resend` copies one message.
 #[derive(Clone, Default)]
@@ -41,127 +36,6 @@ pub(crate) struct CopyTerms {
     /// See `age.rs`.
     pub(crate) inherits_age: bool,
     pub(crate) proof: Proof,
-}
-
-/// The proof of failure that a copy needs.
-#[derive(Clone, Copy, Default, PartialEq)]
-pub(crate) enum Proof {
-    #[default]
-    Complete,
-    /// A person waives [`Objection::FallbackUnreported`].
-    WithoutFallback,
-}
-
-/// Whether `resend` may copy a message.
-pub(crate) enum Eligibility {
-    Copy,
-    /// A restore may have lost an earlier copy, so an operator must release this one.
-    CopyOnHold,
-    Refused(Objection),
-}
-
-impl Eligibility {
-    pub(crate) fn allows_copy(&self) -> bool {
-        matches!(self, Self::Copy | Self::CopyOnHold)
-    }
-}
-
-pub(crate) fn eligibility(
-    inbox: &Connection,
-    record: &Record,
-    proof: Proof,
-) -> rusqlite::Result<Eligibility> {
-    match objection(inbox, record.id, Grounds::FinalFailure)? {
-        None => {}
-        Some(Objection::FallbackUnreported) if proof == Proof::WithoutFallback => {}
-        Some(objection) => return Ok(Eligibility::Refused(objection)),
-    }
-
-    if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
-        return Ok(Eligibility::CopyOnHold);
-    }
-    Ok(Eligibility::Copy)
-}
-
-/// Whether to suggest a resend. It would be of no use to an invalid number, and would send the old
-/// text beside a correction.
-pub(crate) fn is_advisable(
-    inbox: &Connection,
-    record: &Record,
-    proof: Proof,
-) -> rusqlite::Result<bool> {
-    if !eligibility(inbox, record, proof)?.allows_copy() || has_invalid_number(inbox, record)? {
-        return Ok(false);
-    }
-
-    let corrections = event_group::later_versions(inbox, record)?;
-    Ok(corrections.iter().all(|later| {
-        matches!(
-            later.status,
-            Status::Cancelled | Status::Expired | Status::Skipped
-        )
-    }))
-}
-
-/// Whether the vendor has called the number invalid, in its response or in a report.
-pub(crate) fn has_invalid_number(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    let in_reports = reports(inbox, &record.message.message_id)?
-        .into_iter()
-        .map(|report| report.reason_code);
-    let mut codes = in_reports.chain([reason::code(record.reason.as_deref())]);
-    Ok(codes.any(|code| code == Some(ReasonCode::InvalidRecipient)))
-}
-
-/// The destination whose `bulk_resend = false` keeps a filter from resending the message: one that
-/// the message has been at, or one that its copy could reach. The key outlives a destination that
-/// is removed from the settings.
-pub(crate) fn forbidding_bulk_resend(
-    inbox: &Connection,
-    record: &Record,
-    settings: &Settings,
-) -> rusqlite::Result<Option<String>> {
-    let message = &record.message;
-    let own = message.destination.as_str();
-    let mut names = vec![own.to_owned()];
-    names.extend(Fact::FailedOver.values(inbox, message.message_id.as_str())?);
-
-    let of_copy = match settings.destination(own) {
-        Some(_) => own,
-        None => route::destination(&settings.routes, &message.kind).unwrap_or(own),
-    };
-    names.push(of_copy.to_owned());
-    if let Some(fallback) = route::fallback(settings, &message.kind) {
-        let pair = [fallback.route.destination.as_str(), &fallback.destination];
-        if pair.contains(&of_copy) {
-            names.extend(pair.map(str::to_owned));
-        }
-    }
-
-    for name in names {
-        let forbids = match settings.destination(&name) {
-            Some(destination) => !destination.bulk_resend,
-            None => Names::read(inbox)?.forbade_bulk_resend(&name),
-        };
-        if forbids {
-            return Ok(Some(name));
-        }
-    }
-    Ok(None)
-}
-
-impl Record {
-    /// Whether the vendor may have sent a fallback although the message is FAILED, which release
-    /// 0.2.0 recorded for some refusals. It asks every adapter, because the destination may be
-    /// gone.
-    pub(crate) fn may_have_fallen_back(&self) -> bool {
-        let falls_back = self
-            .vendor_code
-            .as_deref()
-            .is_some_and(crate::adapters::falls_back_after);
-        self.status == Status::Failed
-            && falls_back
-            && (self.wiped || consent::channels(&self.outgoing()).len() > 1)
-    }
 }
 
 /// The ordering key for the copies of messages with this one. Copies keep their order among
@@ -343,7 +217,7 @@ impl Turn<'_> {
 
     /// Cancels the copies that a released key conflict supersedes. They would deliver the old text
     /// after the correction.
-    pub(super) fn cancel_superseded_copies(
+    pub(in crate::store::inbox) fn cancel_superseded_copies(
         &self,
         released: &Record,
         by: &By,
@@ -367,5 +241,11 @@ impl Turn<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Makes bulk resends skip a message for which a bulk cancellation has come too late.
+    pub(crate) fn note_matched_cancellation(&self, record: &Record, by: &By) -> Result<()> {
+        let id = record.message.message_id.as_str();
+        self.establish(Fact::MatchedCancellation, id, &by.who)
     }
 }

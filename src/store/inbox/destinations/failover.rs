@@ -11,11 +11,9 @@ use serde::{Deserialize, Serialize};
 use crate::model::content::Rendered;
 use crate::model::message::{DestinationName, MessageId};
 use crate::store::db::NamedRow;
-use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::queue::due::{read_waiting, waiting_columns};
-use crate::store::inbox::{
-    By, Did, Fact, Meta, Turn, Waiting, meta, predates_adoption, queue_heads, set_meta,
-};
+use crate::store::inbox::rules::objection::{Grounds, objection};
+use crate::store::inbox::{By, Did, Fact, Meta, Turn, Waiting, meta, queue_heads, set_meta};
 
 /// A failover in progress, for `status` and alerts.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -66,17 +64,6 @@ pub(crate) fn origin(
         .values(inbox, message_id.as_str())?
         .first()
         .map(DestinationName::new))
-}
-
-/// Whether a message may have failed over without a record here: before a restore, or at another
-/// agent.
-pub(crate) fn may_have_moved_unrecorded(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    if predates_adoption(inbox, id)? {
-        return Ok(true);
-    }
-    inbox
-        .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND attempts = 0")?
-        .exists([id])
 }
 
 impl Turn<'_> {

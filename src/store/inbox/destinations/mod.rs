@@ -3,7 +3,8 @@
 
 pub(crate) mod failover;
 pub(crate) mod named;
-pub(crate) mod names;
+pub(crate) mod pause;
+pub(crate) mod relabel;
 pub(crate) mod trials;
 
 use std::collections::BTreeMap;

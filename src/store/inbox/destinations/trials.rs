@@ -2,24 +2,9 @@
 //! whether one starts.
 
 use crate::model::message::DestinationName;
-use crate::store::inbox::problems::causes::ACCOUNT_IS_BLAMED;
+use crate::store::inbox::queue::signal::TrialRequest;
+use crate::store::inbox::rules::causes::ACCOUNT_IS_BLAMED;
 use crate::store::inbox::{Signal, Turn};
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct TrialRequest {
-    pub(crate) who: String,
-    pub(crate) occasion: Occasion,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Occasion {
-    /// A person has confirmed the trial itself, and knows what it can cost.
-    Confirmed,
-    /// "Send all again" has queued copies.
-    Resend,
-    /// The same, while a trial was due and lacked only a message. A copy has become that trial.
-    ResendWhileDue,
-}
 
 impl Turn<'_> {
     pub(crate) fn request_trial(&self, destination: &DestinationName, request: TrialRequest) {

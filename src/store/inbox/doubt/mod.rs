@@ -17,62 +17,21 @@
 //!   arrives. `objection` refuses to requeue it, and `src/store/inbox/results/reports/apply.rs`
 //!   settles one that is already queued.
 
-mod objection;
+pub(crate) mod restore;
 pub(crate) mod retries;
 pub(crate) mod trace;
 
 use rusqlite::Connection;
 
-pub(super) use self::objection::has_request_sql;
-pub(crate) use self::objection::{
-    Grounds, Objection, awaits_its_outbox, has_provably_failed, objection, was_never_requested,
-};
-use super::{By, Record, Turn, needs_adopt};
+use super::{By, Turn, needs_adopt};
 use crate::model::message::MessageId;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::Did;
-
-pub(crate) const CANCELLED_IN_DOUBT: &str =
-    "it is cancelled, but may have been sent before. Check the vendor's history";
+use crate::store::inbox::record::doubt::Cause;
 
 /// SQL: whether a message is *open*: it is in flight, or could still be sent. Only an open message
 /// can have a send that the inbox does not know about.
 const IS_OPEN: &str = "status IN ('PENDING', 'SENDING', 'HELD', 'PARKED', 'ERROR')";
-
-/// Why a message is in doubt: the column `doubt.cause`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Cause {
-    /// A request had an unknown outcome, and is retried because the vendor supports idempotency
-    /// keys. See [`retries`].
-    Retry,
-    /// The message may have been sent in the history that the latest restore or copy of the inbox
-    /// lost. This doubt ends if the outbox row has a result, or if the restore completes a planned
-    /// move.
-    Restore,
-    /// The message may have been sent before an earlier restore, or by another agent.
-    Unrecorded,
-}
-
-impl Cause {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Retry => "RETRY",
-            Self::Restore => "RESTORE",
-            Self::Unrecorded => "UNRECORDED",
-        }
-    }
-
-    pub(super) fn parse(stored: &str) -> Self {
-        match stored {
-            "RETRY" => Self::Retry,
-            "RESTORE" => Self::Restore,
-            _ => Self::Unrecorded,
-        }
-    }
-}
-
-/// SQL for the [`Cause`] of the current `inbox` row, or NULL.
-pub(super) const CAUSE: &str = "(SELECT cause FROM doubt WHERE message = inbox.id)";
 
 /// Puts all open messages in doubt, when the inbox turns out to be a copy.
 pub(crate) fn doubt_all(inbox: &Connection) -> rusqlite::Result<()> {
@@ -85,13 +44,6 @@ pub(crate) fn doubt_all(inbox: &Connection) -> rusqlite::Result<()> {
         "UPDATE doubt SET cause = 'UNRECORDED' WHERE cause = 'RESTORE';
          INSERT OR IGNORE INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, 'RESTORE' FROM inbox WHERE {IS_OPEN}"
     ))
-}
-
-impl Record {
-    /// Whether the message may have been sent without a record in this inbox.
-    pub(crate) fn has_incomplete_history(&self) -> bool {
-        self.doubt.is_some_and(|cause| cause != Cause::Retry)
-    }
 }
 
 impl Turn<'_> {

@@ -7,10 +7,11 @@ use rusqlite::Connection;
 use crate::base::clock;
 use crate::config::{Route, Settings};
 use crate::model::message::MessageId;
-use crate::store::inbox::lists::batches;
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::identity::missing::MissingPeriod;
+use crate::store::inbox::record::doubt::{former_ids, generated_at_ms};
+use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{
-    By, Did, Fact, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta,
+    By, Did, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta,
 };
 
 /// A key in `meta`, kept from a restore until `adopt`. Its value is the last row id in the backup's
@@ -44,29 +45,9 @@ pub(crate) fn backup_rows(inbox: &Connection) -> rusqlite::Result<i64> {
         .unwrap_or(0))
 }
 
-/// The other ids that a message had in the files that a restore merged.
-pub(crate) fn former_ids(inbox: &Connection, id: &MessageId) -> rusqlite::Result<Vec<MessageId>> {
-    Ok(Fact::FormerId
-        .values(inbox, id.as_str())?
-        .into_iter()
-        .map(MessageId::new)
-        .filter(|former| former != id)
-        .collect())
-}
-
-/// The time encoded in a message id that an outbox generated. `None` if the application chose the
-/// id.
-pub(crate) fn generated_at_ms(id: &MessageId) -> Option<i64> {
-    let digits = id
-        .as_str()
-        .strip_prefix("ow-")
-        .filter(|digits| digits.len() == 27)?;
-    i64::from_str_radix(digits.get(..11)?, 16).ok()
-}
-
 /// Whether the same event can have had another id in a history that is lost.
 pub(crate) fn may_differ_from_lost_id(id: &MessageId) -> bool {
-    generated_at_ms(id).is_some() || batches::is_row_id(id)
+    generated_at_ms(id).is_some() || list_keys::is_row_id(id)
 }
 
 impl Turn<'_> {
@@ -150,7 +131,7 @@ impl Turn<'_> {
                   AND NOT EXISTS (SELECT 1 FROM meta
                                    WHERE key = substr(dedup_key, 1, length(?2) + instr(substr(dedup_key, length(?2) + 1), ':') - 1)
                                      AND iif(json_valid(value), value ->> '$.written.before' IS NULL, FALSE)))",
-            (due_by_ms, batches::PREFIX),
+            (due_by_ms, list_keys::PREFIX),
         )
         .map(drop)
     }

@@ -1,7 +1,7 @@
 //! The table `fact`: what past actions mean for later decisions. A restore takes the union of both
 //! files' facts, and retention deletes them with their message.
 
-use rusqlite::{CachedStatement, Connection, Result, params};
+use rusqlite::{CachedStatement, Connection, OptionalExtension, Result, params};
 
 use super::{By, Did};
 use crate::store::db::Lossy;
@@ -206,4 +206,19 @@ impl Turn<'_> {
             _ => Ok(()),
         }
     }
+}
+
+/// Who cancelled the message, in time or too late.
+pub(in crate::store::inbox) fn canceller(
+    inbox: &Connection,
+    id: i64,
+) -> rusqlite::Result<Option<String>> {
+    inbox.prepare_cached("SELECT value FROM fact WHERE subject = (SELECT message_id FROM inbox WHERE id = ?1) AND kind = ?2",
+    )?
+    .query_row((id, Fact::Cancelled.as_str()), |row| row.lossy(0))
+    .optional()
+}
+
+pub(crate) fn was_cancelled(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    Ok(canceller(inbox, id)?.is_some())
 }

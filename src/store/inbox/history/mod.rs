@@ -8,8 +8,12 @@
 
 mod did;
 pub(crate) mod facts;
+pub(crate) mod revisions;
+pub(crate) mod time_changes;
 
 use rusqlite::params;
+use rusqlite::{Connection, Result};
+use serde::{Deserialize, Serialize};
 
 pub(crate) use self::did::Did;
 pub(crate) use self::facts::Fact;
@@ -60,4 +64,28 @@ impl Turn<'_> {
         .execute(params![self.now_ms, by.who, by.did, target, before, after, by.note])
         .map(drop)
     }
+}
+
+/// Consecutive entries of the audit log.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct Entries {
+    pub(in crate::store::inbox) first: i64,
+    pub(in crate::store::inbox) last: i64,
+}
+
+impl Turn<'_> {
+    /// Runs `work`, and also returns the entries that it has added to the audit log.
+    pub(crate) fn with_entries<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<(T, Entries)> {
+        let first = last_entry(self)? + 1;
+        let result = work()?;
+        let last = last_entry(self)?;
+
+        Ok((result, Entries { first, last }))
+    }
+}
+
+pub(in crate::store::inbox) fn last_entry(inbox: &Connection) -> Result<i64> {
+    inbox
+        .prepare_cached("SELECT coalesce(max(id), 0) FROM audit")?
+        .query_row([], |row| row.get(0))
 }

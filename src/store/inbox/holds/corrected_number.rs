@@ -19,15 +19,8 @@ use rusqlite::{Connection, Result};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::event_group::{self, Lineage};
+use crate::store::inbox::record::event_group::{self, Lineage};
 use crate::store::inbox::{By, Fact, Record, Turn, named, records};
-
-impl Record {
-    /// The recipient as E.164, or as it is written if it is no valid number.
-    pub(in crate::store::inbox) fn number(&self) -> &str {
-        self.phone.as_deref().unwrap_or(&self.message.recipient)
-    }
-}
 
 /// The messages that lose this hold, or that fact, by a decision on these corrections, which are inbox rows. The
 /// result is the same before and after that decision.

@@ -12,11 +12,10 @@ use crate::ingest::render;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::policy::lateness;
-use crate::store::inbox::actions::age;
-use crate::store::inbox::actions::event_group::Lineage;
-use crate::store::inbox::actions::relation::is_copy_id;
-use crate::store::inbox::lists::batches;
-use crate::store::inbox::queue::schedule;
+use crate::store::inbox::history::time_changes;
+use crate::store::inbox::record::event_group::Lineage;
+use crate::store::inbox::record::relation::is_copy_id;
+use crate::store::inbox::record::{age, list_keys};
 use crate::store::inbox::{Fact, Record, Turn, records};
 
 fn is_scheduled(message: &Message) -> bool {
@@ -30,7 +29,7 @@ fn reason() -> String {
 
 /// Whether a rendered message that was due at `due_ms` names a day that is wrong at `now_ms`.
 fn names_wrong_day(message: &Message, due_ms: i64, now_ms: i64, settings: &Settings) -> bool {
-    if message.expires_at_ms.is_some() || message.dedup_key.starts_with(batches::PREFIX) {
+    if message.expires_at_ms.is_some() || message.dedup_key.starts_with(list_keys::PREFIX) {
         return false;
     }
 
@@ -115,7 +114,7 @@ impl Turn<'_> {
 
         // An application can ask for a time in the past.
         let day = |ms| clock::local(ms, &settings.agent.timezone).date();
-        let changes = schedule::time_changes(self, message.message_id.as_str())?;
+        let changes = time_changes::time_changes(self, message.message_id.as_str())?;
         let is_rescheduled = changes
             .last()
             .is_some_and(|last| day(last.at_ms) > day(due_ms));

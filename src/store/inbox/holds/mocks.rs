@@ -10,59 +10,19 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use rusqlite::{Connection, Result};
-use serde::{Deserialize, Serialize};
 
 use crate::base::clock::DAY_MS;
 use crate::config::Settings;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{Holds, ReasonCode};
 use crate::net::sandbox_mark;
+use crate::store::inbox::rules::mocks::{Candidate, Candidates, candidates};
 use crate::store::inbox::{Meta, Record, Turn, meta, named, set_meta};
 
 /// For how long after going live a message that is ingested can be such a test. Later, an old time
 /// more likely comes from a wrong clock or an import. A scheduled message has no such limit, because
 /// a shared outbox keeps it until it is due.
 const INGEST_MAX_MS: i64 = DAY_MS;
-
-/// By destination.
-pub(in crate::store::inbox) type Candidates = BTreeMap<String, Candidate>;
-
-/// An address that the mock vendor could have.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub(in crate::store::inbox) struct Candidate {
-    origin: String,
-    is_mock: bool,
-    /// When a destination got this address. Zero if that is unknown.
-    #[serde(default)]
-    since_ms: i64,
-}
-
-pub(in crate::store::inbox) fn candidates(
-    settings: &Settings,
-    before: &Candidates,
-    now_ms: i64,
-) -> Candidates {
-    let mut found = Candidates::new();
-    for destination in &settings.destinations {
-        let origin = destination.origin();
-        // The mock has neither TLS nor a password in its URL.
-        if !origin.starts_with("http://") || origin.contains('@') {
-            continue;
-        }
-
-        let was_mock = before
-            .values()
-            .any(|one| one.is_mock && one.origin == origin);
-        let known = before.values().find(|one| one.origin == origin);
-        let candidate = Candidate {
-            since_ms: known.map_or(now_ms, |one| one.since_ms),
-            origin: origin.to_owned(),
-            is_mock: was_mock || destination.is_practice(),
-        };
-        found.insert(destination.name.clone(), candidate);
-    }
-    found
-}
 
 fn reason() -> String {
     ReasonCode::MockVendor.with("it, or its original, was meant for the mock vendor")

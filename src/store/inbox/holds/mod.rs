@@ -31,35 +31,13 @@ pub(crate) mod whole_list;
 use rusqlite::{Connection, params};
 
 use self::other_sources::Twins;
+use super::record::doubt::Cause;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::revision::Edit;
-use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Fact, Record, Turn, named, records};
-
-impl Record {
-    /// Why a HELD or PARKED message waits. Empty for any other.
-    pub(crate) fn holds(&self) -> Holds<'_> {
-        match self.status {
-            Status::Held | Status::Parked => Holds::parse(self.reason.as_deref()),
-            _ => Holds::parse(None),
-        }
-    }
-
-    /// For a message in ERROR that was reassigned from another agent: the holds that it had there.
-    /// They apply again if the message is settled as not sent.
-    pub(crate) fn dormant_holds(&self) -> Holds<'_> {
-        if self.status != Status::Error {
-            return Holds::parse(None);
-        }
-
-        let reasons = Holds::parse(self.reason.as_deref());
-        let is_reassigned = reasons.has(ReasonCode::Reassigned);
-        reasons.only(|code| is_reassigned && code.is_hold())
-    }
-}
 
 /// The reasons with which [`Turn::hold_copy`] would hold a copy of `parent`, for a dry run.
 pub(crate) fn of_copy(

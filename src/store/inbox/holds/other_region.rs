@@ -15,7 +15,7 @@ use crate::model::message::{Message, MessageId};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
 use crate::policy::route::MANUAL_KIND;
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{Fact, Record, Turn, inspection, named, records};
 
 impl Record {
@@ -47,7 +47,7 @@ impl Record {
         let message = &self.message;
         // Lists and the page write that region into the payload themselves.
         let is_composed =
-            message.dedup_key.starts_with(batches::PREFIX) || message.kind == MANUAL_KIND;
+            message.dedup_key.starts_with(list_keys::PREFIX) || message.kind == MANUAL_KIND;
 
         self.former_region(current) == Some(Region::KOREA)
             && (is_composed || content::region(&message.payload).is_none())

@@ -13,8 +13,8 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::event_group::{self, Lineage};
-use crate::store::inbox::actions::versions::Standing;
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::rules::versions::Standing;
 use crate::store::inbox::{Record, Turn, has_key, known_key, named, records};
 
 /// The sources that have, or have had, a message in the inbox, including removed ones. They are read

@@ -14,9 +14,9 @@ use crate::config::Settings;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 use crate::policy::consent::{self, OptOut};
-use crate::store::inbox::lists::batches;
 use crate::store::inbox::opt_outs;
 use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
+use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{Fact, Meta, Turn, Witnessed, remove_meta, set_meta};
 
 /// The longest wait. After it, a failing job would cost every other customer her message.
@@ -63,7 +63,7 @@ pub(crate) fn awaited(
     let is_scheduled =
         message.created_at_ms < message.not_before_ms && message.not_before_ms <= now_ms;
     let is_line = is_scheduled && lines::is_line_id(&message.message_id);
-    let is_row = is_scheduled && message.dedup_key.starts_with(batches::PREFIX);
+    let is_row = is_scheduled && message.dedup_key.starts_with(list_keys::PREFIX);
     let is_advertising = message.class == Class::Advertising;
     if !(is_line || is_row || is_advertising) {
         return Ok(None);
@@ -109,7 +109,7 @@ fn has_line(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
 fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
     let batch = super::setup(inbox, &job.name)?.batch;
     let name = batch.as_ref().unwrap_or(&job.name);
-    let prefix = format!("{}{name}:", batches::PREFIX);
+    let prefix = format!("{}{name}:", list_keys::PREFIX);
     Ok(message.dedup_key.starts_with(&prefix))
 }
 

@@ -11,12 +11,11 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::relation::{conflict_key, derived_id};
-use crate::store::inbox::jobs;
+use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::privacy::days::{Day, Days};
-use crate::store::inbox::recovery::missing::MissingPeriod;
-use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, meta};
+use crate::store::inbox::record::relation::{conflict_key, derived_id};
+use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, jobs, meta};
 
 const ID_PREFIX: &str = "ow-j";
 

@@ -4,6 +4,7 @@
 
 pub(crate) mod first_run;
 pub(crate) mod lines;
+pub(crate) mod printed;
 pub(crate) mod shared;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,38 +6,11 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::doubt::{self, CAUSE};
-use crate::store::inbox::queries::filter::SOURCES;
+use crate::store::inbox::record::doubt::CAUSE;
+use crate::store::inbox::record::list_keys::PREFIX;
+use crate::store::inbox::record::lookup::SOURCES;
+use crate::store::inbox::rules::objection;
 use crate::store::inbox::{Fact, Meta, OWN, Turn, meta, set_meta};
-
-/// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that
-/// range.
-pub(crate) const PREFIX: &str = Meta::Batch.as_str();
-
-const ROW_ID_PREFIX: &str = "ow-l";
-
-/// The id of a list's row in `outbox.db`: the digits of its key. A row that is uploaded again after
-/// a restore has the id that the vendor knows.
-pub(crate) fn row_id(key: &str) -> MessageId {
-    let digits = key.rsplit(':').next().unwrap_or(key).replace('-', "");
-    MessageId::new(format!("{ROW_ID_PREFIX}{digits:0<26.26}"))
-}
-
-/// The key of the list that has this key, or a message with this key.
-pub(crate) fn list_key(key: &str) -> Option<&str> {
-    let name = key.strip_prefix(PREFIX)?.split(':').next()?;
-    Some(&key[..PREFIX.len() + name.len()])
-}
-
-pub(crate) fn is_row_id(id: &MessageId) -> bool {
-    id.as_str().starts_with(ROW_ID_PREFIX)
-}
-
-/// Whether two messages with this key are one row of a list, although an update may have changed
-/// its text.
-pub(crate) fn is_same_row(key: &str, one: &MessageId, other: &MessageId) -> bool {
-    key.starts_with(PREFIX) && (one == other || is_row_id(one) || is_row_id(other))
-}
 
 /// A message of a batch, from the inbox or an outbox.
 pub(crate) struct Member {
@@ -135,7 +108,7 @@ pub(crate) fn members(
     query: MemberQuery<'_>,
     visit: &mut dyn FnMut(Member),
 ) -> rusqlite::Result<()> {
-    let has_request = doubt::has_request_sql();
+    let has_request = objection::has_request_sql();
     let sql = format!(
             "SELECT status = 'CANCELLED' AND {CAUSE} IS NOT NULL AS is_in_doubt,
                     {CAUSE} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,

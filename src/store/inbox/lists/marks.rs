@@ -12,19 +12,16 @@
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
-use super::batches::PREFIX;
 use super::{repeats, sheet_rows};
 use crate::model::lifecycle::Status;
 use crate::model::mark::{self, Digest, Mark, MarkKind};
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::doubt::was_never_requested;
+use crate::store::inbox::privacy::days::SPARE_DAYS;
 use crate::store::inbox::privacy::erase::cancel_reason;
+use crate::store::inbox::record::list_keys::PREFIX;
+use crate::store::inbox::rules::objection::was_never_requested;
 use crate::store::inbox::{Fact, Record, Turn, records};
-
-/// The number of days for which a mark is kept after its appointment, so that neither a time zone
-/// nor a wrong clock ends it early.
-pub(in crate::store::inbox) const SPARE_DAYS: u32 = 3;
 
 /// A batch's marks with their keys.
 pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<Vec<(String, Mark)>> {

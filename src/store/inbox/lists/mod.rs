@@ -3,19 +3,13 @@
 pub(crate) mod batches;
 pub(crate) mod left_out;
 pub(crate) mod marks;
-pub(crate) mod removal;
 pub(crate) mod repeats;
 pub(crate) mod sheet_rows;
 pub(crate) mod ties;
 pub(crate) mod update;
 
-use super::{OWN, Turn};
+use super::Turn;
 use crate::model::lifecycle::Status;
-
-/// Whether a message with this source and key is a row of a list.
-pub(super) fn is_row(source: &str, dedup_key: &str) -> bool {
-    source == OWN && dedup_key.starts_with(batches::PREFIX)
-}
 
 impl Turn<'_> {
     /// Holds a row that was just ingested, if its customer's earlier message was stopped, if its list

@@ -5,11 +5,11 @@ use jiff::civil::DateTime;
 use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
-use super::batches::PREFIX;
 use crate::model::mark::Identity;
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::relation::list_row_key;
-use crate::store::inbox::queries::filter::SOURCES;
+use crate::store::inbox::record::list_keys::PREFIX;
+use crate::store::inbox::record::lookup::SOURCES;
+use crate::store::inbox::record::relation::list_row_key;
 use crate::store::inbox::{OWN, Turn};
 
 /// The row of a list from which a message was made.

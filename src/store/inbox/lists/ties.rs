@@ -7,10 +7,12 @@
 
 use rusqlite::{Connection, Result, params};
 
+use crate::model::lifecycle::Status;
 use crate::model::mark::Digest;
 use crate::store::db::Lossy;
-use crate::store::inbox::Turn;
-use crate::store::inbox::queries::filter::SOURCES;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::record::lookup::SOURCES;
+use crate::store::inbox::{By, Did, Fact, Turn};
 
 crate::base::named::named_enum! {
     /// Each begins with `repeats::KIND`, which tells it from the marks of reminders.
@@ -80,5 +82,20 @@ impl Turn<'_> {
                 list
             ])
             .map(drop)
+    }
+
+    /// Holds the messages with a tie's key, and stores the tie.
+    pub(crate) fn hold_tied(&self, source: &str, tie: &Tie, reason: &str, by: &By) -> Result<()> {
+        for record in event_group::members(self, source, &tie.dedup_key)? {
+            let id = record.message.message_id.as_str();
+            if record.status.is_waiting() {
+                self.hold(&[record.id], reason)?;
+                let (before, after) = (record.status.as_str(), Status::Held.as_str());
+                self.audit(&by.doing(Did::Hold), id, Some(before), Some(after))?;
+            } else {
+                self.establish(Fact::Contradicted, id, reason)?;
+            }
+        }
+        self.store_tie(tie)
     }
 }

@@ -11,16 +11,16 @@
 
 use rusqlite::params;
 
-use super::removal::Removal;
 use crate::base::clock;
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::Edit;
-use crate::store::inbox::actions::event_group;
-use crate::store::inbox::doubt::{Cause, trace};
-use crate::store::inbox::recovery::adopt;
+use crate::store::inbox::doubt::{restore, trace};
+use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::record::removal::Removal;
 use crate::store::inbox::sources::OWN;
 use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key,
@@ -101,7 +101,7 @@ impl Turn<'_> {
         let mut holds = record.holds().without(ReasonCode::RowInvalid);
         if holds.is_empty() && record.has_incomplete_history() {
             // Only a release ends the doubt. The claim would hold it too, but unseen until then.
-            holds = Holds::parse(Some(adopt::MAY_BE_SENT));
+            holds = Holds::parse(Some(restore::MAY_BE_SENT));
         }
         let to = match status {
             Status::Held if record.holds().has(ReasonCode::RowInvalid) => holds.status(),

@@ -10,7 +10,7 @@ use crate::config::Settings;
 use crate::policy::channel;
 use crate::policy::consent::OptOut;
 use crate::policy::opt_out_validity::{Defect, RecipientKind, defect};
-use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::rules::names::Names;
 
 const IDS_MAX: usize = 20;
 /// Maximum number of shapes to check. There are more only if opt-outs were imported into the wrong

@@ -16,7 +16,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 pub(crate) use self::defects::{defective_rows, limited_to};
 pub(crate) use self::row::{Entry, Identity, OptOutRow};
-use super::destinations::names::Names;
+use super::rules::names::Names;
 use super::{By, Turn};
 use crate::model::message::{LogPosition, Message};
 use crate::model::recipient::Region;

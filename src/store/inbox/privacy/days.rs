@@ -68,3 +68,7 @@ impl Days {
         self.0.iter().rev().copied()
     }
 }
+
+/// The number of days for which a mark is kept after its appointment, so that neither a time zone
+/// nor a wrong clock ends it early.
+pub(in crate::store::inbox) const SPARE_DAYS: u32 = 3;

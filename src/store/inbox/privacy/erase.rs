@@ -9,7 +9,7 @@ use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{RecipientSearch, is_named_in};
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::relation::{Relation, Role, conflict_key};
+use crate::store::inbox::record::relation::{Relation, Role, conflict_key};
 use crate::store::inbox::{
     Arrival, By, Fact, InitialStatus, Meta, Record, Turn, has_key, meta, named, records,
     remove_meta, set_meta,

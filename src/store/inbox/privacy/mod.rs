@@ -7,7 +7,7 @@
 //!
 //! - **A wiped message never returns to the queue.** `erase` can wipe a message of any age,
 //!   including one in ERROR. A waiting message is cancelled first, and
-//!   `src/store/inbox/doubt/objection.rs` refuses to requeue or copy a wiped one.
+//!   `src/store/inbox/rules/objection.rs` refuses to requeue or copy a wiped one.
 
 pub(super) mod days;
 pub(crate) mod erase;

@@ -50,7 +50,7 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::days::{Day, Days};
+use super::days::{Day, Days, SPARE_DAYS};
 use crate::base::clock::{self, DAY_MS, ms};
 use crate::config::RetentionSettings;
 use crate::model::content::Native;
@@ -59,9 +59,8 @@ use crate::model::lifecycle::Status;
 use crate::model::mark::MarkKind;
 use crate::model::message::MessageId;
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::lists::marks::SPARE_DAYS;
 use crate::store::inbox::meta_keys::meta_number;
-use crate::store::inbox::queries::filter::SOURCES;
+use crate::store::inbox::record::lookup::SOURCES;
 use crate::store::inbox::{Meta, Turn, set_meta};
 
 /// Maximum number of rows that one query of a step reads or deletes.
@@ -122,12 +121,6 @@ pub(crate) fn forgotten_before_ms(
         .prepare_cached("SELECT min(began_ms) FROM day")?
         .query_row([], |row| row.lossy(0))?;
     Ok(first_day_ms.map_or(0, |began_ms| began_ms - ms(wiped_after)))
-}
-
-pub(crate) fn is_retained(inbox: &Connection, message_id: &str) -> rusqlite::Result<bool> {
-    inbox
-        .prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?1")?
-        .exists([message_id])
 }
 
 impl Turn<'_> {
@@ -455,6 +448,21 @@ impl Turn<'_> {
             .execute([cutoff.began_ms])?;
         }
         Ok(())
+    }
+}
+
+/// Key in `meta`: the finish time of the newest message that retention has deleted.
+pub(in crate::store::inbox) const DELETED_UNTIL: Meta = Meta::DeletedUntil;
+
+impl Turn<'_> {
+    /// Advances [`DELETED_UNTIL`] to a message that retention is about to delete.
+    pub(in crate::store::inbox) fn note_deletion(&self, id: i64) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "INSERT INTO meta (key, value) SELECT ?1, updated_at_ms FROM inbox WHERE id = ?2 AND fingerprint IS NOT NULL
+             ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), CAST(excluded.value AS INTEGER))",
+        )?
+        .execute((DELETED_UNTIL, id))
+        .map(drop)
     }
 }
 

@@ -7,12 +7,12 @@ use std::time::Duration;
 use fastrand::Rng;
 use rusqlite::{OptionalExtension, Result};
 
+use super::days::SPARE_DAYS;
 use super::undecided::Walk;
 use crate::base::clock::{DAY_MS, ms};
 use crate::config::{RetentionSettings, Settings};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::jobs::lines::{self, LastTenth};
-use crate::store::inbox::lists::marks::SPARE_DAYS;
 use crate::store::inbox::tests::{NOW_MS, message, new_inbox, new_turn, operator, queue};
 use crate::store::inbox::{Did, Turn, forgotten_before_ms};
 

@@ -13,8 +13,8 @@ use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::Lossy;
-use crate::store::inbox::doubt::was_never_requested;
 use crate::store::inbox::problems::alerts::IN_TROUBLE;
+use crate::store::inbox::rules::objection::was_never_requested;
 use crate::store::inbox::{Record, Turn, records};
 
 /// Maximum number of messages that one step reads.

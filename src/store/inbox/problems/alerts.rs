@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::Connection;
 
-use super::causes::{ACCOUNT_IS_BLAMED, REPORTED_CAUSE, ReportedCauses};
 use crate::base::text::identifier;
 use crate::model::examples::Examples;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::store::db::Lossy;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::rules::causes::{ACCOUNT_IS_BLAMED, REPORTED_CAUSE, ReportedCauses};
+use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// The condition of the index `inbox_alert`.

@@ -1,6 +1,5 @@
 //! The stored facts behind problems: alerts that were sent, outages and unused input.
 
 pub(super) mod alerts;
-pub(crate) mod causes;
 pub(crate) mod outages;
 pub(crate) mod unused;

@@ -7,11 +7,11 @@ use rusqlite::{Connection, Result, params};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::causes::ACCOUNT_IS_BLAMED;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::inspection::last_seen_ms;
-use crate::store::inbox::queries::views::troubled_messages;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::rules::causes::ACCOUNT_IS_BLAMED;
+use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::rules::views::troubled_messages;
 use crate::store::inbox::{Meta, Turn, meta, needs_adopt, remove_meta, set_meta};
 
 /// How long after an outage its summary is shown, and its waiting messages are tracked.

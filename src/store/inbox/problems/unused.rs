@@ -14,7 +14,7 @@ use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 use crate::model::recipient::RecipientSearch;
 use crate::model::unused::{EMPTY_BODY, KEPT_MAX, UnusedInput};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::lists::batches::PREFIX;
+use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 pub(crate) const SHOWN_MS: i64 = 7 * 86_400_000;

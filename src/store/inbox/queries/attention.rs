@@ -3,12 +3,12 @@
 
 use rusqlite::{Connection, Result};
 
-use super::views::troubled_messages;
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::reason::Reason;
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::problems::causes::{ACCOUNT_IS_BLAMED, AccountFailures, REPORTED_CAUSE};
+use crate::store::inbox::rules::causes::{ACCOUNT_IS_BLAMED, AccountFailures, REPORTED_CAUSE};
+use crate::store::inbox::rules::views::troubled_messages;
 
 /// One problem of one message.
 #[derive(Clone, Copy)]
@@ -128,7 +128,7 @@ pub(crate) fn still_current(
           WHERE fingerprint IS NULL AND (expires_at_ms IS NULL OR expires_at_ms > ?1) LIMIT ?2",
         troubled_messages(now_ms),
         kind.as_str(),
-        super::views::COUNT_MAX
+        crate::store::inbox::rules::views::COUNT_MAX
     );
     inbox
         .prepare_cached(&sql)?
@@ -146,7 +146,7 @@ pub(crate) fn account_failures(
         "SELECT coalesce({REPORTED_CAUSE}, '') FROM (SELECT id FROM ({}) WHERE problem = 'UNDELIVERED' LIMIT {}) CROSS JOIN inbox USING (id)
           WHERE destination = coalesce(?1, destination) AND {ACCOUNT_IS_BLAMED}",
         troubled_messages(now_ms),
-        super::views::COUNT_MAX
+        crate::store::inbox::rules::views::COUNT_MAX
     );
     let mut statement = inbox.prepare_cached(&sql)?;
     let mut rows = statement.query([destination])?;
@@ -170,7 +170,7 @@ pub(crate) fn lost_to_account(
         "SELECT id FROM (SELECT id FROM ({}) WHERE problem = 'UNDELIVERED' LIMIT {}) CROSS JOIN inbox USING (id)
           WHERE destination = ?1 AND {ACCOUNT_IS_BLAMED} ORDER BY id DESC LIMIT ?2",
         troubled_messages(now_ms),
-        super::views::COUNT_MAX
+        crate::store::inbox::rules::views::COUNT_MAX
     );
     inbox
         .prepare_cached(&sql)?

@@ -21,15 +21,16 @@ use rusqlite::{Connection, OptionalExtension, params_from_iter};
 use serde::{Deserialize, Serialize};
 
 use super::overview::{NOT_ARRIVED, undelivered_since};
-use super::{period, views};
+use super::period;
 use crate::base::clock::{self, wall_ms};
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::relation::IS_CHILD;
-use crate::store::inbox::lists::batches::PREFIX;
-use crate::store::inbox::problems::causes::ACCOUNT_IS_BLAMED;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::list_keys::PREFIX;
+use crate::store::inbox::record::lookup::SOURCES;
+use crate::store::inbox::record::relation::IS_CHILD;
+use crate::store::inbox::rules::causes::ACCOUNT_IS_BLAMED;
+use crate::store::inbox::rules::{lost_fallback, views};
 
 /// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot
 /// widen an action.
@@ -136,12 +137,6 @@ const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (nu
     SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
 
 const ENDED_UNSENT: &str = "('CANCELLED', 'SKIPPED', 'EXPIRED')";
-
-/// Every source name in `inbox`, with one index seek each.
-pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) AS (
-    SELECT min(source) FROM inbox
-    UNION ALL SELECT (SELECT min(source) FROM inbox WHERE source > name) FROM known WHERE name IS NOT NULL)
-  SELECT name FROM known WHERE name IS NOT NULL";
 
 impl Filter {
     /// The statuses that the filter allows. `None` means all.
@@ -594,36 +589,6 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
         }
     }
     Ok(low)
-}
-
-/// The `inbox.id` of the message whose message id is `name`, or else of each message whose key is
-/// `name` (one per source).
-pub(crate) fn named(
-    inbox: &Connection,
-    name: &str,
-    source: Option<&str>,
-) -> rusqlite::Result<Vec<i64>> {
-    let by_id = inbox
-        .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
-        .query_row([name], |row| row.lossy(0))
-        .optional()?;
-    if let Some(id) = by_id {
-        return Ok(vec![id]);
-    }
-
-    inbox
-        .prepare_cached(&format!(
-            "SELECT id FROM inbox WHERE dedup_key = ?1 AND source IN ({SOURCES}) AND source = coalesce(?2, source)"
-        ))?
-        .query_map((name, source), |row| row.lossy(0))?
-        .collect()
-}
-
-/// Whether the inbox has this key.
-pub(crate) fn has_key(inbox: &Connection, source: &str, dedup_key: &str) -> rusqlite::Result<bool> {
-    inbox
-        .prepare_cached("SELECT EXISTS (SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key = ?2)")?
-        .query_row([source, dedup_key], |row| row.lossy(0))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension};
 
 use crate::model::lifecycle::Status;
 use crate::store::db::Lossy;
-use crate::store::inbox::queue::behind::Behind::EarlierMessage;
+use crate::store::inbox::record::behind::Behind::EarlierMessage;
 
 /// How many messages are in each state.
 pub(crate) fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {

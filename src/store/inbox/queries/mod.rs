@@ -2,14 +2,12 @@
 
 pub(crate) mod attention;
 pub(crate) mod brief;
-pub(crate) mod counters;
 pub(super) mod filter;
 pub(crate) mod later;
 pub(crate) mod ledger;
+pub(crate) mod line;
 pub(crate) mod overview;
 mod period;
-pub(crate) mod record;
 pub(crate) mod repeats;
 pub(crate) mod search;
 pub(crate) mod usage;
-pub(crate) mod views;

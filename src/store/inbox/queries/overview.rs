@@ -4,14 +4,12 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use crate::model::condition::{DestinationCondition, SourceCondition};
+use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::SourceKind;
-use crate::store::inbox::actions::relation::IS_CHILD;
 use crate::store::inbox::queue::due::VALID_URGENCIES;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::relation::IS_CHILD;
+use crate::store::inbox::rules::lost_fallback;
 
 /// Message counts for a destination.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -66,23 +64,6 @@ pub(crate) struct DestinationRow {
     pub until_ms: Option<i64>,
     /// Why the vendor's reports cannot be fetched.
     pub reports: Option<String>,
-}
-
-/// A source's state, as its relay reported it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SourceState {
-    /// `outbox`, or the application's name.
-    pub name: String,
-    /// The file's path, or a shared outbox's URL.
-    pub path: String,
-    /// OK or TROUBLE.
-    pub state: String,
-    /// The reason for the state.
-    pub reason: Option<String>,
-    /// The code of the reason, for programs.
-    pub reason_code: Option<ReasonCode>,
-    /// When the state began, UTC milliseconds.
-    pub since_ms: Option<i64>,
 }
 
 /// Message counts by destination.
@@ -220,40 +201,6 @@ pub(crate) fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<Destinati
         )?
         .query_map([], |row| {
             from_row!(row => DestinationRow { name, paused_at_ms, paused_note, state, reason, since_ms, until_ms, reports })
-        })?
-        .collect()
-}
-
-impl SourceState {
-    pub(crate) fn new(name: &str, path: &str) -> Self {
-        let state = SourceCondition::Ok.as_str().into();
-        Self {
-            name: name.into(),
-            path: path.into(),
-            state,
-            reason: None,
-            reason_code: None,
-            since_ms: None,
-        }
-    }
-
-    pub(crate) fn kind(&self) -> SourceKind {
-        SourceKind::of(&self.path)
-    }
-
-    pub(crate) fn is_ok(&self) -> bool {
-        SourceCondition::parse(&self.state) == SourceCondition::Ok
-    }
-}
-
-/// All registered sources.
-pub(crate) fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
-    inbox
-        .prepare_cached("SELECT name, path, state, reason, since_ms FROM source ORDER BY added_at_ms, name")?
-        .query_map([], |row| {
-            let stored: Option<String> = row.lossy("reason")?;
-            let (code, detail) = stored.as_deref().map(Reason::parse_source).map(Reason::into_parts).unzip();
-            from_row!(row => SourceState { name, path, state, reason: detail, reason_code: code, since_ms })
         })?
         .collect()
 }

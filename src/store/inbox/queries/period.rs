@@ -10,10 +10,10 @@ use std::ops::Range;
 
 use rusqlite::{Connection, OptionalExtension, Result};
 
-use super::usage::REQUESTED_MS;
 use crate::model::lifecycle::Status;
 use crate::store::db::Lossy;
 use crate::store::inbox::last_adoption_ms;
+use crate::store::inbox::record::REQUESTED_MS;
 
 const SAMPLE_STEP: i64 = 200;
 /// SQL: when the application wanted the message to go. Valid in the inbox and in an outbox.

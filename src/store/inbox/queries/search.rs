@@ -4,8 +4,8 @@
 use rusqlite::{Connection, OptionalExtension, Result, params};
 use unicode_normalization::UnicodeNormalization;
 
-use super::filter::SOURCES;
 use crate::store::db::Lossy;
+use crate::store::inbox::record::lookup::SOURCES;
 
 const MATCHES_MAX: usize = 1_000;
 /// Maximum number of rows that a search by name reads. No index finds a part of a name.

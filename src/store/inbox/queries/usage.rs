@@ -11,11 +11,10 @@ use crate::model::content::Native;
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
-use crate::store::inbox::queue::rendered::RENDERED;
-use crate::store::inbox::{Meta, Turn, forgotten_before_ms, meta};
+use crate::store::inbox::privacy::retention::DELETED_UNTIL;
+use crate::store::inbox::record::rendered::RENDERED;
+use crate::store::inbox::{Meta, forgotten_before_ms, meta};
 
-/// Key in `meta`: the finish time of the newest message that retention has deleted.
-const DELETED_UNTIL: Meta = Meta::DeletedUntil;
 /// The statuses that a report counts.
 const COUNTED: [Status; 5] = [
     Status::Sent,
@@ -35,12 +34,6 @@ pub(crate) struct Used {
     pub status: Status,
     pub delivery: Option<Delivery>,
 }
-
-/// SQL for the start time of the current `inbox` row's last request that may have reached the
-/// vendor. NULL if none is recorded.
-pub(in crate::store::inbox) const REQUESTED_MS: &str = "(SELECT max(ms) FROM (
-    SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'
-    UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))";
 
 /// Visits the messages that count in `period`. Reads only rows that finished after its start.
 pub(crate) fn visit(
@@ -173,16 +166,4 @@ pub(crate) fn totals_on(
                FROM tally WHERE day = ?1",
         )?
         .query_row((day, period.start, period.end), |row| from_row!(row => DayTotals { sent, undelivered, unsuccessful }))
-}
-
-impl Turn<'_> {
-    /// Advances [`DELETED_UNTIL`] to a message that retention is about to delete.
-    pub(in crate::store::inbox) fn note_deletion(&self, id: i64) -> rusqlite::Result<()> {
-        self.prepare_cached(
-            "INSERT INTO meta (key, value) SELECT ?1, updated_at_ms FROM inbox WHERE id = ?2 AND fingerprint IS NOT NULL
-             ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), CAST(excluded.value AS INTEGER))",
-        )?
-        .execute((DELETED_UNTIL, id))
-        .map(drop)
-    }
 }

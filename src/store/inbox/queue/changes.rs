@@ -8,7 +8,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::markers;
 use crate::model::reports::Delivery;
-use crate::store::db::{Lossy, NamedRow, from_row};
+use crate::store::db::{NamedRow, from_row};
 
 /// The outbox reason of a message that the vendor accepted but could not deliver.
 pub(crate) const UNDELIVERED: &str = markers::UNDELIVERED;
@@ -45,14 +45,7 @@ pub struct StatusChange {
     pub fingerprint: Option<String>,
 }
 
-const SELECT: &str = "SELECT change, dedup_key, message_id, status, reason, updated_at_ms AS at_ms, fingerprint, delivery FROM inbox";
-
-/// The number of the last change.
-pub(crate) fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
-    inbox
-        .prepare_cached("SELECT change FROM turn")?
-        .query_row([], |row| row.lossy(0))
-}
+pub(in crate::store::inbox) const SELECT: &str = "SELECT change, dedup_key, message_id, status, reason, updated_at_ms AS at_ms, fingerprint, delivery FROM inbox";
 
 /// A source's changes after `change`, oldest first.
 pub fn changes_after(

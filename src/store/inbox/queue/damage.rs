@@ -9,7 +9,7 @@ use crate::model::message::{Class, DestinationName};
 use crate::model::reason::ReasonCode;
 use crate::store::db::{Lossy, NamedRow};
 use crate::store::inbox::Turn;
-use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage, Requests};
+use crate::store::inbox::record::behind::Behind::{Confirmation, EarlierMessage, Requests};
 use crate::store::inbox::sources::IS_SHARED;
 
 /// The first selected column that has an impossible value.

@@ -13,10 +13,10 @@ use std::sync::LazyLock;
 use rusqlite::{Connection, OptionalExtension, Row, ToSql, params, params_from_iter};
 
 use super::damage::damaged_column;
-use super::rendered::{self, RENDERED};
 use crate::model::content::MessageType;
 use crate::model::message::{DestinationName, Message};
 use crate::store::db::{Lossy, NamedRow};
+use crate::store::inbox::record::rendered::{self, RENDERED};
 use crate::store::inbox::{MESSAGE, Turn, message};
 
 pub(in crate::store::inbox) const VALID_URGENCIES: RangeInclusive<i64> = 0..=19;

@@ -8,8 +8,9 @@ use rusqlite::{Result, params};
 
 use super::ingest::{Arrival, InitialStatus};
 use crate::model::message::MessageId;
-use crate::store::inbox::actions::relation::Relation;
-use crate::store::inbox::{Turn, lists};
+use crate::store::inbox::Turn;
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::record::relation::Relation;
 
 /// Whether the message `?1` has the plain key `?2`, and came from another row. A key conflict has a
 /// derived key.
@@ -38,7 +39,7 @@ impl Turn<'_> {
         }
 
         let has_result = matches!(initial, InitialStatus::Ended(..));
-        let is_list_row = lists::is_row(source, &message.dedup_key);
+        let is_list_row = list_keys::is_row(source, &message.dedup_key);
         let is_conflict_or_copy = Relation::of_arrival(message).is_some();
         if has_result || is_list_row || is_conflict_or_copy {
             return Ok(false);

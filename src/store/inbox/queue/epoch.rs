@@ -4,13 +4,6 @@ use crate::store::db::Lossy;
 use crate::store::inbox::inspection::last_seen_ms;
 use crate::store::inbox::{Inbox, Meta, Turn, meta, set_meta};
 
-/// The highest row id in the inbox, or 0.
-pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
-    inbox.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| {
-        row.get(0)
-    })
-}
-
 impl Inbox {
     /// The stored clock epoch, which is a period in which the wall clock has not jumped. `None` if
     /// it is missing or cannot be read.
@@ -27,10 +20,6 @@ impl Inbox {
 impl Turn<'_> {
     pub(crate) fn store_clock_epoch(&self, epoch: &str) -> rusqlite::Result<()> {
         set_meta(self, Meta::ClockEpoch, epoch)
-    }
-
-    pub(crate) fn last_row(&self) -> rusqlite::Result<i64> {
-        last_row(self)
     }
 
     /// When the message was ingested.

@@ -16,7 +16,7 @@
 //! **Ingesting the same row again changes nothing,** for as long as its key is retained. The relay
 //! relies on that after every crash.
 
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::params;
 
 use crate::base::clock::wall_ms;
 use crate::model::content::Rendered;
@@ -24,12 +24,11 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode, damage};
-use crate::store::db::Lossy;
-use crate::store::inbox::actions::relation::{Relation, Role, conflict_id, conflict_key};
-use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::inspection;
-use crate::store::inbox::lists::{self, batches};
-use crate::store::inbox::{Turn, predates_adoption};
+use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::record::lookup::{Known, known_key};
+use crate::store::inbox::record::relation::{Relation, Role, conflict_id, conflict_key};
+use crate::store::inbox::{Turn, inspection, predates_adoption};
 
 /// A message to ingest.
 #[derive(Clone, Debug)]
@@ -96,13 +95,6 @@ impl InitialStatus {
             Self::Park(reason) | Self::Skip(reason) | Self::Hold(reason) => Some(reason),
         }
     }
-}
-
-/// The message that has a key.
-pub(crate) struct Known {
-    pub id: i64,
-    pub message_id: MessageId,
-    pub fingerprint: String,
 }
 
 /// What an ingest has done with a message.
@@ -193,7 +185,7 @@ impl Turn<'_> {
         // After an update of its list, the two copies of a message differ until the relay has
         // written the change back.
         let is_same_list_row =
-            batches::is_same_row(&message.dedup_key, &known.message_id, &message.message_id);
+            list_keys::is_same_row(&message.dedup_key, &known.message_id, &message.message_id);
         if is_same_list_row || !fingerprint::tells_apart(&content, &known.fingerprint) {
             return Ok((self.absorb(known, initial)?, Stored::Duplicate));
         }
@@ -324,42 +316,11 @@ impl Turn<'_> {
             self.apply_reports(id)?;
         }
 
-        if relation.is_none() && lists::is_row(source, &message.dedup_key) {
+        if relation.is_none() && list_keys::is_row(source, &message.dedup_key) {
             self.apply_list_holds(id, &message.dedup_key, status)?;
         }
         Ok(true)
     }
-}
-
-/// The message that has this key. A wiped message has a stored fingerprint, and any other one is
-/// fingerprinted now.
-pub(crate) fn known_key(
-    inbox: &Connection,
-    source: &str,
-    dedup_key: &str,
-) -> rusqlite::Result<Option<Known>> {
-    let sql = "SELECT id, message_id, kind, recipient, payload, fingerprint FROM inbox WHERE source = ?1 AND dedup_key = ?2";
-    let read = |row: &rusqlite::Row<'_>| {
-        let fingerprint = match row.lossy("fingerprint")? {
-            Some(fingerprint) => fingerprint,
-            None => fingerprint::of_parts(
-                &row.lossy::<String>("kind")?,
-                &row.lossy::<String>("recipient")?,
-                &row.lossy::<String>("payload")?,
-            ),
-        };
-
-        Ok(Known {
-            id: row.lossy("id")?,
-            message_id: row.lossy("message_id")?,
-            fingerprint,
-        })
-    };
-
-    inbox
-        .prepare_cached(sql)?
-        .query_row([source, dedup_key], read)
-        .optional()
 }
 
 /// When a new message is due. An unscheduled one is due at once, even if the application's clock is

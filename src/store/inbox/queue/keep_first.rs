@@ -4,14 +4,15 @@
 
 use rusqlite::{Connection, Result};
 
-use super::ingest::{Arrival, InitialStatus, known_key};
+use super::ingest::{Arrival, InitialStatus};
 use crate::model::fingerprint;
 use crate::model::first::First;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
-use crate::store::inbox::actions::event_group;
-use crate::store::inbox::actions::relation::conflict_key;
-use crate::store::inbox::recovery::adopt::last_adoption_ms;
+use crate::store::inbox::identity::last_adoption_ms;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::record::lookup::known_key;
+use crate::store::inbox::record::relation::conflict_key;
 use crate::store::inbox::{Record, Turn, predates_adoption};
 
 /// Whether the message repeats the first one with its key, or a released correction or resend of

@@ -11,10 +11,11 @@
 //! A statement that changes a status also names the status that it expects. So applying it twice,
 //! or after something else has changed the message, does nothing.
 
-pub(super) mod behind;
 pub(super) mod changes;
 pub(super) mod claim;
+pub(crate) mod counters;
 pub(super) mod damage;
+pub(crate) mod drift;
 pub(crate) mod due;
 mod duplicates;
 pub(super) mod epoch;
@@ -23,7 +24,9 @@ pub(crate) mod keep_first;
 pub(super) mod keys;
 pub(crate) mod limits;
 pub(super) mod lost_keys;
-pub(super) mod rendered;
+pub(crate) mod moves;
+pub(crate) mod rendering;
 pub(crate) mod schedule;
-pub(super) mod signal;
+pub(crate) mod signal;
+pub(crate) mod sources;
 pub(crate) mod sweep;

@@ -5,13 +5,13 @@
 //! **`not_before_ms` says when a message may go,** so every reschedule changes that column.
 //! `due_ms` only adds the agent's own delays, such as a backoff, and can always be derived again.
 
-use rusqlite::{Connection, Result, params};
-use serde::{Deserialize, Serialize};
+use rusqlite::{Result, params};
 
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::model::revision::Edit;
 use crate::store::db::Lossy;
+use crate::store::inbox::history::time_changes::TimeChange;
 use crate::store::inbox::{By, Did, Fact, Move, Turn};
 
 /// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's
@@ -22,22 +22,6 @@ const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
 /// the parameter with the current time.
 fn reset_due(now: &str) -> String {
     format!("due_ms = iif({IS_SCHEDULED}, not_before_ms, min(created_at_ms, {now}))")
-}
-
-/// A change of a message's send time.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct TimeChange {
-    /// The time of its entry in the audit log.
-    pub(crate) at_ms: i64,
-    pub(crate) from_ms: i64,
-    pub(crate) to_ms: i64,
-}
-
-/// The changes of one message's send time, oldest first. Releases before 0.16.0 have kept none.
-pub(crate) fn time_changes(inbox: &Connection, message_id: &str) -> Result<Vec<TimeChange>> {
-    let values = Fact::Rescheduled.values(inbox, message_id)?;
-    let changes = values.iter().map(|value| serde_json::from_str(value));
-    Ok(changes.flatten().collect())
 }
 
 impl Turn<'_> {

@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::model::message::DestinationName;
 use crate::policy::consent::OptOut;
 use crate::store::inbox::Turn;
-use crate::store::inbox::destinations::trials::TrialRequest;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Signal {
@@ -45,4 +44,20 @@ impl Turn<'_> {
     pub(crate) fn take_signals(&self) -> Vec<(DestinationName, Signal)> {
         self.signals.take()
     }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct TrialRequest {
+    pub(crate) who: String,
+    pub(crate) occasion: Occasion,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Occasion {
+    /// A person has confirmed the trial itself, and knows what it can cost.
+    Confirmed,
+    /// "Send all again" has queued copies.
+    Resend,
+    /// The same, while a trial was due and lacked only a message. A copy has become that trial.
+    ResendWhileDue,
 }

@@ -6,7 +6,7 @@ use rusqlite::types::Value;
 
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
-use crate::store::inbox::actions::age;
+use crate::store::inbox::record::age;
 
 /// A place in the index `inbox_due`.
 #[derive(Clone, Debug)]

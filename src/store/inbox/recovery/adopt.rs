@@ -4,26 +4,18 @@ use std::cmp::Ordering;
 
 use rusqlite::{Connection, params};
 
-use super::missing::MissingPeriod;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
-use crate::model::reason::{self, Holds, ReasonCode};
+use crate::model::reason::Holds;
 use crate::model::revision::{Edit, Revision};
-use crate::store::inbox::actions::event_group;
-use crate::store::inbox::doubt::{Cause, trace};
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::doubt::trace;
+use crate::store::inbox::identity::missing::MissingPeriod;
+use crate::store::inbox::record::doubt::{self, Cause};
+use crate::store::inbox::record::{event_group, list_keys};
 use crate::store::inbox::{
-    Arrival, By, Fact, InitialStatus, Record, Turn, agent_id, is_retained, known_key, named,
-    records,
+    Arrival, By, Fact, InitialStatus, Record, Turn, is_retained, known_key, named, records,
 };
-
-/// The reason of the hold that `adopt` puts on a message in doubt.
-pub(crate) const MAY_BE_SENT: &str =
-    "ADOPTED: another agent, or this one before a restore, may have sent it";
-/// The reason of the hold that `adopt` puts on a message that is known not to have been sent.
-pub(crate) const NOT_SENT: &str =
-    "ADOPTED: it was waiting when the databases were restored, and has not been sent";
 
 /// An outbox row, as `adopt` reads it.
 pub(crate) struct AdoptedRow {
@@ -73,16 +65,9 @@ pub(crate) fn unfinished(
         .collect()
 }
 
-pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(Fact::Adopted
-        .values(inbox, &agent_id(inbox)?)?
-        .last()
-        .and_then(|ms| ms.parse().ok()))
-}
-
 /// Whether both are one row of a list, which an update has changed.
 fn has_other_content(ours: &Message, theirs: &Message) -> bool {
-    batches::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
+    list_keys::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
         && (&theirs.payload, theirs.class, theirs.expires_at_ms)
             != (&ours.payload, ours.class, ours.expires_at_ms)
 }
@@ -169,7 +154,7 @@ impl Turn<'_> {
                     || Holds::parse(Some(holds))
                         .iter()
                         .any(|hold| hold.code.implies_doubt())
-                    || key.starts_with(batches::PREFIX) && MissingPeriod::read(self)?.is_some();
+                    || key.starts_with(list_keys::PREFIX) && MissingPeriod::read(self)?.is_some();
 
                 // Add only new kinds of hold, because the inbox's own reasons are at least as
                 // detailed.
@@ -321,7 +306,7 @@ impl Turn<'_> {
         if id > last_known {
             self.note_lost_history()?;
             // The application may have been restored too, and have inserted the event again.
-            if trace::generated_at_ms(&message_id).is_some() {
+            if doubt::generated_at_ms(&message_id).is_some() {
                 self.lose_trace(id)?;
             }
             self.recover_copies_of(id)?;
@@ -347,22 +332,6 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Adds the restore's hold to a waiting message. With `adds_doubt`, also puts the message in
-    /// doubt.
-    pub(crate) fn hold_for_restore(&self, id: i64, adds_doubt: bool) -> rusqlite::Result<()> {
-        let reason = if adds_doubt || self.doubt(id)?.is_some() {
-            MAY_BE_SENT
-        } else {
-            NOT_SENT
-        };
-
-        self.add_holds(id, &Holds::parse(Some(reason)))?;
-        if adds_doubt {
-            self.add_doubt(id, Cause::Restore)?;
-        }
-        Ok(())
-    }
-
     /// Applies the stored reports to every message in doubt, and rebuilds the copies that they
     /// name.
     pub(crate) fn settle_by_stored_reports(&self) -> rusqlite::Result<()> {
@@ -373,34 +342,6 @@ impl Turn<'_> {
             after = id;
         }
         Ok(())
-    }
-
-    /// Applies the result that an outbox row shows, if the transition is allowed. A message in
-    /// flight is left to its request's outcome.
-    pub(in crate::store::inbox) fn apply_outbox_result(
-        &self,
-        id: i64,
-        ended: Status,
-        reason: Option<&str>,
-    ) -> rusqlite::Result<()> {
-        let status: Status = self
-            .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
-            .query_row([id], |row| row.get(0))?;
-
-        let reached_vendor = matches!(ended, Status::Sent | Status::Failed | Status::Error);
-        let was_cancelled_too_late =
-            status == Status::Cancelled && reached_vendor && self.has_incomplete_history(id)?;
-        if status != Status::Sending && status.may_become(ended) || was_cancelled_too_late {
-            self.move_on(id, status, ended, reason)?;
-        }
-
-        if reason::code(reason).is_some_and(ReasonCode::implies_doubt) {
-            self.add_doubt(id, Cause::Unrecorded)
-        } else if reached_vendor {
-            Ok(())
-        } else {
-            self.remove_restore_doubt(Some(id))
-        }
     }
 }
 

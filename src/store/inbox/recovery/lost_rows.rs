@@ -4,7 +4,7 @@
 
 use rusqlite::{Connection, Result};
 
-use super::adopt::last_adoption_ms;
+use crate::store::inbox::identity::last_adoption_ms;
 use crate::store::inbox::{Fact, records};
 
 /// Whether the message was there at the last `adopt`, and a person has released it.

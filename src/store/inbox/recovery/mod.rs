@@ -6,7 +6,7 @@
 //!
 //! 1. `restore` merges the replaced inbox, if there is one, into the backup (`merge/`).
 //! 2. The restore suspends the inbox. For any other copy, the agent does so at startup
-//!    (`identity.rs`), when the inbox does not match its witness file (`witness.rs`).
+//!    (`copies.rs`), when the inbox does not match its witness file (`identity/witness.rs`).
 //! 3. `adopt` imports what the outboxes know, holds the waiting messages, and ends the suspension
 //!    (`adopt.rs`).
 //! 4. Lookups, reports and operators settle the messages in doubt.
@@ -16,22 +16,17 @@
 //! - **A copied or restored agent does not send.** If the witness records a later turn than
 //!   `inbox.db`, or a different agent or machine, sending is suspended until `onceward adopt`, and
 //!   the open messages are in doubt.
-//! - **Nothing of a source is released before `adopt` has read it** (`unadopted.rs`), or while a
-//!   rebuilt inbox does not know its table (`forgotten.rs`).
+//! - **Nothing of a source is released before `adopt` has read it** (`identity/unadopted.rs`), or while a
+//!   rebuilt inbox does not know its table (`identity/forgotten.rs`).
 
 pub(crate) mod adopt;
-pub(crate) mod forgotten;
-pub(super) mod identity;
-pub(super) mod lost_copies;
+pub(crate) mod copies;
+pub(crate) mod forks;
 pub(crate) mod lost_rows;
 pub(crate) mod merge;
-pub(crate) mod missing;
 pub(crate) mod moving;
 pub(crate) mod progress;
-pub(crate) mod revisions;
 pub(crate) mod twins;
-pub(crate) mod unadopted;
-mod witness;
 
 #[cfg(test)]
 mod tests;

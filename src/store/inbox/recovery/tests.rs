@@ -1,6 +1,6 @@
 //! From the detection of a copy to the end of its suspension.
 
-use super::missing::MissingPeriod;
+use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::{
     Fact, Turn, Witness, Witnessed, mark_as_copy, needs_adopt, predates_adoption,
 };

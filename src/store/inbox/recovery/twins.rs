@@ -5,7 +5,7 @@ use rusqlite::{Connection, Result};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::{By, Did, Move, Record, Turn, records};
 
 /// The rows of one event that was read under both names.

@@ -7,10 +7,10 @@ use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
 use crate::config::DestinationSettings;
-use crate::model::fingerprint;
 use crate::model::message::DestinationName;
 use crate::model::reports::Balance;
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::rules::names::account_hash;
 use crate::store::inbox::{Signal, Turn};
 
 /// The part of an account's trouble that survives a restart.
@@ -87,7 +87,7 @@ impl AccountFacts {
         let can = destination.capabilities();
         let facts = inbox
             .prepare_cached("SELECT * FROM vendor_account WHERE destination = ?1 AND account = ?2")?
-            .query_row([&destination.name, &hash(destination)], |row| {
+            .query_row([&destination.name, &account_hash(destination)], |row| {
                 let mut facts = Self {
                     has_reported_trouble: row.get("is_reported")?,
                     ..Self::default()
@@ -114,11 +114,6 @@ impl AccountFacts {
     }
 }
 
-/// Identifies the account. Hashed because its URL may contain a token.
-pub(in crate::store::inbox) fn hash(destination: &DestinationSettings) -> String {
-    fingerprint::of_parts("", "", &destination.account())
-}
-
 impl Turn<'_> {
     /// At startup: loads the state of a destination's account, and discards that of a previous
     /// account.
@@ -126,7 +121,7 @@ impl Turn<'_> {
         &self,
         destination: &DestinationSettings,
     ) -> rusqlite::Result<AccountState> {
-        let key = [&destination.name, &hash(destination)];
+        let key = [&destination.name, &account_hash(destination)];
         self.execute(
             "DELETE FROM vendor_account WHERE destination = ?1 AND account <> ?2",
             key,

@@ -7,8 +7,8 @@
 //! before the next claim.
 
 pub(super) mod account;
+pub(crate) mod from_outbox;
 pub(super) mod lookups;
-pub(crate) mod lost_fallback;
 pub(crate) mod no_result;
 pub(crate) mod recent_codes;
 pub(super) mod reports;

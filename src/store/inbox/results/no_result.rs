@@ -5,7 +5,7 @@ use rusqlite::{Connection, params};
 
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::queries::views;
+use crate::store::inbox::rules::views;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const OVERDUE_MS: i64 = 86_400_000;

@@ -11,7 +11,7 @@ use crate::config::{DestinationSettings, FollowUp, Settings};
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reports::{Progress, VendorReport};
-use crate::store::inbox::actions::relation::copy_id;
+use crate::store::inbox::record::relation::copy_id;
 use crate::store::inbox::tests::*;
 use crate::store::inbox::{Did, InitialStatus, Turn};
 

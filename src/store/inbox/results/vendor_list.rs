@@ -7,9 +7,9 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{ReasonCode, markers};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::doubt::{CAUSE, Cause};
-use crate::store::inbox::queries::usage::REQUESTED_MS;
-use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::identity::missing::MissingPeriod;
+use crate::store::inbox::record::REQUESTED_MS;
+use crate::store::inbox::record::doubt::{CAUSE, Cause};
 use crate::store::inbox::{By, Fact, Move, Turn, needs_adopt};
 
 /// A message that may have been sent, and that could still be sent again.

@@ -19,10 +19,10 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::relation::{Relation, Role};
-use crate::store::inbox::doubt::{Grounds, Objection, objection};
-use crate::store::inbox::queue::behind::Behind::Requests;
-use crate::store::inbox::sources::drift;
+use crate::store::inbox::queue::drift;
+use crate::store::inbox::record::behind::Behind::Requests;
+use crate::store::inbox::record::relation::{Relation, Role};
+use crate::store::inbox::rules::objection::{Grounds, Objection, objection};
 use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
 
 /// A condition on `inbox` that leaves tombstones out.

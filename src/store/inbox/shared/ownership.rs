@@ -8,12 +8,11 @@ use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::event_group::may_have_derived;
-use crate::store::inbox::has_key;
-use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage};
 use crate::store::inbox::queue::claim::URGENCIES;
+use crate::store::inbox::record::behind::Behind::{Confirmation, EarlierMessage};
+use crate::store::inbox::record::event_group::may_have_derived;
 use crate::store::inbox::sources::IS_SHARED;
-use crate::store::inbox::{Arrival, InitialStatus, Turn};
+use crate::store::inbox::{Arrival, InitialStatus, Turn, has_key};
 
 /// The prefix of the reason of a message that is HELD because another agent may have sent it.
 pub(crate) const MAY_BE_SENT: &str = "MAY_BE_SENT:";

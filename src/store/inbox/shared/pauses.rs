@@ -4,7 +4,7 @@
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
 
-use crate::store::inbox::destinations::names::Names;
+use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{By, Did, Meta, Turn, meta, set_meta};
 
 /// A `pause --all-servers` or `resume --all-servers`.

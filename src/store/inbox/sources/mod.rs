@@ -1,14 +1,13 @@
-//! Writes the table `source`, which lists this agent's outboxes.
-//! `src/store/inbox/queries/overview.rs` reads it.
+//! The kinds and names of this agent's outboxes. `queue/sources.rs` writes their table.
 
-pub(crate) mod drift;
 pub(crate) mod followed_path;
 
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
 
-use crate::store::db::Lossy;
-use crate::store::inbox::recovery::forgotten;
-use crate::store::inbox::{Fact, Turn, last_adoption_ms};
+use crate::model::condition::SourceCondition;
+use crate::model::reason::{Reason, ReasonCode};
+use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::Fact;
 
 /// The kinds of outbox. They differ in who may claim a row, not only in the database.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,64 +55,53 @@ pub(crate) fn leads_to(path: &str, real_path: &str) -> bool {
     std::fs::canonicalize(path).is_ok_and(|real| real.as_os_str() == real_path)
 }
 
-/// The time since which the inbox has every message that was sent from this source.
-pub(crate) fn known_since_ms(inbox: &Connection, source: &str) -> rusqlite::Result<i64> {
-    let added_ms: i64 = inbox.query_row(
-        "SELECT added_at_ms FROM source WHERE name = ?1",
-        [source],
-        |row| row.get(0),
-    )?;
-    Ok(added_ms.max(last_adoption_ms(inbox)?.unwrap_or(added_ms)))
+/// A source's state, as its relay reported it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SourceState {
+    /// `outbox`, or the application's name.
+    pub name: String,
+    /// The file's path, or a shared outbox's URL.
+    pub path: String,
+    /// OK or TROUBLE.
+    pub state: String,
+    /// The reason for the state.
+    pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
+    /// When the state began, UTC milliseconds.
+    pub since_ms: Option<i64>,
 }
 
-impl Turn<'_> {
-    /// Registers a followed source, or turns a registered outbox into one.
-    pub(crate) fn follow_source(
-        &self,
-        name: &str,
-        mirror: &str,
-        file: &str,
-    ) -> rusqlite::Result<()> {
-        self.add_source(name, mirror)?;
-        self.establish(Fact::SourceFile, name, file)?;
-        self.execute(
-            "UPDATE source SET follows = ?2, added_at_ms = iif(follows IS NULL, ?3, added_at_ms) WHERE name = ?1",
-            params![name, file, self.now_ms],
-        )
-        .map(drop)
+/// All registered sources.
+pub(crate) fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
+    inbox
+        .prepare_cached("SELECT name, path, state, reason, since_ms FROM source ORDER BY added_at_ms, name")?
+        .query_map([], |row| {
+            let stored: Option<String> = row.lossy("reason")?;
+            let (code, detail) = stored.as_deref().map(Reason::parse_source).map(Reason::into_parts).unzip();
+            from_row!(row => SourceState { name, path, state, reason: detail, reason_code: code, since_ms })
+        })?
+        .collect()
+}
+
+impl SourceState {
+    pub(crate) fn new(name: &str, path: &str) -> Self {
+        let state = SourceCondition::Ok.as_str().into();
+        Self {
+            name: name.into(),
+            path: path.into(),
+            state,
+            reason: None,
+            reason_code: None,
+            since_ms: None,
+        }
     }
 
-    /// Registers an outbox, or changes its path.
-    pub fn add_source(&self, name: &str, path: &str) -> rusqlite::Result<()> {
-        self.prepare_cached(
-            "INSERT INTO source (name, path, added_at_ms) VALUES (?1, ?2, ?3)
-             ON CONFLICT (name) DO UPDATE SET path = ?2 WHERE path <> ?2",
-        )?
-        .execute(params![name, path, self.now_ms])?;
-        Ok(())
+    pub(crate) fn kind(&self) -> SourceKind {
+        SourceKind::of(&self.path)
     }
 
-    /// Unregisters an outbox; false if it is unknown. Its ingested messages stay.
-    pub fn remove_source(&self, name: &str) -> rusqlite::Result<bool> {
-        self.unblock(Some(name))?;
-        self.mark_adopted(name)?;
-
-        let was_forgotten = forgotten::clear(self, name)?;
-        let was_registered = self.execute("DELETE FROM source WHERE name = ?1", [name])? == 1;
-        Ok(was_forgotten || was_registered)
-    }
-
-    /// Stores a source's state.
-    pub fn show_source(
-        &self,
-        name: &str,
-        state: &str,
-        reason: Option<&str>,
-    ) -> rusqlite::Result<()> {
-        self.prepare_cached(
-            "UPDATE source SET state = ?2, reason = ?3, since_ms = ?4 WHERE name = ?1 AND (state, reason) IS NOT (?2, ?3)",
-        )?
-        .execute(params![name, state, reason, self.now_ms])?;
-        Ok(())
+    pub(crate) fn is_ok(&self) -> bool {
+        SourceCondition::parse(&self.state) == SourceCondition::Ok
     }
 }

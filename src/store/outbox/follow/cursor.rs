@@ -12,7 +12,7 @@ use super::{LogRow, TABLE};
 use crate::base::text::format;
 use crate::model::reason::ReasonCode;
 use crate::store::db;
-use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
+use crate::store::inbox::doubt::restore::MAY_BE_SENT;
 
 /// An unknown row that is this much older than the last one read belongs to another history, or to
 /// somebody else's file.

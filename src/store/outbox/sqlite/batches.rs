@@ -8,7 +8,8 @@ use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::store::db::{Lossy, dropped_sync};
 use crate::store::inbox::Filter;
-use crate::store::inbox::lists::batches::{Member, MemberQuery, row_id};
+use crate::store::inbox::lists::batches::{Member, MemberQuery};
+use crate::store::inbox::record::list_keys::row_id;
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::{Place, Row};
 

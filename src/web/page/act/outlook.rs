@@ -14,7 +14,7 @@ use crate::operations::messages::actions::sendable::can_go;
 use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_until};
 use crate::operations::messages::queries::queue::Summary;
 use crate::store::inbox::Record;
-use crate::store::inbox::actions::versions::{OtherVersions, Standing};
+use crate::store::inbox::rules::versions::{OtherVersions, Standing};
 use crate::web::page::Visit;
 use crate::web::page::words::{full_stop, say};
 

@@ -7,8 +7,8 @@ use crate::model::message::Class;
 use crate::operations::opt_outs::{Covers, Lifting, Listed, Origin, way_to_end};
 use crate::operations::text::words::masked;
 use crate::operations::{Kind, Refusal};
-use crate::store::inbox::destinations::names::Names;
 use crate::store::inbox::opt_outs::alias::is_alias;
+use crate::store::inbox::rules::names::Names;
 use crate::web::page::words::say;
 use crate::web::page::{Privacy, Visit};
 

@@ -13,10 +13,11 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::sendable::check_sendable;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::actions::event_group::{is_superseded, named_by};
-use crate::store::inbox::actions::resend::{Proof, eligibility, is_advisable};
-use crate::store::inbox::actions::skips::{Bulk, SameTexts, is_offered_in_bulk};
 use crate::store::inbox::destinations::failover;
+use crate::store::inbox::record::event_group::{is_superseded, named_by};
+use crate::store::inbox::rules::resend::{Proof, eligibility, is_advisable};
+use crate::store::inbox::rules::same_text::SameTexts;
+use crate::store::inbox::rules::skips::{Bulk, is_offered_in_bulk};
 use crate::store::inbox::{Fact, Record};
 
 /// Whether to offer `resend`, judging by what is stored. Asks no vendor.

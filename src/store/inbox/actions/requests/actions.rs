@@ -5,9 +5,9 @@ use super::Decision;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::event_group;
-use crate::store::inbox::actions::relation::Role;
-use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::record::event_group;
+use crate::store::inbox::record::relation::Role;
 use crate::store::inbox::{By, Fact, Record, Turn};
 
 /// The effect of cancelling a message.

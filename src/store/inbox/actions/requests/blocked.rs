@@ -6,7 +6,7 @@ use rusqlite::Connection;
 
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::Turn;
-use crate::store::inbox::queue::behind::Behind::Requests;
+use crate::store::inbox::record::behind::Behind::Requests;
 
 pub(crate) fn is_blocked(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     inbox

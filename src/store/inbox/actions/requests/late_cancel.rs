@@ -1,24 +1,9 @@
 //! Cancellations that come too late to stop a request. They still prevent retries and resends.
 
-use rusqlite::{Connection, OptionalExtension};
-
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::store::db::Lossy;
-use crate::store::inbox::history::facts::APPLICATION;
-use crate::store::inbox::{By, Did, Fact, Record, Turn};
-
-/// Who cancelled the message, in time or too late.
-fn canceller(inbox: &Connection, id: i64) -> rusqlite::Result<Option<String>> {
-    inbox.prepare_cached("SELECT value FROM fact WHERE subject = (SELECT message_id FROM inbox WHERE id = ?1) AND kind = ?2",
-    )?
-    .query_row((id, Fact::Cancelled.as_str()), |row| row.lossy(0))
-    .optional()
-}
-
-pub(crate) fn was_cancelled(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    Ok(canceller(inbox, id)?.is_some())
-}
+use crate::store::inbox::history::facts::{APPLICATION, canceller, was_cancelled};
+use crate::store::inbox::{By, Did, Record, Turn};
 
 impl Turn<'_> {
     pub(super) fn record_late_cancel(&self, record: &Record, by: &By) -> rusqlite::Result<()> {

@@ -24,7 +24,6 @@ use rusqlite::{OptionalExtension, params};
 pub(crate) use self::actions::Cancellation;
 use self::actions::NewTime;
 pub(crate) use self::blocked::{BlockedMessage, blocked_scheduled, is_blocked};
-pub(crate) use self::late_cancel::was_cancelled;
 pub(crate) use self::repeated::left_to_cancel;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
 pub(crate) use self::revision::{Content, Revised, revised};

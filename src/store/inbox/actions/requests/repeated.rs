@@ -7,8 +7,9 @@
 
 use rusqlite::{Connection, Result};
 
-use super::{Cancellation, by_application, was_cancelled};
-use crate::store::inbox::actions::event_group;
+use super::{Cancellation, by_application};
+use crate::store::inbox::history::facts::was_cancelled;
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{Did, OWN, Record, Turn};
 
 /// The messages that cancelling a key of the built-in source would change.

@@ -5,7 +5,7 @@
 use rusqlite::Connection;
 
 use super::by_application;
-use crate::store::inbox::actions::event_group::Lineage;
+use crate::store::inbox::record::event_group::Lineage;
 use crate::store::inbox::{Did, Meta, Record, Turn, agent_id, meta, predates_adoption, set_meta};
 
 /// A row of `outbox_request` that was answered with APPLIED or TOO_LATE.

@@ -5,7 +5,7 @@ use rusqlite::{Connection, OptionalExtension, Row};
 
 use crate::model::revision::{Edit, Revision};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::list_keys;
 
 /// What the outbox row of a cancelled or changed message must get.
 #[derive(Clone, Debug)]
@@ -54,7 +54,7 @@ fn read_revised(row: &Row<'_>, key: &str) -> rusqlite::Result<Revised> {
     }
 
     let mut content = None;
-    if is_updated && key.starts_with(batches::PREFIX) && !row.get::<_, bool>("is_wiped")? {
+    if is_updated && key.starts_with(list_keys::PREFIX) && !row.get::<_, bool>("is_wiped")? {
         content = Some(read_content(row)?);
     }
 

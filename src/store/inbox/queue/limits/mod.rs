@@ -33,8 +33,8 @@ use crate::policy::route::CHECK_KIND;
 use crate::policy::{consent, lateness};
 use crate::settings::limits::Quota;
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::relation::is_copy_id;
 use crate::store::inbox::problems::outages;
+use crate::store::inbox::record::relation::is_copy_id;
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const CLOCK_KEY: Meta = Meta::LimitsClock;

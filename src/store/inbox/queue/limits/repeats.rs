@@ -7,7 +7,8 @@ use rusqlite::{Connection, OptionalExtension, Result};
 
 use crate::base::clock::ms;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, doubt};
+use crate::store::inbox::Turn;
+use crate::store::inbox::rules::objection;
 
 /// Selects a message that ended unsent. One given to another agent is not found, because its id has
 /// changed, so it still counts.
@@ -74,7 +75,7 @@ fn ended_unsent(inbox: &Connection, message_id: &str) -> Result<bool> {
         .optional()?;
 
     match id {
-        Some(id) => doubt::was_never_requested(inbox, id),
+        Some(id) => objection::was_never_requested(inbox, id),
         None => Ok(false),
     }
 }

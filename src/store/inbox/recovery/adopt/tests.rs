@@ -3,8 +3,10 @@
 use rusqlite::types::{FromSql, ValueRef};
 
 use super::*;
-use crate::store::inbox::actions::relation::copy_id;
-use crate::store::inbox::actions::requests::was_cancelled;
+use crate::store::inbox::doubt::restore::{MAY_BE_SENT, NOT_SENT};
+use crate::store::inbox::history::facts::was_cancelled;
+use crate::store::inbox::record::doubt::former_ids;
+use crate::store::inbox::record::relation::copy_id;
 use crate::store::inbox::{Did, OWN, mark_as_copy, predates_adoption};
 use crate::store::tests::{
     FINGERPRINT, TestInbox, add_message, add_report, put_in_doubt, run, select, states,
@@ -409,10 +411,7 @@ fn a_row_follows_its_messages_id_unless_its_result_is_final() {
             adopt(&turn, &row.with_id("former"), STALE),
             follows.then(|| id.clone())
         );
-        assert_eq!(
-            trace::former_ids(&turn, &id).unwrap().len(),
-            usize::from(follows)
-        );
+        assert_eq!(former_ids(&turn, &id).unwrap().len(), usize::from(follows));
     }
 }
 

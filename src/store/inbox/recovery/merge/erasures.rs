@@ -4,7 +4,7 @@
 use rusqlite::Result;
 
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::event_group;
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{By, Did, Meta, Turn};
 
 pub(super) struct Erasure {

@@ -32,9 +32,9 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::reports::Delivery;
 use crate::model::revision::Revision;
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::actions::relation::{Role, conflict_key};
-use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::lists::batches;
+use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::record::relation::{Role, conflict_key};
 use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
 use crate::store::inbox::sources::IS_SHARED;
 use crate::store::inbox::{Inbox, Meta, Turn, known_key, new_message_id, set_meta};
@@ -129,7 +129,7 @@ impl Stored {
 
         // An event that was inserted twice has two ids, and may have two times.
         let is_one_row = self.message_id == other.message_id
-            || batches::is_same_row(&self.dedup_key, &self.message_id, &other.message_id);
+            || list_keys::is_same_row(&self.dedup_key, &self.message_id, &other.message_id);
         self.revision
             .partial_cmp(&other.revision)
             .filter(|order| order.is_ne() || !is_one_row || self.substance == other.substance)
@@ -377,7 +377,7 @@ impl Merger<'_> {
     ) -> rusqlite::Result<Option<String>> {
         let is_same = |ours: &&Stored| {
             ours.message_id == theirs.message_id
-                || batches::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
+                || list_keys::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
         };
         let Some(ours) = ours.filter(|ours| !is_same(ours)) else {
             return Ok(None);

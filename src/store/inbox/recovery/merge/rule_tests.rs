@@ -2,8 +2,9 @@
 
 use super::*;
 use crate::store::inbox::OWN;
-use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::doubt::trace;
+use crate::store::inbox::history::facts::was_cancelled;
+use crate::store::inbox::record::doubt;
 use crate::store::tests::{
     FINGERPRINT, TestInbox, TestOutbox, add_message, add_message_to, add_row_to, put_in_doubt, run,
     select, states,
@@ -237,7 +238,7 @@ fn a_message_that_the_backup_lacks_is_in_doubt_unless_its_history_is_whole() {
         }
 
         assert_eq!(merge(&turn, trust), expected);
-        let former_ids = trace::former_ids(&turn, &MessageId::new("a")).unwrap();
+        let former_ids = doubt::former_ids(&turn, &MessageId::new("a")).unwrap();
         assert_eq!(
             former_ids.len(),
             usize::from(is_in_backups_outbox && !trust.continues_backup)
@@ -251,7 +252,7 @@ fn an_event_with_two_ids_is_one_message_unless_its_content_differs() {
     let turn = files.with("status = 'SENT'", "message_id = 'again'");
     assert_eq!(merge(&turn, CONFIRMED), "SENT");
     assert_eq!(
-        trace::former_ids(&turn, &MessageId::new("a")),
+        doubt::former_ids(&turn, &MessageId::new("a")),
         Ok(vec![MessageId::new("again")])
     );
     drop(turn);

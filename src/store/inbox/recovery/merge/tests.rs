@@ -9,7 +9,7 @@ use super::*;
 use crate::model::content::{MessageType, Rendered};
 use crate::model::message::{Class, Message};
 use crate::store::db;
-use crate::store::inbox::lists::removal::Removal;
+use crate::store::inbox::record::removal::Removal;
 use crate::store::inbox::{Arrival, By, Did, InitialStatus, Move, OWN, Record, records};
 
 const KEYS: usize = 8;

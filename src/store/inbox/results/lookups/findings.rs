@@ -6,7 +6,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::model::message::DestinationName;
 use crate::model::reports::{LookupQuery, Resemblance};
-use crate::store::inbox::actions::event_group::Lineage;
+use crate::store::inbox::record::event_group::Lineage;
 use crate::store::inbox::{Signal, Turn, records};
 
 /// The longest that a request can take, which is the upper limit of the setting `timeout`.

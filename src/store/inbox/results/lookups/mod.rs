@@ -2,7 +2,7 @@
 //!
 //! A message in ERROR is due for a lookup at its `due_ms`, with a growing backoff. If the vendor
 //! has the message, the answer settles it and is stored as a report. If the vendor never received
-//! it, it is requeued, unless `src/store/inbox/doubt/objection.rs` objects.
+//! it, it is requeued, unless `src/store/inbox/rules/objection.rs` objects.
 //!
 //! A search starts a day before the message was created, in case the clock was ahead. An unknown
 //! outcome that a lookup settles no longer counts towards `close_after_unknown`.
@@ -17,7 +17,7 @@ use crate::model::message::{DestinationName, MessageId};
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{LookedUp, Progress, VendorReport};
 use crate::store::db::Lossy;
-use crate::store::inbox::doubt::{Grounds, objection};
+use crate::store::inbox::rules::objection::{Grounds, objection};
 use crate::store::inbox::{By, Did, Meta, Move, Signal, Turn, meta, set_meta};
 
 /// Minimum and maximum delay between lookups. Within these bounds, the delay is half the time since

@@ -6,7 +6,7 @@ use super::*;
 use crate::base::clock::DAY_MS;
 use crate::model::message::Message;
 use crate::model::reports::Resemblance;
-use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::tests::*;
 
 fn d() -> DestinationName {

@@ -20,7 +20,7 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{Delivery, status_after_report};
 use crate::policy::{channel, consent};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::{Fact, Signal, Turn};
 
 /// How long to wait for the result of a vendor's fallback message. The message then counts as

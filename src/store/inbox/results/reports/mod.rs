@@ -17,7 +17,7 @@ use crate::model::message::{DestinationName, MessageId};
 use crate::model::reports::{Progress, VendorReport};
 use crate::policy::consent::OptOut;
 use crate::store::inbox::Turn;
-use crate::store::inbox::actions::relation::is_copy_id;
+use crate::store::inbox::record::relation::is_copy_id;
 
 /// The value of `report.failed_channel` when the vendor says that every channel has failed.
 const ALL_CHANNELS: &str = "all";

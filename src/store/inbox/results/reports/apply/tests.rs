@@ -7,7 +7,8 @@ use crate::model::message::Message;
 use crate::model::reports::{OptOutScope, Progress, VendorReport};
 use crate::policy::idempotency::{Doubt, Moment};
 use crate::store::inbox::actions::resend::CopyTerms;
-use crate::store::inbox::doubt::{Cause, has_provably_failed};
+use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::rules::objection::has_provably_failed;
 use crate::store::inbox::tests::*;
 use crate::store::inbox::{Did, InitialStatus};
 

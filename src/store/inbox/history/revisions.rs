@@ -1,4 +1,4 @@
-//! The column `inbox.revision`, and what becomes of a message whose histories have forked.
+//! The column `inbox.revision`, by which `recovery/forks.rs` compares two histories of a message.
 //!
 //! A change is a new time or text, a removal or return by an update of a list, or a hold other than
 //! the restore's. Forked copies are not held if both were last removed from their list.
@@ -16,13 +16,8 @@
 
 use rusqlite::{Result, params};
 
-use crate::model::message::MessageId;
-use crate::model::reason::Holds;
 use crate::model::revision::{Edit, Revision};
-use crate::store::inbox::{Fact, Turn, records};
-
-pub(crate) const FORKED: &str =
-    "ROW_CHANGED: two copies of the data have changed it differently. Check its text and time";
+use crate::store::inbox::Turn;
 
 impl Turn<'_> {
     pub(in crate::store::inbox) fn revision(&self, id: i64) -> Result<Revision> {
@@ -39,27 +34,5 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE main.inbox SET revision = ?2 WHERE id = ?1")?
             .execute(params![id, revision])
             .map(drop)
-    }
-
-    /// Records a removal that has lost against a possible send, so that it still keeps the message
-    /// from being queued again.
-    pub(super) fn keep_removal(&self, id: &MessageId) -> Result<()> {
-        self.establish(Fact::Cancelled, id.as_str(), "an update of its list")
-    }
-
-    /// Holds a message that is waiting or removed, unless every history has removed it. `merged` is
-    /// the revision of them all.
-    pub(super) fn settle_fork(&self, id: i64, merged: &Revision) -> Result<()> {
-        let Some(record) = records(self, &[id])?.pop() else {
-            return Ok(());
-        };
-
-        if merged.is_removal() {
-            self.mark_removed(&record)?;
-        } else {
-            self.undo_removal(&record)?;
-            self.add_holds(id, &Holds::parse(Some(FORKED)))?;
-        }
-        self.set_revision(id, merged)
     }
 }

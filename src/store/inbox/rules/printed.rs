@@ -10,9 +10,9 @@ use std::collections::BTreeSet;
 
 use rusqlite::{Connection, Result};
 
-use super::relation::conflict_key;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Fact, OWN, Record, Turn};
+use crate::store::inbox::record::relation::conflict_key;
+use crate::store::inbox::{Fact, OWN, Record};
 
 /// A held correction whose facts are out of date.
 #[derive(Clone)]
@@ -63,23 +63,4 @@ pub(crate) fn updates(
         }
     }
     Ok(updates)
-}
-
-impl Turn<'_> {
-    /// Applies an update. A run that a later one has overtaken does not know what is current, so it
-    /// only records what it has printed.
-    pub(crate) fn note_printed(&self, job: &str, update: &Update, is_latest: bool) -> Result<()> {
-        match update {
-            Update::Printed { message_id } => {
-                if is_latest {
-                    self.retract(Fact::NoLongerPrinted, message_id)?;
-                }
-                self.establish(Fact::Printed, message_id, job)
-            }
-            Update::Withdrawn { message_id } if is_latest => {
-                self.establish(Fact::NoLongerPrinted, message_id, "")
-            }
-            Update::Withdrawn { .. } => Ok(()),
-        }
-    }
 }

@@ -1,20 +1,29 @@
 //! Reads a message with its attempts, reports and audit entries.
 
+pub(crate) mod age;
+pub(crate) mod behind;
+pub(crate) mod doubt;
+pub(crate) mod event_group;
+pub(crate) mod list_keys;
+pub(crate) mod lookup;
+pub(crate) mod relation;
+pub(crate) mod removal;
+pub(crate) mod rendered;
+
 use rusqlite::{Connection, OptionalExtension, Row};
 use serde::{Deserialize, Serialize};
 
+use self::behind::Behind::EarlierMessage;
+use self::doubt::{CAUSE, Cause};
+use self::relation::{Relation, Role};
+use self::rendered::RENDERED;
 use crate::model::content::{MessageType, Rendered};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
-use crate::model::reason::{self, Reason, ReasonCode};
+use crate::model::reason::{self, Holds, Reason, ReasonCode};
 use crate::model::reports::Delivery;
+use crate::policy::consent;
 use crate::store::db::{Lossy, NamedRow, from_row};
-use crate::store::inbox::actions::relation::{Relation, Role};
-use crate::store::inbox::actions::{age, event_group};
-use crate::store::inbox::doubt::{CAUSE, Cause};
-use crate::store::inbox::queue::behind::Behind::EarlierMessage;
-use crate::store::inbox::queue::due::CLOSE_DEADLINE_MS;
-use crate::store::inbox::queue::rendered::{self, RENDERED};
 use crate::store::inbox::{MESSAGE, message};
 
 /// A row of `inbox`.
@@ -131,7 +140,10 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
     Ok(found)
 }
 
-fn record(inbox: &Connection, row: &Row<'_>) -> rusqlite::Result<Record> {
+pub(in crate::store::inbox) fn record(
+    inbox: &Connection,
+    row: &Row<'_>,
+) -> rusqlite::Result<Record> {
     let row = &NamedRow::new(row)?;
     let role = row
         .lossy::<Option<String>>("role")?
@@ -268,42 +280,48 @@ pub(crate) fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<
         .collect()
 }
 
-/// The id of a HELD key conflict of this message.
-pub(crate) fn other_content(
-    inbox: &Connection,
-    record: &Record,
-) -> rusqlite::Result<Option<MessageId>> {
-    let event = event_group::members(inbox, &record.source, &record.message.dedup_key)?;
-    let conflict = event
-        .into_iter()
-        .find(|member| member.id != record.id && member.is_held_conflict());
-    Ok(conflict.map(|conflict| conflict.message.message_id))
-}
+/// SQL for the start time of the current `inbox` row's last request that may have reached the
+/// vendor. NULL if none is recorded.
+pub(in crate::store::inbox) const REQUESTED_MS: &str = "(SELECT max(ms) FROM (
+    SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'
+    UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = inbox.id))";
 
-/// The id and status of the message that blocks this one's `ordering_key`.
-pub(crate) fn first_in_line(
-    inbox: &Connection,
-    record: &Record,
-) -> rusqlite::Result<Option<(MessageId, Status)>> {
-    inbox
-        .prepare_cached(
-            &format!("SELECT message_id, status FROM inbox
-              WHERE source = ?1 AND ordering_key = ?2 AND behind & {EarlierMessage} = 0 AND id <> ?3
-                AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED') ORDER BY id LIMIT 1"),
-        )?
-        .query_row((&record.source, &record.message.ordering_key, record.id), |row| Ok((row.lossy("message_id")?, row.lossy("status")?)))
-        .optional()
-}
+impl Record {
+    /// Why a HELD or PARKED message waits. Empty for any other.
+    pub(crate) fn holds(&self) -> Holds<'_> {
+        match self.status {
+            Status::Held | Status::Parked => Holds::parse(self.reason.as_deref()),
+            _ => Holds::parse(None),
+        }
+    }
 
-/// How many due messages precede this one at its destination.
-pub(crate) fn ahead(inbox: &Connection, record: &Record, now_ms: i64) -> rusqlite::Result<u32> {
-    let deadline_ms = now_ms + CLOSE_DEADLINE_MS;
-    inbox
-        .prepare_cached(
-            "SELECT count(*) FROM inbox
-              WHERE status = 'PENDING' AND behind = 0 AND destination = ?1 AND due_ms <= ?3
-                AND (urgency, min(ifnull(expires_at_ms, ?4), ?4), due_ms)
-                  < (SELECT urgency, min(ifnull(expires_at_ms, ?4), ?4), due_ms FROM inbox WHERE id = ?2)",
-        )?
-        .query_row((&record.message.destination, record.id, now_ms, deadline_ms), |row| row.lossy(0))
+    /// For a message in ERROR that was reassigned from another agent: the holds that it had there.
+    /// They apply again if the message is settled as not sent.
+    pub(crate) fn dormant_holds(&self) -> Holds<'_> {
+        if self.status != Status::Error {
+            return Holds::parse(None);
+        }
+
+        let reasons = Holds::parse(self.reason.as_deref());
+        let is_reassigned = reasons.has(ReasonCode::Reassigned);
+        reasons.only(|code| is_reassigned && code.is_hold())
+    }
+
+    /// The recipient as E.164, or as it is written if it is no valid number.
+    pub(in crate::store::inbox) fn number(&self) -> &str {
+        self.phone.as_deref().unwrap_or(&self.message.recipient)
+    }
+
+    /// Whether the vendor may have sent a fallback although the message is FAILED, which release
+    /// 0.2.0 recorded for some refusals. It asks every adapter, because the destination may be
+    /// gone.
+    pub(crate) fn may_have_fallen_back(&self) -> bool {
+        let falls_back = self
+            .vendor_code
+            .as_deref()
+            .is_some_and(crate::adapters::falls_back_after);
+        self.status == Status::Failed
+            && falls_back
+            && (self.wiped || consent::channels(&self.outgoing()).len() > 1)
+    }
 }

@@ -1,71 +1,15 @@
-//! The agent's id, and the suspension of an inbox that turns out to be a copy.
-//!
-//! If the inbox does not match its witness (`witness.rs`), nothing is ingested or sent until
-//! `adopt`.
-
-use std::path::{Path, PathBuf};
+//! Suspends an inbox that turns out to be a copy, and lets it send again.
 
 use rusqlite::Connection;
-use serde::{Deserialize, Serialize};
 
-use super::missing::{self, MissingPeriod};
-pub(crate) use super::witness::machine;
-pub(crate) use super::witness::witness_dir;
-pub(crate) use super::witness::{Revocation, Witness};
 use crate::model::fingerprint::random;
 use crate::store::db::{self, DbError};
+use crate::store::inbox::identity::missing::{self, MissingPeriod};
+use crate::store::inbox::identity::witness::{self, Revocation, Witness};
+use crate::store::inbox::identity::{
+    Witnessed, agent_id, needs_adopt, running_place, set_agent_id,
+};
 use crate::store::inbox::{Fact, Inbox, Meta, Turn, doubt, meta, remove_meta, set_meta};
-
-/// The path of `inbox.db`.
-pub fn path(state_dir: &Path) -> PathBuf {
-    state_dir.join("inbox/inbox.db")
-}
-
-/// Generates a readable, unique agent id.
-pub(crate) fn new_agent_id(state_dir: &Path) -> String {
-    let host = rustix::system::uname()
-        .nodename()
-        .to_string_lossy()
-        .into_owned();
-    format!("{host}:{}:{}", state_dir.display(), random::<8>()).replace('\n', " ")
-}
-
-/// This agent's id. Its outboxes store the id, so that no other agent serves them.
-pub fn agent_id(inbox: &Connection) -> rusqlite::Result<String> {
-    meta(inbox, Meta::Agent)?.ok_or(rusqlite::Error::QueryReturnedNoRows)
-}
-
-/// Sets the agent's id. Outboxes bound to a previous id must be bound again.
-pub fn set_agent_id(inbox: &Connection, id: &str) -> rusqlite::Result<()> {
-    set_meta(inbox, Meta::Agent, id)
-}
-
-/// A string that identifies this boot and this inbox file. Because of the state directory's lock,
-/// no two running agents share it.
-fn running_place(inbox: &Connection) -> String {
-    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    let (device, inode) = inbox
-        .path()
-        .and_then(|path| db::place(Path::new(path)))
-        .unwrap_or_default();
-    format!("{}-{device:x}-{inode:x}", boot.trim())
-}
-
-/// Why ingest and sending are suspended until `adopt`, if they are.
-pub(crate) fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
-    meta(inbox, Meta::NeedsAdopt)
-}
-
-/// Whether a message existed at the last `adopt` that followed a loss of history. If so, a failover
-/// or resend of it may be unrecorded.
-pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    Ok(adopted_up_to(inbox)? >= Some(id))
-}
-
-/// Whether an `adopt` has ever followed a loss of history, and up to which message.
-pub(crate) fn adopted_up_to(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(meta(inbox, Meta::AdoptedUpTo)?.and_then(|last| last.parse().ok()))
-}
 
 /// Puts open messages in doubt, and suspends ingest and sending until `adopt`. Returns false,
 /// changing nothing, if already suspended.
@@ -94,62 +38,6 @@ fn note_start_of_loss(inbox: &Connection, why: Option<Revocation>) -> rusqlite::
     }
 }
 
-/// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`,
-/// and in `outbox_meta`.
-pub(crate) const RESTORE_TOKEN: &str = Meta::RestoreToken.as_str();
-
-pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<String>> {
-    meta(inbox, Meta::RestoreToken)
-}
-
-/// When the backup was made from which the inbox was restored, until `adopt`.
-pub(crate) fn restored_backup_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    let copied_at = restore_token(inbox)?.and(meta(inbox, Meta::CopiedAt)?);
-    Ok(copied_at.and_then(|ms| ms.parse().ok()))
-}
-
-pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> {
-    let token = random::<8>();
-    set_meta(inbox, Meta::RestoreToken, &token)?;
-    Ok(token)
-}
-
-/// What the witness confirmed about the previous inbox, which a restore replaced and merged into
-/// this one. It is stored until `adopt`.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Witnessed {
-    pub(crate) agent: String,
-    pub(crate) turn: i64,
-    /// The replaced inbox had every ingested message that was created after this time.
-    pub(crate) complete_after_ms: i64,
-    /// The backup was an earlier state of the replaced inbox, so no history is missing.
-    pub(crate) continues_backup: bool,
-    /// The replaced inbox has followed the backup's agent, directly or through other restores. Only
-    /// its own missing period is missing.
-    #[serde(default)]
-    pub(crate) covers_backup: bool,
-}
-
-impl Witnessed {
-    pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, Meta::Witnessed)?.and_then(|json| serde_json::from_str(&json).ok()))
-    }
-
-    pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
-        set_meta(inbox, Meta::Witnessed, &serde_json::json!(self).to_string())
-    }
-
-    /// Drops the confirmation and puts open messages in doubt. Needed when the restored inbox has
-    /// itself been copied.
-    pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
-        if meta(inbox, Meta::Witnessed)?.is_some() {
-            doubt::doubt_all(inbox)?;
-            remove_meta(inbox, Meta::Witnessed)?;
-        }
-        Ok(())
-    }
-}
-
 impl Inbox {
     /// At startup: compares the inbox with its witness, which every later commit updates.
     pub fn compare_with(&mut self, witness: Witness) -> Result<(), DbError> {
@@ -158,7 +46,7 @@ impl Inbox {
                 .mismatch(&agent_id(&self.connection)?, self.last.turn)
                 .map_err(|error| db::other(format!("witness file: {error}")))?;
             // A reverted machine runs as usual until somebody deletes its witness.
-            if mismatch == Some(super::witness::MISSING) {
+            if mismatch == Some(witness::MISSING) {
                 note_start_of_loss(&self.connection, witness.revoked())?;
             }
             if let Some(mismatch) = mismatch {
@@ -241,13 +129,8 @@ impl Turn<'_> {
         self.resume_sending()
     }
 
-    /// Makes [`predates_adoption`] true of every present message.
-    pub(crate) fn note_lost_history(&self) -> rusqlite::Result<()> {
-        set_meta(self, Meta::AdoptedUpTo, &self.last_row()?.to_string())
-    }
-
     /// Like [`Turn::clear_copy_mark`], for an inbox with a complete history.
-    pub(super) fn resume_sending(&self) -> rusqlite::Result<()> {
+    pub(in crate::store::inbox) fn resume_sending(&self) -> rusqlite::Result<()> {
         if let Some(witness) = self.witness {
             let begun = witness.begin(&agent_id(self)?, self.number());
             begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
@@ -259,5 +142,17 @@ impl Turn<'_> {
         remove_meta(self, Meta::CopiedAt)?;
         self.finish_tracing()?;
         super::moving::FinalMark::remove(self)
+    }
+}
+
+impl Witnessed {
+    /// Drops the confirmation and puts open messages in doubt. Needed when the restored inbox has
+    /// itself been copied.
+    pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
+        if meta(inbox, Meta::Witnessed)?.is_some() {
+            doubt::doubt_all(inbox)?;
+            remove_meta(inbox, Meta::Witnessed)?;
+        }
+        Ok(())
     }
 }

@@ -14,7 +14,7 @@ use crate::base::storage;
 use crate::store::db;
 use crate::store::db::DbError;
 
-pub(super) const MISSING: &str =
+pub(in crate::store::inbox) const MISSING: &str =
     "the state directory is a copy, or its witness directory was deleted";
 /// The width of the turn number, with which the file begins.
 const TURN_WIDTH: usize = 20;
@@ -146,7 +146,7 @@ impl Witness {
         Self::open_to_read(state_dir).ok()?.revoked()
     }
 
-    pub(super) fn revoked(&self) -> Option<Revocation> {
+    pub(in crate::store::inbox) fn revoked(&self) -> Option<Revocation> {
         Revocation::parse(&self.text().ok()?)
     }
 
@@ -201,12 +201,16 @@ impl Witness {
     }
 
     /// Why an inbox with this agent and turn is not the one written last, or `None` if it is.
-    pub(super) fn mismatch(&self, agent: &str, turn: i64) -> io::Result<Option<&'static str>> {
+    pub(in crate::store::inbox) fn mismatch(
+        &self,
+        agent: &str,
+        turn: i64,
+    ) -> io::Result<Option<&'static str>> {
         Ok(Self::compare(&self.text()?, agent, turn))
     }
 
     /// Says why the witness is gone, if it was revoked or its volume is missing.
-    pub(super) fn explain(&self, mismatch: &str) -> String {
+    pub(in crate::store::inbox) fn explain(&self, mismatch: &str) -> String {
         if let Some(why) = self.revoked() {
             return why.reason().to_owned();
         }

@@ -20,11 +20,15 @@
 //!
 //! # Invariants
 //!
-//! - **A destination is its account, not its name.** `relabel.rs` gives its rows in `inbox.db` the
+//! - **A destination is its account, not its name.** `destinations/relabel.rs` gives its rows in `inbox.db` the
 //!   new name, so no query has to know about renames. Names from outside, such as those in opt-outs
 //!   and outbox rows, go through `Names`.
 
-mod relabel;
+/// Identifies the account. Hashed because its URL may contain a token.
+pub(in crate::store::inbox) fn account_hash(destination: &DestinationSettings) -> String {
+    fingerprint::of_parts("", "", &destination.account())
+}
+
 #[cfg(test)]
 mod tests;
 
@@ -33,39 +37,38 @@ use std::collections::{BTreeMap, BTreeSet};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use super::mocks;
 use crate::config::{DestinationSettings, Settings};
 use crate::model::condition::Scope;
 use crate::model::fingerprint;
 use crate::model::message::{DestinationName, Message};
 use crate::policy::consent::OptOut;
 use crate::store::db::{self, Lossy};
-use crate::store::inbox::holds::mocks;
-use crate::store::inbox::results::account;
 use crate::store::inbox::{Meta, meta};
 
-const KEY: Meta = Meta::DestinationNames;
+pub(in crate::store::inbox) const KEY: Meta = Meta::DestinationNames;
 
 /// The current and former names of destinations.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 pub(crate) struct Names {
     /// The destinations that were configured when the agent last started, each with its
     /// [`Configured::profile`].
-    configured: BTreeMap<String, String>,
-    former: BTreeMap<String, Former>,
+    pub(in crate::store::inbox) configured: BTreeMap<String, String>,
+    pub(in crate::store::inbox) former: BTreeMap<String, Former>,
     /// The names that had `bulk_resend = false` when they were last configured.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    without_bulk_resend: BTreeSet<String>,
+    pub(in crate::store::inbox) without_bulk_resend: BTreeSet<String>,
     /// Every name that a destination of this agent has had.
     #[serde(default)]
     ever: BTreeSet<String>,
     /// The destinations that were, or could have been, the mock vendor at the last start or reload.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    mocks: mocks::Candidates,
+    pub(in crate::store::inbox) mocks: mocks::Candidates,
 }
 
 /// What became of a former name. Another destination may be using the name now.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
-struct Former {
+pub(in crate::store::inbox) struct Former {
     /// The current name, if the rename is certain and no destination has used the former name after
     /// that rename.
     renamed_to: Option<String>,
@@ -78,27 +81,27 @@ struct Former {
 }
 
 /// A destination in the current settings.
-struct Configured {
-    name: String,
-    account: String,
+pub(in crate::store::inbox) struct Configured {
+    pub(in crate::store::inbox) name: String,
+    pub(in crate::store::inbox) account: String,
     /// A hash of the non-secret settings, such as the sender. Its format may change, because it
     /// only distinguishes destinations that share an account.
-    profile: String,
+    pub(in crate::store::inbox) profile: String,
 }
 
 /// The account of each name in `inbox.db`. Release 0.1.0 did not record accounts.
-type Stored = BTreeMap<String, Option<String>>;
+pub(in crate::store::inbox) type Stored = BTreeMap<String, Option<String>>;
 
 /// A rule that pairs a stored name with a configured destination.
 type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
 
 /// How the settings differ from those of the last start.
 #[derive(Default)]
-struct Changes {
-    renames: BTreeMap<String, String>,
+pub(in crate::store::inbox) struct Changes {
+    pub(in crate::store::inbox) renames: BTreeMap<String, String>,
     /// For each name that lost its destination without a certain rename: the destinations that may
     /// be the same one.
-    candidates: BTreeMap<String, BTreeSet<String>>,
+    pub(in crate::store::inbox) candidates: BTreeMap<String, BTreeSet<String>>,
     /// Destinations that have kept both name and account.
     unchanged: BTreeSet<String>,
 }
@@ -186,7 +189,11 @@ impl Names {
 
     /// Pairs the stored names with the configured destinations, from the strongest evidence to the
     /// weakest.
-    fn changes(&self, stored: &Stored, configured: &[Configured]) -> Changes {
+    pub(in crate::store::inbox) fn changes(
+        &self,
+        stored: &Stored,
+        configured: &[Configured],
+    ) -> Changes {
         let same_account =
             |old: &String, new: &Configured| stored[old].as_ref() == Some(&new.account);
         let same_profile = |old: &String, new: &Configured| {
@@ -255,7 +262,11 @@ impl Names {
     }
 
     /// Adds these destinations to those that the agent has had.
-    fn including(mut self, stored: &Stored, configured: &[Configured]) -> Self {
+    pub(in crate::store::inbox) fn including(
+        mut self,
+        stored: &Stored,
+        configured: &[Configured],
+    ) -> Self {
         let earlier = stored.keys().chain(self.configured.keys());
         self.ever.extend(earlier.cloned());
         self.ever
@@ -264,7 +275,11 @@ impl Names {
     }
 
     /// The names after these changes.
-    fn after(&self, changes: &Changes, configured: &[Configured]) -> Self {
+    pub(in crate::store::inbox) fn after(
+        &self,
+        changes: &Changes,
+        configured: &[Configured],
+    ) -> Self {
         let configured: BTreeMap<_, _> = configured
             .iter()
             .map(|one| (one.name.clone(), one.profile.clone()))
@@ -322,17 +337,17 @@ impl Names {
 }
 
 impl Configured {
-    fn all(settings: &Settings) -> Vec<Self> {
+    pub(in crate::store::inbox) fn all(settings: &Settings) -> Vec<Self> {
         let describe = |one: &DestinationSettings| Self {
             name: one.name.clone(),
-            account: account::hash(one),
+            account: account_hash(one),
             profile: fingerprint::of_parts("", "", &format!("{:?}", one.adapter())),
         };
         settings.destinations.iter().map(describe).collect()
     }
 }
 
-fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
+pub(in crate::store::inbox) fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
     let mut stored = inbox
         .prepare("SELECT name FROM destination WHERE name <> ?1")?
         .query_map([Scope::All.as_str()], |row| Ok((row.lossy("name")?, None)))?

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::event_group::Lineage;
-use crate::store::inbox::actions::relation::copy_id;
 use crate::store::inbox::actions::resend::possibly_repeated;
+use crate::store::inbox::record::event_group::Lineage;
+use crate::store::inbox::record::relation::copy_id;
 use crate::store::inbox::{
     By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta, set_meta,
 };

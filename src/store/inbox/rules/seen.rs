@@ -13,10 +13,12 @@ use std::collections::hash_map::Entry;
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
-use super::event_group::{self, Lineage};
 use super::versions;
 use crate::model::lifecycle::Status;
-use crate::store::inbox::{Record, Turn, last_change, last_row, lists};
+use crate::store::inbox::history::{Entries, last_entry};
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::{Record, last_change, last_row};
 
 /// Releases, holds and cancellations. A settlement that queues a message again is a release too.
 const SELECT_DECISIONS: &str = "
@@ -49,13 +51,6 @@ pub(crate) struct Seen {
     /// See [`Self::strictly`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_strict: bool,
-}
-
-/// Consecutive entries of the audit log.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) struct Entries {
-    first: i64,
-    last: i64,
 }
 
 /// What has happened to the messages of one event since the question.
@@ -156,7 +151,7 @@ impl Seen {
                 return Ok(true);
             }
 
-            let is_list_row = lists::is_row(&record.source, &record.message.dedup_key);
+            let is_list_row = list_keys::is_row(&record.source, &record.message.dedup_key);
             if is_list_row && self.has_missed(inbox, SELECT_ROW_UPDATES, record)? {
                 return Ok(true);
             }
@@ -240,21 +235,4 @@ impl Seen {
         };
         Ok(!entries.iter().all(is_own))
     }
-}
-
-impl Turn<'_> {
-    /// Runs `work`, and also returns the entries that it has added to the audit log.
-    pub(crate) fn with_entries<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<(T, Entries)> {
-        let first = last_entry(self)? + 1;
-        let result = work()?;
-        let last = last_entry(self)?;
-
-        Ok((result, Entries { first, last }))
-    }
-}
-
-fn last_entry(inbox: &Connection) -> Result<i64> {
-    inbox
-        .prepare_cached("SELECT coalesce(max(id), 0) FROM audit")?
-        .query_row([], |row| row.get(0))
 }

@@ -11,15 +11,14 @@ use std::fmt;
 
 use rusqlite::Connection;
 
-use super::{CANCELLED_IN_DOUBT, Cause};
+use super::lost_fallback;
 use crate::model::lifecycle::Status;
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::actions::event_group::{Lineage, is_superseded};
-use crate::store::inbox::actions::requests::was_cancelled;
-use crate::store::inbox::destinations::failover::may_have_moved_unrecorded;
-use crate::store::inbox::recovery::{forgotten, unadopted};
-use crate::store::inbox::results::lost_fallback;
-use crate::store::inbox::{Fact, Meta, Record, records};
+use crate::store::inbox::history::facts::was_cancelled;
+use crate::store::inbox::identity::{forgotten, unadopted};
+use crate::store::inbox::record::doubt::{CANCELLED_IN_DOUBT, Cause};
+use crate::store::inbox::record::event_group::{Lineage, is_superseded};
+use crate::store::inbox::{Fact, Meta, Record, predates_adoption, records};
 
 /// Why the caller believes that the customer does not have the message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -229,6 +228,17 @@ impl fmt::Display for Objection {
             }
         })
     }
+}
+
+/// Whether a message may have failed over without a record here: before a restore, or at another
+/// agent.
+pub(crate) fn may_have_moved_unrecorded(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    if predates_adoption(inbox, id)? {
+        return Ok(true);
+    }
+    inbox
+        .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND attempts = 0")?
+        .exists([id])
 }
 
 #[cfg(test)]

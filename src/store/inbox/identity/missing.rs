@@ -6,12 +6,7 @@ use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::model::reason::{Holds, ReasonCode};
-use crate::model::revision::Edit;
-use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{
-    Fact, Meta, Turn, Witnessed, agent_id, meta, needs_adopt, remove_meta, set_meta,
-};
+use crate::store::inbox::{Fact, Meta, Turn, Witnessed, agent_id, meta, remove_meta, set_meta};
 
 /// The advice for a period without `from_ms`.
 pub(crate) const UNKNOWN_START: &str = "The start of the missing period is not known. After a revert or a copy, it is the time when the machine's snapshot or the copy was made.";
@@ -87,7 +82,7 @@ pub(crate) fn note_copy(inbox: &Connection, at_ms: Option<i64>) -> Result<()> {
 
 /// Like [`note_copy`], for an inbox that may have run since it was copied, so that its last
 /// heartbeat says nothing.
-pub(super) fn note_copy_of_unknown_age(inbox: &Connection) -> Result<()> {
+pub(in crate::store::inbox) fn note_copy_of_unknown_age(inbox: &Connection) -> Result<()> {
     inbox
         .execute(
             "INSERT OR IGNORE INTO meta (key, value) VALUES (?1, '')",
@@ -116,21 +111,5 @@ impl Turn<'_> {
             until_ms: self.now_ms,
         };
         self.set_missing_period(MissingPeriod::read(self)?.or(Some(until_now)))
-    }
-
-    /// Holds a new, moved or returning row of a list in doubt, if a period is missing. Returns
-    /// whether one is.
-    pub(in crate::store::inbox) fn hold_if_period_is_missing(&self, id: i64) -> Result<bool> {
-        if MissingPeriod::read(self)?.is_none() || needs_adopt(self)?.is_some() {
-            return Ok(false);
-        }
-
-        let reason = ReasonCode::Adopted
-            .with("its row may have been uploaded and sent during the period lost in a restore");
-        self.add_holds(id, &Holds::parse(Some(&reason)))?;
-        self.add_doubt(id, Cause::Unrecorded)?;
-        // A new revision makes any change of this row in the lost history count as a fork.
-        self.revise(id, Edit::Holds)?;
-        Ok(true)
     }
 }

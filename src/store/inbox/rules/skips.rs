@@ -17,27 +17,24 @@
 //! A skipped message is unchanged, so it still needs attention, and its id still sends it. The rule
 //! is asked only about messages that the action could change, so a skip never hides an error.
 
-mod same_text;
-
 use std::fmt;
 
 use rusqlite::{Connection, Result};
 
-pub(crate) use self::same_text::SameTexts;
+use super::causes::is_account_blamed;
 use super::handled::is_result_handled;
+use super::list_hold::ListHold;
 use super::resend::{Proof, forbidding_bulk_resend, has_invalid_number, is_advisable};
-use super::{age, event_group, printed, versions};
+use super::same_text::SameTexts;
+use super::{lost_fallback, printed, versions};
 use crate::base::clock::{self, Now};
 use crate::base::text::shell;
 use crate::config::Settings;
-use crate::model::first;
 use crate::model::message::MessageId;
-use crate::model::reason;
+use crate::model::{first, reason};
 use crate::policy::{Policy, route};
-use crate::store::inbox::holds::whole_list::ListHold;
-use crate::store::inbox::problems::causes::is_account_blamed;
-use crate::store::inbox::results::lost_fallback;
-use crate::store::inbox::{By, Fact, Record, Turn};
+use crate::store::inbox::record::{age, event_group};
+use crate::store::inbox::{Fact, Record};
 
 /// A bulk action that follows the rule.
 #[derive(Clone, Copy, PartialEq)]
@@ -203,14 +200,6 @@ pub(crate) fn with_failure(inbox: &Connection, ids: &[i64], failure: Failure) ->
     let mut statement = inbox.prepare_cached(&sql)?;
     let found = statement.query_map([serde_json::json!(ids).to_string()], |row| row.get(0))?;
     found.collect()
-}
-
-impl Turn<'_> {
-    /// Makes bulk resends skip a message for which a bulk cancellation has come too late.
-    pub(crate) fn note_matched_cancellation(&self, record: &Record, by: &By) -> Result<()> {
-        let id = record.message.message_id.as_str();
-        self.establish(Fact::MatchedCancellation, id, &by.who)
-    }
 }
 
 /// The reason for which the message would expire, if it were still queued.

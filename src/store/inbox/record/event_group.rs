@@ -9,11 +9,12 @@ use std::collections::HashSet;
 
 use rusqlite::Connection;
 
+use super::doubt;
 use super::relation::{IS_CHILD, Relation, Role, copy_id};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::doubt::trace;
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{Fact, Record, is_retained, known_key, named, records};
 
 /// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in
@@ -75,7 +76,7 @@ pub(crate) fn members(
 }
 
 /// Like [`members`], but skips messages with an unwanted role, and whatever derives from them.
-pub(super) fn members_where(
+pub(in crate::store::inbox) fn members_where(
     inbox: &Connection,
     source: &str,
     key: &str,
@@ -119,7 +120,7 @@ pub(crate) fn may_have_derived(
 }
 
 /// Like [`may_have_derived`], for copies that have not finished.
-pub(super) fn may_have_open_copies(
+pub(in crate::store::inbox) fn may_have_open_copies(
     inbox: &Connection,
     source: &str,
     key: &str,
@@ -240,7 +241,7 @@ impl Lineage {
 
         let mut former_ids = Vec::new();
         for record in &lineage {
-            former_ids.extend(trace::former_ids(inbox, &record.message.message_id)?);
+            former_ids.extend(doubt::former_ids(inbox, &record.message.message_id)?);
         }
 
         Ok(Self {
@@ -263,7 +264,7 @@ impl Lineage {
         self.records.iter().any(|own| own.id == record.id)
     }
 
-    pub(super) fn ancestors(&self) -> &[Record] {
+    pub(in crate::store::inbox) fn ancestors(&self) -> &[Record] {
         &self.records[..self.records.len() - 1]
     }
 
@@ -279,7 +280,7 @@ impl Lineage {
     pub(crate) fn created_at_ms(&self) -> i64 {
         self.former_ids
             .iter()
-            .filter_map(trace::generated_at_ms)
+            .filter_map(doubt::generated_at_ms)
             .fold(self.records[0].message.created_at_ms, i64::min)
     }
 
@@ -341,6 +342,18 @@ impl Lineage {
 
         Ok(is_recorded || doubt.is_some() && self.reported_copies(inbox)? > 0)
     }
+}
+
+/// The id of a HELD key conflict of this message.
+pub(crate) fn other_content(
+    inbox: &Connection,
+    record: &Record,
+) -> rusqlite::Result<Option<MessageId>> {
+    let event = event_group::members(inbox, &record.source, &record.message.dedup_key)?;
+    let conflict = event
+        .into_iter()
+        .find(|member| member.id != record.id && member.is_held_conflict());
+    Ok(conflict.map(|conflict| conflict.message.message_id))
 }
 
 #[cfg(test)]

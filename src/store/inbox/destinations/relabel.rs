@@ -1,11 +1,11 @@
 //! Renames a destination throughout `inbox.db`. This reads all rows, but only at the first start
 //! after a rename. Past events, audited pauses and the counters of `metrics` keep the old name.
 
-use super::{Configured, KEY, Names, stored};
 use crate::config::Settings;
 use crate::policy::route;
 use crate::store::db::Lossy;
-use crate::store::inbox::holds::mocks;
+use crate::store::inbox::rules::mocks;
+use crate::store::inbox::rules::names::{Configured, KEY, Names, stored};
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// The name by which `RUST_LOG` knows this module.

@@ -1,12 +1,14 @@
-//! Operator actions on messages and destinations. Each is audited in the same turn.
+//! Changes a message's status. A change that an operator or a lookup requests is audited in the same
+//! turn.
 
 use rusqlite::params;
 
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::doubt::{Grounds, objection};
-use crate::store::inbox::shared::pauses::LastPause;
+use crate::store::db::Lossy;
+use crate::store::inbox::record::behind::Behind::Requests;
+use crate::store::inbox::rules::objection::{Grounds, objection};
 use crate::store::inbox::{By, Did, Record, Turn, records};
 
 /// A status change that an operator or a lookup requests.
@@ -106,29 +108,60 @@ impl Turn<'_> {
         self.audit(&by.doing(Did::Release), id, Some(before), Some(after))
     }
 
-    /// Pauses a destination, or all of them with `ALL`.
-    pub fn pause(&self, name: &str, by: &By) -> rusqlite::Result<()> {
-        self.prepare_cached(
-            "INSERT INTO destination (name, paused_at_ms, paused_note) VALUES (?1, ?2, ?3)
-             ON CONFLICT (name) DO UPDATE SET paused_at_ms = coalesce(paused_at_ms, ?2), paused_note = coalesce(?3, paused_note)",
-        )?
-        .execute(params![name, self.now_ms, by.note])?;
+    /// Changes a message's status; false if it is no longer `from`. A message that waits for a
+    /// retry after an unknown outcome can only become SENT or ERROR: any other change makes it
+    /// ERROR, and returns false.
+    pub fn move_on(
+        &self,
+        id: i64,
+        from: Status,
+        to: Status,
+        reason: Option<&str>,
+    ) -> rusqlite::Result<bool> {
+        let leaves_the_retries = !from.is_finished() && !matches!(to, Status::Sent | Status::Error);
+        if leaves_the_retries && self.retry_doubt(id)?.is_some() {
+            self.stop_retries(id, from, reason)?;
+            return Ok(false);
+        }
 
-        self.note_pause(name, LastPause::Local(self.now_ms))?;
-        self.audit(by, name, None, None)
+        let sql = format!(
+            "UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~{Requests} WHERE id = ?1 AND status = ?2"
+        );
+        let moved = self.prepare_cached(&sql)?.execute(params![
+            id,
+            from,
+            to,
+            reason,
+            self.next_change(),
+            self.now_ms
+        ])?;
+        if moved != 1 {
+            return Ok(false);
+        }
+
+        if from.is_finished() || to.is_finished() {
+            self.account_for_result(id, from, to)?;
+        }
+        Ok(true)
     }
 
-    /// Ends a pause. False if there was none.
-    pub fn resume(&self, name: &str, by: &By) -> rusqlite::Result<bool> {
-        let ended = self
-            .prepare_cached(
-                "UPDATE destination SET paused_at_ms = NULL, paused_note = NULL WHERE name = ?1 AND paused_at_ms IS NOT NULL",
-            )?
-            .execute([name])?;
-
-        if ended == 1 {
-            self.audit(by, name, None, None)?;
+    /// Updates the doubt and the tally of a message that has gained, lost or changed its result.
+    fn account_for_result(&self, id: i64, from: Status, to: Status) -> rusqlite::Result<()> {
+        if matches!(to, Status::Sent | Status::Failed) {
+            self.remove_doubt(id)?;
+        } else {
+            self.remove_retry_doubt(id)?;
         }
-        Ok(ended == 1)
+
+        let destination = self
+            .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
+            .query_row([id], |row| row.lossy(0))?;
+        if from.is_finished() {
+            self.count(&destination, from.as_str(), -1);
+        }
+        if to.is_finished() {
+            self.count(&destination, to.as_str(), 1);
+        }
+        Ok(())
     }
 }

@@ -8,14 +8,14 @@ use std::collections::{BTreeSet, HashMap};
 
 use rusqlite::{Connection, Result};
 
+use super::lost_fallback;
+use super::versions::Standing;
 use crate::base::clock::{self, DAY_MS};
 use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::message::MessageId;
 use crate::policy::route;
-use crate::store::inbox::actions::event_group::Lineage;
-use crate::store::inbox::actions::versions::Standing;
-use crate::store::inbox::results::lost_fallback;
+use crate::store::inbox::record::event_group::Lineage;
 use crate::store::inbox::{Record, records};
 
 /// The messages of a number that are open, or have changed since a time.

@@ -20,17 +20,14 @@
 
 use rusqlite::{Connection, OptionalExtension, Result};
 
-use super::event_group::{self, Lineage};
+use super::objection::{has_provably_failed, was_never_requested};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::problem::ProblemKind;
 use crate::model::reason::{Reason, ReasonCode};
-use crate::store::inbox::doubt::{has_provably_failed, was_never_requested};
-use crate::store::inbox::{
-    By, Did, Fact, Record, Turn, known_key, needs_adopt, predates_adoption, records,
-};
+use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::{Fact, Record, known_key, needs_adopt, predates_adoption, records};
 
-const REPLACED_BY: &str = "replaced by";
+pub(in crate::store::inbox) const REPLACED_BY: &str = "replaced by";
 
 /// Whether the customer has a version, or will get it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -206,7 +203,7 @@ pub(crate) fn cancel_note(stored_reason: Option<&str>) -> &str {
 }
 
 /// Whether `release --replace` has cancelled the message. The view `replacement` has the same test.
-pub(super) fn is_replaced(inbox: &Connection, record: &Record) -> Result<bool> {
+pub(in crate::store::inbox) fn is_replaced(inbox: &Connection, record: &Record) -> Result<bool> {
     let note = cancel_note(record.reason.as_deref());
     let Some(named_id) = replacement_word(note) else {
         return Ok(false);
@@ -253,48 +250,4 @@ pub(crate) fn correction_gone(inbox: &Connection, record: &Record) -> Result<Opt
         other.is_conflict() && is_chosen
     });
     Ok(others.pop().map(|(other, _)| other))
-}
-
-impl Turn<'_> {
-    /// Cancels the waiting versions, and ends the problems of the failed ones. They must have been
-    /// read in this turn, and have no [`Obstacle`].
-    pub(crate) fn retire_versions(
-        &self,
-        others: &OtherVersions,
-        replacement: &MessageId,
-        by: &By,
-    ) -> Result<()> {
-        let reason = ReasonCode::Cancel.with(format_args!("{REPLACED_BY} {replacement}"));
-        let note = by
-            .note
-            .clone()
-            .unwrap_or_else(|| format!("{REPLACED_BY} {replacement}"));
-        let by = By {
-            note: Some(note),
-            ..by.clone()
-        };
-
-        for (record, _) in &others.all {
-            let message_id = record.message.message_id.as_str();
-            self.establish(Fact::ReplacedBy, message_id, replacement.as_str())?;
-
-            let problem = match record.status {
-                Status::Failed => ProblemKind::Rejected,
-                Status::Sent => ProblemKind::Undelivered,
-                Status::Expired => ProblemKind::Expired,
-                status if status.is_waiting() => {
-                    self.cancel(record, Some(&reason), &by.doing(Did::Cancel))?;
-                    continue;
-                }
-                _ => continue,
-            };
-            self.handle(message_id, problem, &by.doing(Did::Handled))?;
-
-            // Prevent a resend, which would duplicate the replacement, perhaps at a wrong number.
-            if problem != ProblemKind::Expired {
-                self.cancel(record, None, &by)?;
-            }
-        }
-        Ok(())
-    }
 }
