@@ -31,7 +31,8 @@ pub fn baseline() -> Option<String> {
 pub struct Rounds<T> {
     /// Of the program under test.
     pub ours: Vec<T>,
-    baseline: Vec<T>,
+    /// Empty without `BENCH_BASELINE`.
+    pub baseline: Vec<T>,
 }
 
 impl<T> Rounds<T> {

@@ -30,7 +30,8 @@ impl Folder {
         Self::with_program(&program(), vendor, threads)
     }
 
-    pub fn with_program(program: &str, vendor: SocketAddr, threads: usize) -> Self {
+    /// With the settings that `init` writes.
+    pub fn init(program: &str) -> Self {
         let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".into()))
             .expect("a folder");
         let this = Self {
@@ -38,6 +39,11 @@ impl Folder {
             program: program.to_owned(),
         };
         this.command(&["init"]);
+        this
+    }
+
+    pub fn with_program(program: &str, vendor: SocketAddr, threads: usize) -> Self {
+        let this = Self::init(program);
         let state = this
             .dir
             .path()
@@ -277,6 +283,13 @@ impl Agent {
             .map(|word| word.parse().unwrap_or(0.0))
             .collect();
         ((fields[11] + fields[12]) / 100.0, self.megabytes("VmHWM:"))
+    }
+
+    /// The exact processor seconds so far, including those of threads that have ended.
+    pub fn cpu_seconds(&self) -> f64 {
+        let pid = nix::unistd::Pid::from_raw(self.0.id() as i32);
+        let clock = nix::time::clock_getcpuclockid(pid).expect("alive");
+        Duration::from(clock.now().expect("a time")).as_secs_f64()
     }
 
     /// The processor seconds of its living threads. Unlike [`Self::usage`], this is exact enough

@@ -1,6 +1,7 @@
 //! Speed and memory of the whole agent, as ratios against yardsticks of the same run. The vendor is
 //! a lean server in this process.
 
+mod actions;
 mod api;
 mod baseline;
 mod cookbook;
@@ -239,6 +240,7 @@ fn main() -> ExitCode {
         ("idle", idle::run),
         ("lists", lists::run),
         ("updates", updates::run),
+        ("actions", actions::run),
         ("repeats", repeats::run),
         ("jobs", jobs::run),
         ("opt-outs", opt_outs::run),
