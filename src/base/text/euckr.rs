@@ -5,7 +5,13 @@
 //! are counted separately, because vendors treat them differently and BizPpurio does not document
 //! how.
 
-use encoding_rs::{EUC_KR, EncoderResult};
+use std::sync::LazyLock;
+
+use encoding_rs::EUC_KR;
+
+/// The codes of all Hangul syllables, because the encoder searches its tables for each one.
+static SYLLABLES: LazyLock<Vec<Option<[u8; 2]>>> =
+    LazyLock::new(|| ('가'..='힣').map(encode).collect());
 
 /// The size of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,9 +32,6 @@ pub(crate) fn measure(text: &str) -> Measured {
         outside_ksx1001: 0,
         unencodable: None,
     };
-    let mut encoder = EUC_KR.new_encoder();
-    let mut source = [0_u8; 4];
-    let mut encoded = [0_u8; 16];
     let mut after_cr = false;
 
     for character in text.chars() {
@@ -37,31 +40,41 @@ pub(crate) fn measure(text: &str) -> Measured {
         if ends_crlf {
             continue;
         }
-        if matches!(character, '\r' | '\n') {
-            measured.bytes += 2;
+        if character.is_ascii() {
+            measured.bytes += if matches!(character, '\r' | '\n') {
+                2
+            } else {
+                1
+            };
             continue;
         }
 
-        let piece = character.encode_utf8(&mut source);
-        let (result, _, written) =
-            encoder.encode_from_utf8_without_replacement(piece, &mut encoded, false);
-        match (result, written) {
-            (EncoderResult::InputEmpty, 1) => measured.bytes += 1,
-            (EncoderResult::InputEmpty, 2) => {
-                measured.bytes += 2;
-                // In KS X 1001 both bytes are at least 0xA1. CP949 uses the remaining space.
-                if encoded[0] < 0xA1 || encoded[1] < 0xA1 {
-                    measured.outside_ksx1001 += 1;
-                }
-            }
-            _ => {
-                measured.bytes += 2;
-                measured.unencodable.get_or_insert(character);
-            }
+        measured.bytes += 2;
+        let code = match character {
+            '가'..='힣' => SYLLABLES[character as usize - '가' as usize],
+            _ => encode(character),
+        };
+        match code {
+            // In KS X 1001 both bytes are at least 0xA1. CP949 uses the remaining space.
+            Some([0xA1..=0xFF, 0xA1..=0xFF]) => {}
+            Some(_) => measured.outside_ksx1001 += 1,
+            None => measured.unencodable = measured.unencodable.or(Some(character)),
         }
     }
 
     measured
+}
+
+/// The two bytes of a character outside ASCII, if CP949 has it.
+fn encode(character: char) -> Option<[u8; 2]> {
+    let mut source = [0_u8; 4];
+    let mut encoded = [0_u8; 16];
+    let piece = character.encode_utf8(&mut source);
+    let (_, _, written) =
+        EUC_KR
+            .new_encoder()
+            .encode_from_utf8_without_replacement(piece, &mut encoded, false);
+    encoded[..written].try_into().ok()
 }
 
 /// Bytes of an international SMS: one per character if all are in the GSM 7-bit alphabet (two for
@@ -158,6 +171,15 @@ mod tests {
         assert_eq!(measured.bytes, 2 * 11_172);
         assert_eq!(measured.outside_ksx1001, 11_172 - 2_350);
         assert_eq!(measured.unencodable, None);
+    }
+
+    #[test]
+    fn each_syllable_has_its_own_code() {
+        for syllable in ('가'..='힣').map(String::from) {
+            let (code, ..) = EUC_KR.encode(&syllable);
+            let is_outside = code.iter().any(|byte| *byte < 0xA1);
+            check(&syllable, 2, usize::from(is_outside), None);
+        }
     }
 
     #[test]

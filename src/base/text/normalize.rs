@@ -11,11 +11,16 @@ use unicode_normalization::char::compose;
 /// This only composes. Full NFC would also replace Hanja and unit signs that EUC-KR has, such as
 /// the Ångström sign.
 pub(crate) fn for_unicode(text: &str) -> String {
+    if text.chars().all(is_plain) {
+        return text.to_owned();
+    }
+
     let mut normalized = String::with_capacity(text.len());
     for character in text.chars().filter_map(replace_look_alike) {
         let composed = normalized
             .chars()
             .next_back()
+            .filter(|_| !is_plain(character))
             .and_then(|last| compose(last, character));
         if composed.is_some() {
             normalized.pop();
@@ -28,6 +33,10 @@ pub(crate) fn for_unicode(text: &str) -> String {
 /// Normalises message text for a Korean SMS, whose character set has no formatting characters and
 /// few dashes.
 pub(crate) fn for_euc_kr(text: &str) -> String {
+    if text.chars().all(is_plain) {
+        return text.to_owned();
+    }
+
     let replace = |character| match character {
         '\u{2012}' | '\u{2013}' | '\u{2212}' => Some('-'),
         '\u{2014}' => Some('\u{2015}'),
@@ -77,12 +86,17 @@ fn is_dot(character: char) -> bool {
 /// Normalises text that is parsed rather than sent. Full-width digits and punctuation become ASCII
 /// too.
 pub(crate) fn for_parsing(text: &str) -> String {
-    if text.is_ascii() {
+    if text.chars().all(is_plain) {
         return text.trim().to_owned();
     }
     for_euc_kr(&text.nfkc().collect::<String>())
         .trim()
         .replace('\u{2015}', "-")
+}
+
+/// Whether no normalisation replaces this character, or joins it to the one before it.
+fn is_plain(character: char) -> bool {
+    character.is_ascii() || matches!(character, '가'..='힣')
 }
 
 fn replace_look_alike(character: char) -> Option<char> {
@@ -103,6 +117,16 @@ mod tests {
     fn every_decomposed_syllable_is_composed() {
         let all: String = ('가'..='힣').collect();
         assert_eq!(for_euc_kr(&all.nfd().collect::<String>()), all);
+    }
+
+    #[test]
+    fn plain_characters_are_normal_in_any_order() {
+        use unicode_normalization::{IsNormalized, is_nfkc_quick};
+
+        // The answer is `Maybe` for a character that can join the one before it.
+        let plain = ('\0'..=char::MAX).filter(|character| is_plain(*character));
+        assert_eq!(is_nfkc_quick(plain), IsNormalized::Yes);
+        assert_eq!(for_unicode("가\u{11a8}e\u{301}"), "각é");
     }
 
     #[test]
