@@ -5,6 +5,9 @@
 //! month first, but also needs its weekday if the column has the day first. `date_order.rs` has the
 //! exception for the region US.
 
+use std::cell::RefCell;
+use std::collections::HashMap;
+
 use jiff::ToSpan;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::{Span, ZonedDateTime};
@@ -26,6 +29,8 @@ use crate::spreadsheet::table::Row;
 
 /// The columns of appointments are proposed from this many rows.
 const SAMPLE_ROWS: usize = 50;
+/// The limit for `RowTimes::parsed`. It is a year of slots of ten minutes, in about 3 MB.
+const PARSED_MAX: usize = 20_000;
 const AMBIGUOUS_IN_KOREAN: &str = "어느 숫자가 월인지 알 수 없습니다. ‘2027-01-05 14:30’처럼 적거나, 날짜 서식의 엑셀 파일로 올려 주세요";
 
 /// A date, with its time of day if it has one.
@@ -43,6 +48,9 @@ pub(crate) struct RowTimes {
     pub(crate) order: ColumnOrder,
     zones: Zones,
     now: ZonedDateTime,
+    /// The valid times by the texts of their cells. Parsing is slow, each row is read several
+    /// times, and many rows have the same time.
+    parsed: RefCell<HashMap<Vec<String>, Written>>,
 }
 
 impl RowTimes {
@@ -102,6 +110,7 @@ impl RowTimes {
             ends_with_day,
             order,
             now,
+            parsed: RefCell::default(),
         }))
     }
 
@@ -111,17 +120,26 @@ impl RowTimes {
         mailing: &Mailing<'_>,
         agent: &AgentSettings,
     ) -> Option<Self> {
+        (!columns.is_empty()).then(|| Self::without_lead_time(columns, mailing.rows(), agent))
+    }
+
+    /// `rows` decide the order of day and month.
+    fn without_lead_time<'a>(
+        columns: &[u32],
+        rows: impl Iterator<Item = Row<'a>>,
+        agent: &AgentSettings,
+    ) -> Self {
         let now = clock::local(clock::wall_ms(), &agent.timezone);
-        let order = ColumnOrder::of(mailing.rows(), *columns.first()?, agent.region, &now);
-        Some(Self {
+        Self {
             columns: columns.to_vec(),
             before: Some(Span::new()),
             time_of_day: None,
             ends_with_day: false,
-            order,
+            order: ColumnOrder::of(rows, columns[0], agent.region, &now),
             zones: Zones::default(),
             now,
-        })
+            parsed: RefCell::default(),
+        }
     }
 
     pub(crate) fn appointment(&self, row: &Row<'_>) -> Option<DateTime> {
@@ -154,18 +172,7 @@ impl RowTimes {
         let now = clock::local(clock::wall_ms(), &agent.timezone);
         // The appointments in these columns, if most rows have one.
         let read = |columns: Vec<u32>| {
-            let sample = mailing.rows().take(SAMPLE_ROWS);
-            let order = ColumnOrder::of(sample, columns[0], agent.region, &now);
-            let before = Some(Span::new());
-            let times = Self {
-                columns,
-                before,
-                time_of_day: None,
-                ends_with_day: false,
-                order,
-                zones: Zones::default(),
-                now: now.clone(),
-            };
+            let times = Self::without_lead_time(&columns, mailing.rows().take(SAMPLE_ROWS), agent);
             let found = Vec::from_iter(rows.iter().filter_map(|row| times.appointment(row)));
             Some(found).filter(|found| 2 * found.len() > rows.len())
         };
@@ -330,20 +337,34 @@ impl RowTimes {
     fn written(&self, row: &Row<'_>) -> Result<Written, (u32, Remark)> {
         let cell = |column: &u32| {
             let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
-            Ok(row
-                .cell_in(*column)
-                .and_then(|cell| cell.time)
-                .unwrap_or(mailing::without_text_mark(text)))
+            let time = row.cell_in(*column).and_then(|cell| cell.time);
+            Ok(time.unwrap_or(mailing::without_text_mark(text)).to_owned())
         };
-        let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
+        let texts: Vec<String> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
 
+        let mut parsed = self.parsed.borrow_mut();
+        if let Some(written) = parsed.get(&texts) {
+            return Ok(*written);
+        }
+
+        let written = self.parse(&texts)?;
+        if parsed.len() == PARSED_MAX {
+            parsed.clear();
+        }
+        parsed.insert(texts, written);
+        Ok(written)
+    }
+
+    fn parse(&self, texts: &[String]) -> Result<Written, (u32, Remark)> {
         // The date is first read alone, so that an error names the right column.
+        let alone = self.order.read(&texts[0], None, &self.now);
+        let alone = alone.map_err(|error| self.invalid_date(error))?;
+        let Some(time) = texts.get(1) else {
+            return Ok(alone);
+        };
+
         self.order
-            .read(texts[0], None, &self.now)
-            .map_err(|error| self.invalid_date(error))?;
-        let time = texts.get(1).map(|text| without_dummy_date(text));
-        self.order
-            .read(texts[0], time, &self.now)
+            .read(&texts[0], Some(without_dummy_date(time)), &self.now)
             .map_err(|error| invalid(self.last_column(), &error))
     }
 
@@ -436,3 +457,55 @@ fn without_dummy_date(text: &str) -> &str {
 }
 
 pub(crate) const COLUMNS_MAX: usize = 40;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::recipient::Region;
+    use crate::spreadsheet::table::Cell;
+
+    fn row<'a>(texts: [&'a str; 2]) -> Row<'a> {
+        let cell = |column: u32| Cell {
+            column,
+            text: texts[column as usize],
+            time: None,
+            flaw: None,
+            is_struck: false,
+            is_from_above: false,
+        };
+        Row {
+            number: 2,
+            cells: vec![cell(0), cell(1)],
+            is_exact: false,
+        }
+    }
+
+    #[test]
+    fn a_remembered_time_belongs_to_both_cells_and_few_are_remembered() {
+        let now = clock::local(0, &jiff::tz::TimeZone::UTC);
+        let times = RowTimes {
+            columns: vec![0, 1],
+            before: Some(Span::new()),
+            time_of_day: None,
+            ends_with_day: false,
+            order: ColumnOrder::of(std::iter::empty(), 0, Region::KOREA, &now),
+            zones: Zones::default(),
+            now,
+            parsed: RefCell::default(),
+        };
+
+        let first = jiff::civil::date(2036, 1, 5).at(0, 0, 0, 0);
+        for index in (0..100).chain(0..=PARSED_MAX as i64).chain(0..100) {
+            let at = first + index.hours();
+            let (day, time) = (at.date().to_string(), at.strftime("%R").to_string());
+            assert_eq!(times.appointment(&row([&day, &time])), Some(at));
+            assert!(times.parsed.borrow().len() <= PARSED_MAX);
+        }
+
+        // A workbook's cell shows less than its value.
+        let mut shown = row(["2036-01-05", "09:00"]);
+        shown.cells[0].time = Some("2037-01-05");
+        assert_eq!(times.appointment(&shown).map(|at| at.year()), Some(2037));
+        assert_eq!(times.appointment(&row(["2036-01-05", "25:70"])), None);
+    }
+}
