@@ -149,8 +149,13 @@ impl Plan<'_> {
             }
         }
 
-        let rendered = render::checked(self.settings, &input)
-            .map_err(|unfit| vec![self.composer.locate(row, &unfit.reason)])?;
+        // A row that has its place has passed the destination's checks before the pairing.
+        let rendered = if self.pairing.places.contains_key(&row.number) {
+            render::render(self.settings, &input)
+        } else {
+            render::checked(self.settings, &input)
+        };
+        let rendered = rendered.map_err(|unfit| vec![self.composer.locate(row, &unfit.reason)])?;
 
         let checked = Checked {
             row: row.number,
