@@ -322,7 +322,13 @@ impl Writer<'_> {
         items: &'a [T],
         step: impl Fn(&T) -> (String, Step),
     ) -> Result<Vec<&'a T>, Refusal> {
+        if items.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        // The plan has seen all these rows, so none of them can enter the outbox later.
         let mut outbox = OwnOutbox::open(self.operator)?;
+        let may_be_in_outbox = outbox.run(|outbox| batches::has_waiting_rows(outbox))?;
         let mut results = Vec::new();
         let mut steps = items.iter().map(step).peekable();
         let mut turn = Vec::new();
@@ -336,7 +342,11 @@ impl Writer<'_> {
                 None => 0,
             };
 
-            let found = outbox.run(|outbox| batches::with_key(outbox, &key))?;
+            let found = if may_be_in_outbox {
+                outbox.run(|outbox| batches::with_key(outbox, &key))?
+            } else {
+                None
+            };
             let in_outbox = found.and_then(|(message, is_waiting)| is_waiting.then_some(message));
             turn.push((key, in_outbox, step));
             if turn.len() >= limit {

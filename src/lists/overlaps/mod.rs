@@ -67,9 +67,9 @@ fn load_claims(
 ) -> Result<BTreeMap<RowKey, Claim>, Refusal> {
     let mut claims = BTreeMap::new();
     sheet_rows::visit(&*operator.read()?, batch_key, |key, row, _| {
-        if let Some(at) = row.appointment()
-            && let Some(key) = RowKey::parse(key)
+        if let Some(key) = RowKey::parse(key)
             && !members.contains_key(&key)
+            && let Some(at) = row.appointment()
         {
             let claim = Claim {
                 at,

@@ -134,7 +134,7 @@ impl Plan<'_> {
         let is_overdue =
             self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
         let is_requested =
-            !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
+            || !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
         let is_held = self.is_held_afterwards(checked);
         let is_takeover = !is_held && self.pairing.exchanged.contains(&checked.row);
         let has_other_key = self.pairing.spared.contains(&checked.row);
@@ -150,8 +150,8 @@ impl Plan<'_> {
             .is_ok_and(|number| number.is_landline());
         let goes_at_once = is_overdue && !is_held && self.postponed_ms(checked).is_none();
         let goes_at_night = checked.class != Class::Advertising
-            && !is_requested
-            && schedule::is_at_night(self.due_ms(checked), zone);
+            && schedule::is_at_night(self.due_ms(checked), zone)
+            && !is_requested();
 
         for (doubt, applies) in [
             (Doubt::Takeover, is_takeover),

@@ -106,7 +106,7 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
         }));
     }
 
-    let is_mask = |character: char| "*xX●○•?".contains(character);
+    let is_mask = |character: char| matches!(character, '*' | 'x' | 'X' | '●' | '○' | '•' | '?');
     let Some(first) = text.find(|character: char| character.is_ascii_digit()) else {
         return Ok(None);
     };
@@ -115,7 +115,9 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
     {
         return Err(RecipientError::Masked);
     }
-    if text.contains(|character: char| character.is_alphabetic() || "@#:".contains(character)) {
+    if text.contains(|character: char| {
+        character.is_alphabetic() || matches!(character, '@' | '#' | ':')
+    }) {
         return Ok(None);
     }
 

@@ -158,10 +158,11 @@ fn unreadable() -> Remark {
 fn check_not_debris(text: &str) -> Result<(), Remark> {
     let is_numeric = text.starts_with(|first: char| first.is_ascii_digit() || first == '-');
     let is_zero_date = || {
-        is_match!(
-            r"^(0000-00-00|0001-01-01|1899-12-3[01]|1900-01-00|1/0/1900)([ T]0?0:00(:00(\.0+)?)?Z?)?$",
-            text
-        )
+        time::after_dummy_date(text).is_some()
+            && is_match!(
+                r"^(0000-00-00|0001-01-01|1899-12-3[01]|1900-01-00|1/0/1900)([ T]0?0:00(:00(\.0+)?)?Z?)?$",
+                text
+            )
     };
     // Such as a first and a last name that were both missing.
     let is_joined = || text.split(' ').all(|word| PLACEHOLDERS.contains(&word));
@@ -175,6 +176,7 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
     }
 
     if is_numeric
+        && text.contains(['E', 'e'])
         && is_match!(
             r"^-?\d([.,]\d+[Ee][-+]?|[Ee][-+])\d{1,3}( ?[^ -~]{1,2})?$",
             text

@@ -114,7 +114,9 @@ impl Turn<'_> {
         } else {
             let reason = (to != Status::Pending).then(|| holds.to_string());
             self.move_on(id, status, to, reason.as_deref())?;
-            self.revise_if_holds_changed(&record)?;
+            if status != Status::Pending {
+                self.revise_if_holds_changed(&record)?;
+            }
         }
 
         self.inherit_list_hold(id, &new.dedup_key)?;
