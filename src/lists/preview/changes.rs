@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rusqlite::Connection;
+
 use crate::lists::options::key::RowKey;
 use crate::lists::options::schedule::Timing;
 use crate::lists::plan::{Checked, Plan};
@@ -39,9 +41,10 @@ pub(crate) fn report_update(plan: &mut Plan<'_>, operator: &Operator) -> Result<
         .flat_map(|(action, keys)| keys.into_iter().map(move |key| (action, key)));
 
     let mut outbox = OwnOutbox::open(operator)?;
+    let inbox = operator.read()?;
     let mut changes = Vec::new();
     for (action, key) in all.take(UpdateReport::LISTED_MAX) {
-        changes.push(describe(plan, operator, &mut outbox, action, key)?);
+        changes.push(describe(plan, &inbox, &mut outbox, action, key)?);
     }
 
     // After the update, only its plan still has the earlier rows.
@@ -80,7 +83,7 @@ pub(crate) fn report_update(plan: &mut Plan<'_>, operator: &Operator) -> Result<
 
 fn describe(
     plan: &Plan<'_>,
-    operator: &Operator,
+    inbox: &Connection,
     outbox: &mut OwnOutbox,
     action: RowAction,
     key: RowKey,
@@ -100,7 +103,7 @@ fn describe(
         _ => Some(key),
     };
     let mut earlier = match earlier_key {
-        Some(key) => sheet_rows::of_key(&*operator.read()?, &plan.composer.dedup_key(key))?,
+        Some(key) => sheet_rows::of_key(inbox, &plan.composer.dedup_key(key))?,
         None => None,
     };
 
