@@ -27,10 +27,8 @@ pub(crate) fn with_full_year(text: &str, is_year_first: bool) -> Cow<'_, str> {
 /// What follows the date that a database or a spreadsheet gives to a time without one. `None` if
 /// the text begins with no such date.
 pub(crate) fn after_dummy_date(text: &str) -> Option<&str> {
-    if !["1899", "1900", "000"]
-        .iter()
-        .any(|year| text.contains(year))
-    {
+    let is_old_year = |digits: &[u8]| matches!(digits, b"1899" | b"1900" | b"0000" | b"0001");
+    if !text.as_bytes().windows(4).any(is_old_year) {
         return None;
     }
 
