@@ -139,6 +139,8 @@ pub(super) struct Plan<'a> {
     pub(super) doubts: Doubts,
     /// The reminder of each row. Empty unless the rows are appointments.
     pub(super) pairing: Pairing,
+    /// The results of `check` that step 1 keeps for step 2, as far as memory allows.
+    read_ahead: BTreeMap<u32, Box<(Checked, Message)>>,
     /// What can still be read of the invalid rows.
     pub(super) unreadable: Unreadable,
     /// The rows whose reminders other batches have.
@@ -192,6 +194,7 @@ impl<'a> Plan<'a> {
             is_on_hold: batch.is_on_hold,
             restored_at_ms: batch.restored_at_ms,
             pairing: Pairing::default(),
+            read_ahead: BTreeMap::new(),
             unreadable: Unreadable::default(),
             claims: Claims::default(),
             calendar: Calendar {

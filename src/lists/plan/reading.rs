@@ -12,11 +12,15 @@ use crate::lists::options::key::RowKey;
 use crate::lists::options::schedule::{Appointment, Timing};
 use crate::lists::row::person::{Person, content_hash, spelling_hash};
 use crate::lists::row::remark::RowRemark;
+use crate::lists::stored::memory;
 use crate::model::mark::{self, Identity, Mark, MarkKind, Time};
 use crate::model::message::Message;
 use crate::model::remark_code;
 use crate::spreadsheet::list::mailing;
 use crate::spreadsheet::table::Row;
+
+/// The memory of an entry in `Plan::read_ahead`, without its payload.
+const READ_AHEAD_BYTES: usize = 600;
 
 /// Why a row is not a customer to send to.
 pub(crate) enum Skip {
@@ -182,6 +186,7 @@ impl Plan<'_> {
     /// the other rows of its number.
     pub(crate) fn pair_appointments(&mut self) {
         let composer = self.composer;
+        let mut spare_bytes = memory::cache_bytes();
 
         let mut entries = Vec::new();
         for row in composer.mailing.rows() {
@@ -192,7 +197,15 @@ impl Plan<'_> {
                 }) => entries.extend(self.entry(&row, None)),
                 Some(_) => {}
                 None => match self.check(&row) {
-                    Ok((checked, _)) => entries.extend(self.entry(&row, Some(&checked))),
+                    Ok((checked, outgoing)) => {
+                        entries.extend(self.entry(&row, Some(&checked)));
+                        let bytes = READ_AHEAD_BYTES + outgoing.payload.capacity();
+                        if bytes <= spare_bytes {
+                            spare_bytes -= bytes;
+                            self.read_ahead
+                                .insert(row.number, Box::new((checked, outgoing)));
+                        }
+                    }
                     Err(_) if composer.mailing.is_annotation(&row) => {}
                     Err(problems) => self.unreadable.add(composer, &row, &problems[0]),
                 },

@@ -114,7 +114,10 @@ impl Plan<'_> {
             return None;
         }
 
-        let result = self.check(row);
+        let result = match self.read_ahead.remove(&row.number) {
+            Some(checked) => Ok(*checked),
+            None => self.check(row),
+        };
         if result.is_err() && self.composer.mailing.is_annotation(row) {
             self.report.skip(row.number, not_a_customer());
             return None;

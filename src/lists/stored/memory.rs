@@ -18,6 +18,13 @@ const UPDATED_ROW_BYTES: usize = 400;
 const ROW_BYTES: usize = 200;
 const MESSAGE_BYTES: usize = 300;
 
+/// The memory in which a plan may keep messages while it reads the file. It is part of
+/// [`AGENT_BYTES`], because no other list is loaded yet.
+pub(crate) fn cache_bytes() -> usize {
+    const BYTES_MAX: u64 = 16 << 20;
+    memory::limit().map_or(BYTES_MAX, |limit| BYTES_MAX.min(limit / 16)) as usize
+}
+
 pub(crate) fn check(
     composer: &Composer<'_>,
     batch: &Batch,

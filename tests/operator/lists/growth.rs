@@ -5,7 +5,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use super::appointments::{messages, run, send, sheet, update};
-use super::{clinic, says};
+use super::{clinic, json, says};
 use crate::support::wait;
 
 #[test]
@@ -70,6 +70,35 @@ fn an_update_that_would_exceed_the_memory_limit_is_refused() {
         "the limit is 4 MiB",
     );
     assert_eq!(messages(&world), ["Ga 14:00 PENDING"]);
+}
+
+/// The confirmation code covers the recipient, the text and the times of every row.
+#[test]
+fn a_plan_is_the_same_if_only_some_messages_fit_into_its_cache() {
+    let world = clinic("");
+    let agent = world.start();
+    let cells = Vec::from_iter((1..=700).map(|number| {
+        let time = format!("{} 14:{:02}", 4 + number % 7, number % 60);
+        (format!("P{number}"), number, time)
+    }));
+    let visits = Vec::from_iter(
+        cells
+            .iter()
+            .map(|(name, number, time)| (&**name, *number, &**time)),
+    );
+    let csv = sheet(&world, &visits);
+    let preview = json(&run(&world, &csv, &["--dry-run", "--json"]));
+
+    // The cache then has room for about half of the rows.
+    let limit = Rlimit {
+        current: Some(4 << 20),
+        maximum: None,
+    };
+    prlimit(Pid::from_raw(agent.pid() as i32), Resource::Rss, limit).expect("it is our child");
+
+    let code = preview["confirmation"].as_str().expect("a code");
+    let report = json(&run(&world, &csv, &["--confirm", code, "--json"]));
+    assert_eq!(report["queued"], 700, "{report}");
 }
 
 #[test]
