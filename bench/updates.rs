@@ -94,9 +94,15 @@ fn peak(rows: usize) -> f64 {
 /// Previews a held list under other names and at other times, as an update and as a second list.
 fn one_number(rows: usize, slots: usize) -> f64 {
     with_agent(|folder, agent| {
+        // No time falls on midnight, which a list takes for a missing time.
         let sheet = |name: &'static str, shift| {
-            (0..rows)
-                .map(move |index| row(&format!("{name}{index}"), 1, 2 * (index % slots) + shift))
+            (0..rows).map(move |index| {
+                row(
+                    &format!("{name}{index}"),
+                    1,
+                    4 * (index % slots) + 1 + shift,
+                )
+            })
         };
         upload(folder, "visits", sheet("A", 0), "--yes");
         folder.command(&["hold", "--batch", "visits"]);
