@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::{BATCH, CHANGES_WAIT, Link, NextRound, RETRY, RelayError};
 use crate::base::{clock, disk};
 use crate::model::message::MessageId;
+use crate::store::db::Transaction;
 use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::{Look, Place, Row, Taken, Wanted};
 
@@ -118,7 +119,7 @@ impl Link {
     /// The changes to write back: the status of the rows just ingested, and every change after
     /// `last_change`.
     fn changes(&self, last_change: i64, limit: u32) -> rusqlite::Result<Vec<StatusChange>> {
-        let _snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per row
+        let _snapshot = Transaction::snapshot(&self.inbox)?; // one read lock instead of one per row
 
         let ids: Vec<&MessageId> = self.taken.iter().map(|taken| &taken.message_id).collect();
         let mut changes = inbox::last_changes_of(&self.inbox, last_change, &ids)?;

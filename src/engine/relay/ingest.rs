@@ -7,6 +7,7 @@ use crate::base::kill;
 use crate::engine::dispatcher::NamesVersion;
 use crate::model::message::MessageId;
 use crate::policy::consent::OptOut;
+use crate::store::db::Transaction;
 use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{self, Turn};
 use crate::store::outbox::{Place, Row, Taken};
@@ -27,7 +28,7 @@ impl Link {
         // templates.
         let names_version = self.catch_up_with_reloads()?;
 
-        let snapshot = self.inbox.unchecked_transaction()?;
+        let snapshot = Transaction::snapshot(&self.inbox)?;
         self.update_destination_names(&mut rows)?;
         let opt_outs = self.opt_outs_of(&rows).map_err(RelayError::OptOutRead)?;
         drop(snapshot);

@@ -32,6 +32,7 @@ pub(crate) mod read_only;
 pub(crate) mod scrub;
 pub(crate) mod side_files;
 pub(crate) mod sql_text;
+mod transaction;
 pub(crate) mod wal;
 pub(crate) mod whole_file;
 
@@ -56,6 +57,7 @@ pub(crate) use self::file_place::{UNEXAMINED, exists};
 pub(crate) use self::lossy::Lossy;
 pub(crate) use self::named_row::NamedRow;
 pub(crate) use self::raw_text::RawText;
+pub(crate) use self::transaction::Transaction;
 
 /// Builds a struct from a row. Each field is read leniently from the column of the same name,
 /// unless a value is given.

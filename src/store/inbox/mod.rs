@@ -53,7 +53,7 @@ use std::cell::{Cell, RefCell};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
-use rusqlite::{Connection, Transaction, TransactionBehavior, params};
+use rusqlite::{Connection, TransactionBehavior, params};
 
 pub use self::destinations::DestinationState;
 pub(crate) use self::events::EventWebhookStatus;
@@ -125,7 +125,7 @@ use crate::model::recipient::Region;
 use crate::store::db::boot::{self, LastWrite};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::{self, RewriteError};
-use crate::store::db::{self, DbError, FilePlace, Use, from_row};
+use crate::store::db::{self, DbError, FilePlace, Transaction, Use, from_row};
 use crate::store::inbox::holds::other_sources::SourcesWithMessages;
 
 /// The open database.
@@ -263,7 +263,7 @@ impl Inbox {
     /// Begins a turn. `day` is the local date under which results are tallied.
     pub fn begin(&mut self, now_ms: i64, day: &str) -> rusqlite::Result<Turn<'_>> {
         let changes_before = self.connection.total_changes();
-        let tx = Transaction::new_unchecked(&self.connection, TransactionBehavior::Immediate)?;
+        let tx = Transaction::begin(&self.connection, TransactionBehavior::Immediate)?;
         let next = Sequences {
             turn: self.last.turn + 1,
             ..self.last
@@ -271,7 +271,6 @@ impl Inbox {
 
         Ok(Turn {
             tx,
-            connection: &self.connection,
             now_ms,
             day: day.to_owned(),
             next: Cell::new(next),
@@ -280,6 +279,7 @@ impl Inbox {
             tally_deltas: RefCell::default(),
             signals: RefCell::default(),
             changes_before,
+            has_run_alone: Cell::new(false),
             region: self.region,
             sources: &self.sources,
             former_mocks: RefCell::default(),
@@ -305,7 +305,6 @@ impl Inbox {
 /// One transaction of the dispatcher. It rolls back if dropped without a commit.
 pub struct Turn<'a> {
     tx: Transaction<'a>,
-    connection: &'a Connection,
     /// The time of this turn, UTC milliseconds.
     pub now_ms: i64,
     day: String,
@@ -319,6 +318,8 @@ pub struct Turn<'a> {
     signals: RefCell<Vec<(DestinationName, Signal)>>,
     /// SQLite's count of changed rows when the turn began.
     changes_before: u64,
+    /// Whether [`Turn::alone`] has run. Its work may have changed the schema, which that count omits.
+    has_run_alone: Cell<bool>,
     region: Region,
     sources: &'a SourcesWithMessages,
     /// The values of `Meta::MockUntil`, once an ingest has read them.
@@ -349,9 +350,15 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Runs `work` in a savepoint, so that its failure does not roll back the rest of the turn.
+    /// Runs `work` so that its failure does not roll back the rest of the turn.
+    ///
+    /// The turn's first write needs no savepoint for that. Inside one, SQLite keeps a copy of each
+    /// changed page in a list, and walks that list after every statement.
     pub fn alone<T>(&self, work: impl FnOnce(&Self) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
-        self.prepare_cached("SAVEPOINT one")?.execute([])?;
+        let needs_savepoint = self.has_run_alone.replace(true) || self.has_written();
+        if needs_savepoint {
+            self.prepare_cached("SAVEPOINT one")?.execute([])?;
+        }
         let signals_before = self.signals.borrow().len();
         let tallies_before = self.tally_deltas.borrow().clone();
 
@@ -361,18 +368,28 @@ impl Turn<'_> {
                 return done; // the whole turn fails
             }
 
-            self.prepare_cached("ROLLBACK TO one")?.execute([])?;
+            if needs_savepoint {
+                self.prepare_cached("ROLLBACK TO one")?.execute([])?;
+            } else {
+                self.tx.restart()?;
+            }
             self.signals.borrow_mut().truncate(signals_before);
             self.tally_deltas.replace(tallies_before);
         }
 
-        self.prepare_cached("RELEASE one")?.execute([])?;
+        if needs_savepoint {
+            self.prepare_cached("RELEASE one")?.execute([])?;
+        }
         done
+    }
+
+    fn has_written(&self) -> bool {
+        self.tx.total_changes() != self.changes_before
     }
 
     /// Stores the tallies and sequence numbers, commits and syncs. An empty turn skips the disk.
     pub fn commit(self) -> rusqlite::Result<()> {
-        if self.tx.total_changes() == self.changes_before {
+        if !self.has_written() {
             return self.tx.rollback();
         }
         self.store_tallies()?;
@@ -398,7 +415,7 @@ impl Turn<'_> {
         kill::point("turn-before-commit").map_err(|_| db::simulated_disk_full())?;
         self.tx.commit()?;
         kill::point("turn-commit-lies").map_err(|_| db::simulated_disk_full())?;
-        db::dropped_sync::check(self.connection)?;
+        db::dropped_sync::check(&self.tx)?;
 
         *self.last = next;
         if let Some(witness) = witness {

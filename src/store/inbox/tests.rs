@@ -177,3 +177,36 @@ impl Inbox {
         self.wal_in_doubt
     }
 }
+
+#[test]
+fn a_write_that_fails_alone_undoes_only_itself() -> Result<()> {
+    type Step = fn(&Turn<'_>) -> Result<()>;
+    let nothing: Step = |_| Ok(());
+    let row: Step = |turn| queue(turn, message("earlier")).map(drop);
+    let table: Step = |turn| turn.alone(|turn| turn.execute_batch("CREATE TABLE earlier (id)"));
+
+    for (earlier, expected) in [
+        (nothing, "later"),
+        (row, "earlier later"),
+        (table, "earlier later"),
+    ] {
+        let inbox = inbox_with(|turn| {
+            earlier(turn)?;
+            let failed = turn.alone(|turn| {
+                queue(turn, message("failing"))?;
+                turn.execute("UPDATE inbox SET status = 'NONE'", [])
+            });
+
+            assert!(failed.is_err() && !turn.is_autocommit());
+            queue(turn, message("later")).map(drop)
+        })?;
+
+        let kept = "SELECT group_concat(name, ' ' ORDER BY name)
+                      FROM (SELECT message_id AS name FROM inbox UNION ALL SELECT name FROM sqlite_schema WHERE name = 'earlier')";
+        assert_eq!(
+            inbox.query_row(kept, [], |row| row.get::<_, String>(0))?,
+            expected
+        );
+    }
+    Ok(())
+}

@@ -14,7 +14,7 @@ use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::outbox::Source;
-use crate::store::outbox::sqlite::{self, OutboxFile};
+use crate::store::outbox::sqlite::{self, Durability, OutboxFile};
 
 /// Serializes the creation of mirrors, which a relay, `adopt` and `source add` can each attempt.
 static CREATING: Mutex<()> = Mutex::new(());
@@ -104,7 +104,7 @@ impl Mirror {
         // need no sync, because the claim that follows a copy syncs it.
         file.connection()
             .set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, false)
-            .and_then(|_| file.execute_batch("PRAGMA synchronous = NORMAL"))
+            .and_then(|_| file.set_durability(Durability::Unsynced))
             .map_err(|error| DbError::new(&source.path, error))?;
 
         Ok(Self {
@@ -159,13 +159,13 @@ impl Mirror {
     /// Changes the cursor in a synced commit.
     fn change_cursor(&self, change: impl FnOnce(&mut Cursor)) -> Result<(), DbError> {
         let write = || {
-            self.file.execute_batch("PRAGMA synchronous = FULL")?;
+            self.file.set_durability(Durability::Synced)?;
             let tx = self.begin()?;
             let mut cursor = Cursor::read(&tx)?;
             change(&mut cursor);
             cursor.store(&tx)?;
             tx.commit()?;
-            self.file.execute_batch("PRAGMA synchronous = NORMAL")
+            self.file.set_durability(Durability::Unsynced)
         };
         write().map_err(|error| self.failed(error))
     }

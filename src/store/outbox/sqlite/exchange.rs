@@ -7,21 +7,12 @@ use rusqlite::TransactionBehavior;
 
 use super::file::OutboxTransaction;
 use super::write_back::write_back;
-use super::{OutboxFile, Role, SqliteOutbox, claim, look, owner, pace, requests};
+use super::{Durability, OutboxFile, Role, SqliteOutbox, claim, look, owner, pace, requests};
 use crate::base::clock;
 use crate::model::message::LogPosition;
 use crate::store::db::{DbError, dropped_sync};
 use crate::store::inbox::StatusChange;
 use crate::store::outbox::{Row, Taken};
-
-/// Whether a commit must survive a power cut.
-#[derive(Clone, Copy)]
-pub(super) enum Durability {
-    /// The commit is synced, together with all earlier commits.
-    Synced,
-    /// A power cut may undo the commit.
-    Unsynced,
-}
 
 /// The result of an exchange's transaction.
 struct Committed {
@@ -122,10 +113,7 @@ pub(super) fn begin_write(
     durability: Durability,
 ) -> rusqlite::Result<OutboxTransaction<'_>> {
     if role.is_ours() {
-        file.execute_batch(match durability {
-            Durability::Synced => "PRAGMA synchronous = FULL",
-            Durability::Unsynced => "PRAGMA synchronous = NORMAL",
-        })?;
+        file.set_durability(durability)?;
     }
 
     file.transaction_with_behavior(TransactionBehavior::Immediate)

@@ -4,18 +4,19 @@
 //! It does not dereference to [`Connection`], so a statement cannot reach an application's own
 //! `outbox` by accident.
 
+use std::cell::Cell;
 use std::ops::Deref;
 use std::path::Path;
 
 use onceward_client::TableName;
 use rusqlite::{
-    CachedStatement, Connection, OptionalExtension, Params, Result, Row, Statement, Transaction,
+    CachedStatement, Connection, OptionalExtension, Params, Result, Row, Statement,
     TransactionBehavior,
 };
 
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::side_files::SideFiles;
-use crate::store::db::{self, DbError, Use};
+use crate::store::db::{self, DbError, Transaction, Use};
 use crate::store::outbox::follow::files;
 
 /// A connection to an outbox, and the name of its table.
@@ -25,6 +26,17 @@ pub(crate) struct OutboxFile {
     is_mirror: bool,
     /// The `-wal` and `-shm` that the connection uses. Only [`Self::open`] records them.
     side_files: Option<SideFiles>,
+    /// The last value of [`Self::set_durability`].
+    durability: Cell<Option<Durability>>,
+}
+
+/// Whether a commit must survive a power cut.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Durability {
+    /// The commit is synced, together with all earlier commits.
+    Synced,
+    /// A power cut may undo the commit.
+    Unsynced,
 }
 
 /// A transaction that dereferences to its file. Dropping it rolls it back.
@@ -40,6 +52,7 @@ impl OutboxFile {
             table,
             is_mirror: false,
             side_files: None,
+            durability: Cell::new(None),
         }
     }
 
@@ -89,6 +102,19 @@ impl OutboxFile {
         self.side_files
             .as_ref()
             .is_some_and(|files| files.replaced() != Ok(None))
+    }
+
+    /// Applies to the following commits. SQLite cannot cache this statement, so it runs only for a
+    /// change.
+    pub(crate) fn set_durability(&self, durability: Durability) -> Result<()> {
+        if self.durability.take() != Some(durability) {
+            self.execute_batch(match durability {
+                Durability::Synced => "PRAGMA synchronous = FULL",
+                Durability::Unsynced => "PRAGMA synchronous = NORMAL",
+            })?;
+        }
+        self.durability.set(Some(durability));
+        Ok(())
     }
 
     /// Lets `work` change a claimed row's status, which the trigger `outbox_status` forbids to
@@ -198,7 +224,7 @@ impl OutboxFile {
     ) -> Result<OutboxTransaction<'_>> {
         Ok(OutboxTransaction {
             file: self,
-            transaction: Transaction::new_unchecked(&self.connection, behavior)?,
+            transaction: Transaction::begin(&self.connection, behavior)?,
         })
     }
 

@@ -76,7 +76,7 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 
-pub(crate) use self::file::OutboxFile;
+pub(crate) use self::file::{Durability, OutboxFile};
 pub use self::owner::bind;
 pub(super) use self::owner::check_owner;
 use self::pace::Pace;

@@ -10,7 +10,8 @@ use rusqlite::types::Value;
 use rusqlite::{Row, params};
 
 use super::adopt::Position;
-use super::exchange::{Durability, begin_write};
+use super::exchange::begin_write;
+use super::file::Durability;
 use super::put::force_sync_on_commit;
 use super::revise::revise;
 use super::{OutboxFile, SqliteOutbox, key, owner};
