@@ -206,6 +206,12 @@ pub(crate) fn of_recipient(
     message: &Message,
     region: Region,
 ) -> rusqlite::Result<Vec<OptOut>> {
+    // Reading a number costs more than the search, and many agents have nothing to find.
+    let any = "SELECT 1 FROM opt_out_key UNION ALL SELECT 1 FROM job_refusal";
+    if !inbox.prepare_cached(any)?.exists([])? {
+        return Ok(Vec::new());
+    }
+
     let mut select = inbox.prepare_cached(
         "SELECT destination, channel, class, NULL AS job FROM opt_out_key CROSS JOIN opt_out USING (entry) WHERE key = ?1
          UNION ALL SELECT destination, channel, class, job FROM job_refusal WHERE key = ?1",

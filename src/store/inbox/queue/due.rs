@@ -71,6 +71,18 @@ static RETRIES: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
+static BY_TIME: LazyLock<String> = LazyLock::new(|| by_time(""));
+
+/// The due messages of one urgency that meet an SQL `condition`, oldest first.
+fn by_time(condition: &str) -> String {
+    format!(
+        "SELECT {} FROM inbox INDEXED BY inbox_due
+          WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2 AND due_ms BETWEEN ?4 AND ?3 {condition}
+          ORDER BY due_ms",
+        waiting_columns()
+    )
+}
+
 /// The first waiting message of one urgency.
 pub(crate) struct QueueHead {
     pub(crate) urgency: i64,
@@ -191,10 +203,6 @@ impl Turn<'_> {
         condition: &str,
         values: &[&dyn ToSql],
     ) -> rusqlite::Result<Vec<Waiting>> {
-        let has_retries = self
-            .prepare_cached("SELECT 1 FROM doubt WHERE until_uptime_ms IS NOT NULL")?
-            .exists([])?;
-
         let mut rows = Vec::new();
         for head in queue_heads(self, destination)? {
             if head.due_ms > self.now_ms {
@@ -210,19 +218,12 @@ impl Turn<'_> {
             let values = [common, values].concat();
 
             if condition.is_empty() {
-                if has_retries {
-                    self.read_due(&RETRIES, &values, limit, &mut rows)?;
+                for sql in [&RETRIES, &BY_DEADLINE, &BY_TIME] {
+                    self.read_due(sql, &values, limit, &mut rows)?;
                 }
-                self.read_due(&BY_DEADLINE, &values, limit, &mut rows)?;
+            } else {
+                self.read_due(&by_time(condition), &values, limit, &mut rows)?;
             }
-
-            let by_time = format!(
-                "SELECT {} FROM inbox INDEXED BY inbox_due
-                  WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2 AND due_ms BETWEEN ?4 AND ?3 {condition}
-                  ORDER BY due_ms",
-                waiting_columns()
-            );
-            self.read_due(&by_time, &values, limit, &mut rows)?;
         }
 
         self.without_damaged(rows)
