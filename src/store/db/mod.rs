@@ -55,7 +55,7 @@ pub(crate) use self::error::{is_busy, simulated_disk_full};
 pub(crate) use self::file_place::{FilePlace, place};
 pub(crate) use self::file_place::{UNEXAMINED, exists};
 pub(crate) use self::lossy::Lossy;
-pub(crate) use self::named_row::NamedRow;
+pub(crate) use self::named_row::{ColumnNames, NamedRow};
 pub(crate) use self::raw_text::RawText;
 pub(crate) use self::transaction::Transaction;
 

@@ -1,6 +1,8 @@
 //! Reads wide rows by column name on hot paths. `Row::get("name")` asks SQLite for the name of
 //! every earlier column, which is about 130 calls for a row of 16 columns. [`NamedRow`] asks for
-//! each name once.
+//! each name once per row, and [`ColumnNames`] only once.
+
+use std::sync::OnceLock;
 
 use rusqlite::types::{FromSql, ValueRef};
 use rusqlite::{Error, Result, Row};
@@ -11,6 +13,24 @@ use super::lossy::Lossy;
 pub(crate) struct NamedRow<'a> {
     row: &'a Row<'a>,
     names: Vec<&'a str>,
+}
+
+/// The column names of queries that all select the same list. Keep it in a `static` beside that list.
+pub(crate) struct ColumnNames(OnceLock<Vec<String>>);
+
+impl ColumnNames {
+    pub(crate) const fn new() -> Self {
+        Self(OnceLock::new())
+    }
+
+    pub(crate) fn apply_to<'a>(&'a self, row: &'a Row<'a>) -> NamedRow<'a> {
+        let read = || row.as_ref().column_names();
+        let names = self.0.get_or_init(|| read().map(str::to_owned).collect());
+        debug_assert!(names.iter().eq(read()), "another list of columns");
+
+        let names = names.iter().map(String::as_str).collect();
+        NamedRow { row, names }
+    }
 }
 
 impl<'a> NamedRow<'a> {

@@ -8,7 +8,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::markers;
 use crate::model::reports::Delivery;
-use crate::store::db::{NamedRow, from_row};
+use crate::store::db::{ColumnNames, from_row};
 
 /// The outbox reason of a message that the vendor accepted but could not deliver.
 pub(crate) const UNDELIVERED: &str = markers::UNDELIVERED;
@@ -46,6 +46,7 @@ pub struct StatusChange {
 }
 
 pub(in crate::store::inbox) const SELECT: &str = "SELECT change, dedup_key, message_id, status, reason, updated_at_ms AS at_ms, fingerprint, delivery FROM inbox";
+static COLUMNS: ColumnNames = ColumnNames::new();
 
 /// A source's changes after `change`, oldest first.
 pub fn changes_after(
@@ -83,7 +84,7 @@ pub(crate) fn last_changes_of(
 }
 
 fn read(row: &Row<'_>) -> rusqlite::Result<StatusChange> {
-    let row = NamedRow::new(row)?;
+    let row = COLUMNS.apply_to(row);
     let delivery: Option<String> = row.lossy("delivery")?;
     let reason: Option<String> = row.lossy("reason")?;
     let status = row.lossy("status")?;

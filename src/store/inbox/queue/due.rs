@@ -15,7 +15,7 @@ use rusqlite::{Connection, OptionalExtension, Row, ToSql, params, params_from_it
 use super::damage::damaged_column;
 use crate::model::content::MessageType;
 use crate::model::message::{DestinationName, Message};
-use crate::store::db::{Lossy, NamedRow};
+use crate::store::db::{ColumnNames, Lossy, NamedRow};
 use crate::store::inbox::record::rendered::{self, RENDERED};
 use crate::store::inbox::{MESSAGE, Turn, message};
 
@@ -248,7 +248,7 @@ impl Turn<'_> {
         while rows.len() < limit as usize
             && let Some(row) = found.next()?
         {
-            let row = NamedRow::new(row)?;
+            let row = WAITING_COLUMNS.apply_to(row);
             let waiting = read_waiting(&row)?;
             if rows.iter().all(|(known, _)| known.id != waiting.id) {
                 rows.push((waiting, damaged_column(&row)?));
@@ -269,6 +269,8 @@ impl Turn<'_> {
         Ok(intact)
     }
 }
+
+static WAITING_COLUMNS: ColumnNames = ColumnNames::new();
 
 /// The columns that [`read_waiting`] reads.
 pub(in crate::store::inbox) fn waiting_columns() -> String {
