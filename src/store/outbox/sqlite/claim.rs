@@ -14,8 +14,6 @@
 
 use std::collections::BTreeSet;
 
-use rusqlite::OptionalExtension;
-
 use super::row::read_copied;
 use super::{MESSAGE, OutboxFile, read};
 use crate::store::outbox::{Place, Row};
@@ -41,7 +39,7 @@ const BY_PRIORITY: [&str; 3] = [
 const EARLIER_IN_LINE: &str = "
     SELECT id FROM outbox WHERE ordering_key = (SELECT ordering_key FROM outbox WHERE id = ?1) AND id < ?1
        AND (status = 'PENDING' OR status = 'PUBLISHING') ORDER BY id";
-const MARK_PUBLISHING: &str = "UPDATE outbox SET status = 'PUBLISHING' WHERE id = ?1";
+const MARK_PUBLISHING: &str = "UPDATE outbox SET status = 'PUBLISHING' WHERE id BETWEEN ?1 AND ?2";
 
 /// Claims up to `limit` rows, including earlier claims that are not PUBLISHED yet.
 pub(super) fn claim(tx: &OutboxFile, version: u32, limit: u32) -> rusqlite::Result<Vec<Row>> {
@@ -61,16 +59,19 @@ pub(super) fn claim(tx: &OutboxFile, version: u32, limit: u32) -> rusqlite::Resu
 fn mark_and_read(tx: &OutboxFile, ids: &BTreeSet<i64>) -> rusqlite::Result<Vec<Row>> {
     let mut mark = tx.prepare_cached(MARK_PUBLISHING)?;
     let mut select = tx.prepare_cached(&format!(
-        "SELECT message_id, {MESSAGE}, reason FROM outbox WHERE id = ?1"
+        "SELECT id, message_id, {MESSAGE}, reason FROM outbox WHERE id BETWEEN ?1 AND ?2 ORDER BY id"
     ))?;
     let read_row = if tx.is_mirror() { read_copied } else { read };
 
+    // A backlog mostly has consecutive ids, which share one statement and its journal.
+    let ids = Vec::from_iter(ids.iter().copied());
     let mut rows = Vec::with_capacity(ids.len());
-    for &id in ids {
-        mark.execute([id])?;
-        let found = select.query_row([id], |row| read_row(row, Place::Outbox(id)));
-        if let Some(row) = found.optional()? {
-            rows.push(row);
+    for run in ids.chunk_by(|id, next| id + 1 == *next) {
+        let range = [run[0], run[run.len() - 1]];
+        mark.execute(range)?;
+
+        for row in select.query_map(range, |row| read_row(row, Place::Outbox(row.get("id")?)))? {
+            rows.push(row?);
         }
     }
     Ok(rows)
