@@ -13,6 +13,7 @@ mod recent;
 mod repeats;
 mod steady;
 
+use std::cell::OnceCell;
 use std::time::Duration;
 
 use ring::hmac;
@@ -100,6 +101,14 @@ pub(crate) struct Limiter<'a> {
     limits: &'a LimitSettings,
     reading: Reading<'a>,
     longest_window: Duration,
+    /// Read for the turn's first admission.
+    basis: OnceCell<Basis>,
+}
+
+/// What all admissions of a turn share.
+struct Basis {
+    key: hmac::Key,
+    at_ms: i64,
 }
 
 impl<'a> Limiter<'a> {
@@ -114,6 +123,7 @@ impl<'a> Limiter<'a> {
             limits,
             reading,
             longest_window: limits.longest_window()?,
+            basis: OnceCell::new(),
         })
     }
 
@@ -279,9 +289,8 @@ impl<'a> Limiter<'a> {
     }
 
     fn admission(&self, message: &Message, settings: &Settings) -> rusqlite::Result<Admission> {
-        let key = self.turn.hash_key(HASH_KEY)?;
-        let at_ms = self.steady_ms()?;
-        let Hashes { recipient, content } = Hashes::of(&key, message, settings);
+        let &Basis { ref key, at_ms } = self.basis()?;
+        let Hashes { recipient, content } = Hashes::of(key, message, settings);
         let due_ms = at_ms - lateness::age_ms(message.meant_ms(), self.reading.wall.ms);
 
         Ok(Admission {
@@ -291,6 +300,16 @@ impl<'a> Limiter<'a> {
             due_ms,
             is_scheduled: message.not_before_ms > message.created_at_ms,
         })
+    }
+
+    fn basis(&self) -> rusqlite::Result<&Basis> {
+        if let Some(basis) = self.basis.get() {
+            return Ok(basis);
+        }
+
+        let key = self.turn.hash_key(HASH_KEY)?;
+        let at_ms = self.steady_ms()?;
+        Ok(self.basis.get_or_init(|| Basis { key, at_ms }))
     }
 
     fn insert(&self, admission: &Admission, message: &Message) -> rusqlite::Result<()> {
