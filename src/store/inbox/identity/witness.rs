@@ -222,9 +222,9 @@ impl Witness {
     }
 
     fn text(&self) -> io::Result<String> {
-        let mut bytes = vec![0; self.file.metadata()?.len().min(4096) as usize];
-        self.file.read_exact_at(&mut bytes, 0)?;
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
+        let mut bytes = [0; 4096];
+        let length = self.file.read_at(&mut bytes, 0)?;
+        Ok(String::from_utf8_lossy(&bytes[..length]).into_owned())
     }
 
     fn compare(text: &str, agent: &str, turn: i64) -> Option<&'static str> {
