@@ -3,28 +3,47 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use crate::baseline::{Margin, Rounds};
 use crate::folder::{Folder, INSERT, PAYLOAD, median};
 use crate::sink::{rate, sink, wait_total};
 
-/// CPU seconds per 10,000 messages of a backlog, and its messages per second.
-fn of_drain() -> [f64; 2] {
-    const COUNT: usize = 30_000;
-    let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::new(vendor, 16);
-    folder.fill("drain", COUNT);
-    let agent = folder.agent();
-    wait_total(&sink, COUNT);
-    sleep(Duration::from_millis(500)); // the last statuses are written back
-    let (seconds, _) = agent.usage();
-    agent.stop();
-    [seconds * 10_000.0 / COUNT as f64, rate(&sink)]
+// The goals, relative to release 0.17.0.
+const BACKLOG_CPU: Margin = Margin::AtMost(0.7);
+const BACKLOG_RATE: Margin = Margin::AtLeast(1.4);
+const LONE_CPU: Margin = Margin::AtMost(0.8);
+
+const ROUNDS: usize = 3;
+
+struct Backlog {
+    /// CPU microseconds for each message.
+    cpu_us: f64,
+    /// Messages per second.
+    rate: f64,
 }
 
-/// CPU seconds per 10,000 messages that arrive at 20 per second.
-fn of_trickle() -> f64 {
+fn of_backlog(program: &str, count: usize) -> Backlog {
+    let (vendor, sink) = sink(Duration::ZERO);
+    let folder = Folder::with_program(program, vendor, 16);
+    folder.fill("drain", count);
+
+    let agent = folder.agent();
+    let before = agent.thread_seconds();
+    wait_total(&sink, count);
+    sleep(Duration::from_millis(500)); // the last statuses are written back
+    let seconds = agent.thread_seconds() - before;
+    agent.stop();
+
+    Backlog {
+        cpu_us: seconds * 1e6 / count as f64,
+        rate: rate(&sink),
+    }
+}
+
+/// CPU microseconds for each message, if they arrive at 20 per second.
+fn of_trickle(program: &str) -> f64 {
     const COUNT: usize = 400;
     let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::new(vendor, 16);
+    let folder = Folder::with_program(program, vendor, 16);
     let (agent, outbox) = (folder.agent(), folder.outbox());
     sleep(Duration::from_secs(1));
     let before = agent.thread_seconds();
@@ -36,7 +55,7 @@ fn of_trickle() -> f64 {
     sleep(Duration::from_secs(1));
     let after = agent.thread_seconds();
     agent.stop();
-    (after - before) * 10_000.0 / COUNT as f64
+    (after - before) * 1e6 / COUNT as f64
 }
 
 /// CPU seconds per 10,000 idle seconds, with a followed source, and the median milliseconds from a
@@ -90,25 +109,39 @@ fn of_idle() -> [f64; 2] {
 }
 
 pub fn trickle() {
-    println!(
-        "a trickle of 20 a second: {:.1} CPU s per 10,000 messages",
-        of_trickle()
-    );
+    let mut times = Rounds::new();
+    for _ in 0..ROUNDS {
+        times.add(of_trickle);
+    }
+
+    let cpu_us = median(times.ours.clone());
+    println!("a trickle of 20 a second: {cpu_us:.0} CPU µs for each message");
+    times.judge("CPU time of a lone message", LONE_CPU, |cpu_us| *cpu_us);
+}
+
+fn backlog(count: usize) {
+    let mut drains = Rounds::new();
+    for _ in 0..ROUNDS {
+        drains.add(|program| of_backlog(program, count));
+    }
+
+    let cpu_us = median(drains.ours.iter().map(|drain| drain.cpu_us).collect());
+    let rate = median(drains.ours.iter().map(|drain| drain.rate).collect());
+    println!("a backlog of {count}: {cpu_us:.0} CPU µs for each message, {rate:.0} messages/s");
+    drains.judge("its CPU time", BACKLOG_CPU, |drain| drain.cpu_us);
+    drains.judge("its rate", BACKLOG_RATE, |drain| drain.rate);
+}
+
+fn idle() {
+    let rounds = [(); ROUNDS].map(|()| of_idle());
+    let seconds = median(rounds.iter().map(|[seconds, _]| *seconds).collect());
+    let wake_up_ms = median(rounds.iter().map(|[_, ms]| *ms).collect());
+    println!("idle: {seconds:.2} CPU s per 10,000 s, and {wake_up_ms:.2} ms to wake up");
 }
 
 pub fn run() {
-    println!("| median of three rounds | result |\n|---|---|");
-    print_medians(of_drain, ["drain, CPU s per 10,000", "drain, messages/s"]);
-    print_medians(|| [of_trickle()], ["trickle, CPU s per 10,000"]);
-    print_medians(of_idle, ["idle, CPU s per 10,000 s", "wake-up, ms"]);
-}
-
-/// `names` has a name for each result of `measure`.
-fn print_medians<const N: usize>(measure: fn() -> [f64; N], names: [&str; N]) {
-    let rounds = [(); 3].map(|()| measure());
-
-    for (at, name) in names.into_iter().enumerate() {
-        let result = median(rounds.iter().map(|round| round[at]).collect());
-        println!("| {name} | {result:.2} |");
-    }
+    backlog(2_000);
+    backlog(20_000);
+    trickle();
+    idle();
 }

@@ -17,7 +17,7 @@ use crate::folder::{Folder, PAYLOAD, median};
 use crate::goal;
 use crate::sink::{sink, wait_total};
 
-const THOUSANDS_MAX: f64 = 645.0;
+const THOUSANDS_MAX: f64 = 565.0;
 const COUNT: Margin = Margin::AtMost(1.02);
 
 const ROUNDS: usize = 3;
