@@ -30,6 +30,7 @@ mod from_0_14_0;
 mod from_0_15_0;
 mod from_0_15_1;
 mod from_0_16_0;
+mod from_0_17_0;
 mod from_0_2_0;
 mod from_0_3_0;
 mod from_0_4_0;
