@@ -11,8 +11,8 @@ use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
 use super::{ids, names, way_back};
-use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::lift::OperatorHold;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{
     Action, Change, ChangeNewJob, ChangeOverLimit, Filter, Kind, Limit, Refusal, ReleaseRestored,
     Replace,
@@ -61,10 +61,13 @@ pub(super) struct ReleaseArgs {
     /// version of each key
     #[arg(long, conflicts_with_all = ["over_limit", "job", "restored"])]
     replace: bool,
+    /// With --all: also release corrections whose key has another version. The customers get both
+    #[arg(long, requires = "all", conflicts_with_all = ["messages", "over_limit", "job", "restored", "operator_hold", "replace"])]
+    both: bool,
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
-    /// Confirm a risky release: --restored, --all without a filter or with --replace, holds of
+    /// Confirm a risky release: --restored, --all without a filter or with --replace or --both, holds of
     /// several causes, messages that may already have been sent, or a notice that corrects an
     /// advertisement. Also skips the other questions on a terminal
     #[arg(long)]
@@ -155,6 +158,7 @@ pub(super) fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusa
         let mut messages = args.change;
         messages.all |= args.operator_hold.is_some() && messages.messages.is_empty();
         let mut selected = select(context, action, messages)?;
+        selected.request.sends_both = args.both;
         selected.request.is_confirmed = confirm.is_given();
         selected.request.operator_hold = args.operator_hold.map(|note| OperatorHold { note });
         change(context, &selected, confirm)
@@ -415,12 +419,13 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
     }
 
     let question = Question::begin(context)?;
-    if is_bulk && may_ask {
+    let is_release = matches!(request.action, Action::Release | Action::ReleaseNow);
+    // Nothing would be asked about a narrowed cancellation, so no plan delays it.
+    if is_bulk && may_ask && (is_release || !filter::narrows(&selected.selection)) {
         let plan = selected.ask(&question, Vec::new(), true)?;
         confirm_bulk(&question, selected, plan)?;
     }
 
-    let is_release = matches!(request.action, Action::Release | Action::ReleaseNow);
     ids::apply(selected.names.clone(), |messages| {
         if is_release && !is_bulk && may_ask {
             confirm_release(&question, || {
@@ -466,6 +471,14 @@ fn confirm_bulk(
     {
         let warning = format!(
             "{} No filter narrows the source {source}, and cancelling cannot be undone.",
+            plan.text
+        );
+        return question.confirm(&warning, false);
+    }
+
+    if selected.request.sends_both && plan.has_other_versions {
+        let warning = format!(
+            "{} Both versions go: the corrections replace nothing.",
             plan.text
         );
         return question.confirm(&warning, false);

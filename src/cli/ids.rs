@@ -6,7 +6,7 @@ use super::input::unreadable;
 use super::print::{errln, outln};
 use crate::base::text::limits;
 use crate::base::text::lines::{Line, Lines};
-use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Kind, Refusal};
 
 /// Longer than any id or key, including the encoded form of a key that is not UTF-8.

@@ -9,9 +9,8 @@ use super::input::confirm_on_terminal;
 use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
-use crate::operations::Refusal;
-use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::queries::look::{Look, LookAtNames};
+use crate::operations::{Fate, Refusal, Settle};
 
 /// How many arguments a question quotes, of those that name a message and of the others.
 const QUOTED_MAX: usize = 10;
@@ -22,13 +21,11 @@ pub(super) fn confirm(
     names: &[String],
     source: Option<&str>,
 ) -> Result<(), Refusal> {
-    let request = LookAtNames {
-        messages: names.to_vec(),
-        source: source.map(Into::into),
-        requeues: false,
-    };
+    if names.len() < 2 {
+        return Ok(());
+    }
 
-    match look(context, &request).and_then(|look| stray_words(names, &look)) {
+    match look(context, names, source).and_then(|look| stray_words(names, &look)) {
         Some(warning) => confirm_on_terminal(&warning, false),
         None => Ok(()),
     }
@@ -38,15 +35,26 @@ pub(super) fn confirm(
 /// not cover a request that is made while the question waits.
 pub(super) fn confirm_settlement<'a>(
     context: &'a Context,
-    request: &LookAtNames,
+    request: &Settle,
 ) -> Result<Question<'a>, Refusal> {
-    let Some(look) = look(context, request) else {
+    // Without a note, the request is refused.
+    let requeues = request.fate == Fate::NotSent && request.note.is_some();
+    if request.dry_run || !requeues && request.messages.len() < 2 {
+        return Ok(Question::never(context));
+    }
+    let Some(look) = look(context, &request.messages, request.source.as_deref()) else {
         return Ok(Question::never(context));
     };
 
     let mut warnings = Vec::from_iter(stray_words(&request.messages, &look));
-    if look.overtaken > 0 {
-        warnings.push(Changed::overtaken_warning(look.overtaken));
+    if requeues {
+        let plan = context.ask(&Settle {
+            dry_run: true,
+            ..request.clone()
+        })?;
+        if plan.overtaken > 0 {
+            warnings.push(plan.overtaken_warning());
+        }
     }
 
     let question = Question::since(context, look.seen.strictly());
@@ -57,17 +65,20 @@ pub(super) fn confirm_settlement<'a>(
 }
 
 /// `None` if no question is possible.
-fn look(context: &Context, request: &LookAtNames) -> Option<Look> {
-    let may_be_a_slip = request.messages.len() > 1 || request.requeues;
-    if !may_be_a_slip || !stdin().is_terminal() {
+fn look(context: &Context, names: &[String], source: Option<&str>) -> Option<Look> {
+    if !stdin().is_terminal() {
         return None;
     }
+    let request = LookAtNames {
+        messages: names.to_vec(),
+        source: source.map(Into::into),
+    };
 
     // A hold or a cancellation must not depend on this look.
     let warn = |refusal: &Refusal| {
         errln!("Warning: the messages could not be checked beforehand: {refusal}");
     };
-    context.ask(request).inspect_err(warn).ok()
+    context.ask(&request).inspect_err(warn).ok()
 }
 
 fn stray_words(names: &[String], look: &Look) -> Option<String> {

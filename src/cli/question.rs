@@ -6,8 +6,8 @@ use std::io::{IsTerminal, stdin};
 
 use super::input;
 use super::reach::Context;
-use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::confirmation::{BeginQuestion, Confirmed};
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Refusal, Request};
 use crate::store::inbox::rules::seen::Seen;
 

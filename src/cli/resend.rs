@@ -106,18 +106,18 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
 /// Asks in these cases, and narrows a filter to what had failed by then:
 ///
 /// - A filter matches at several destinations.
-/// - A named message has a correction, or another message has its number and text.
+/// - A named message has a correction, its list is on hold, or another message has its number and text.
 /// - A copy would follow a later message with its ordering key.
 /// - A fallback has no report.
 fn confirm(question: &Question<'_>, request: &mut Resend) -> Result<(), Refusal> {
     let plan = plan(question, request)?;
 
-    let mut needs_answer = plan.result.has_other_versions || plan.overtaken > 0;
+    let mut needs_answer = plan.result.has_other_versions || plan.result.overtaken > 0;
     if let Some(filter) = &mut request.all {
         filter.as_of = plan.result.as_of;
         needs_answer |= plan.destinations.len() > 1;
     } else {
-        needs_answer |= !plan.repeated.is_empty();
+        needs_answer |= !plan.repeated.is_empty() || !plan.of_held_lists.is_empty();
     }
     if needs_answer {
         question.confirm(&plan.result.text, false)?;

@@ -5,7 +5,6 @@ use std::path::Path;
 use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
 use super::{ids, names};
-use crate::operations::messages::queries::look::LookAtNames;
 use crate::operations::{Fate, Refusal, Settle};
 
 #[derive(clap::Args)]
@@ -34,13 +33,16 @@ pub(super) struct SettleArgs {
     /// Source to use if the key exists in several outboxes
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
+    /// Show what would change without changing anything
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     list: ListArgs,
 }
 
 pub(super) fn run(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
     if let Some(file) = args.list.from.take() {
-        return vendor_list::run(settings, &file, args.list, args.note);
+        return vendor_list::run(settings, &file, args.list, args.note, args.dry_run);
     }
 
     let context = Context::load(settings)?;
@@ -52,20 +54,14 @@ pub(super) fn run(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> 
         Fate::NotSent
     };
 
-    // Without a note, the request is refused.
-    let requeues = fate == Fate::NotSent && args.note.is_some();
     ids::apply(args.messages, |messages| {
-        let look = LookAtNames {
-            messages: messages.clone(),
-            source: args.source.clone(),
-            requeues,
-        };
-
-        names::confirm_settlement(&context, &look)?.run(Settle {
+        let request = Settle {
             messages,
             source: args.source.clone(),
             fate,
             note: args.note.clone(),
-        })
+            dry_run: args.dry_run,
+        };
+        names::confirm_settlement(&context, &request)?.run(request)
     })
 }

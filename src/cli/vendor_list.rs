@@ -20,9 +20,6 @@ pub(super) struct ListArgs {
     /// Settle from a CSV file or workbook downloaded from the vendor; - reads standard input
     #[arg(long, value_name = "FILE", group = "fate")]
     pub from: Option<PathBuf>,
-    /// With --from: show the matches without changing anything
-    #[arg(long)]
-    dry_run: bool,
     /// With --from: the heading of the result column [default: detected]
     #[arg(long, value_name = "HEADING")]
     result_column: Option<String>,
@@ -45,6 +42,7 @@ pub(super) fn run(
     file: &Path,
     args: ListArgs,
     note: Option<String>,
+    dry_run: bool,
 ) -> Result<(), Refusal> {
     let Input { reader, name, .. } = Input::open(file)?;
     let bytes = UPLOAD
@@ -53,7 +51,7 @@ pub(super) fn run(
 
     let request = SettleFromList {
         file: FileBytes(bytes),
-        dry_run: args.dry_run,
+        dry_run,
         result_column: args.result_column,
         sent_values: args.sent_values,
         failed_values: args.failed_values,

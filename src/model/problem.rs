@@ -163,7 +163,6 @@ named_enum! {
 /// Something that is wrong now. Its texts contain no recipient or message text, and may be reworded
 /// at any time.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct Problem {
     /// What kind of problem it is.
     pub kind: ProblemKind,

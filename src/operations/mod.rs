@@ -60,6 +60,7 @@ pub(crate) use self::messages::actions::replace::Replace;
 pub(crate) use self::messages::actions::reschedule::Reschedule;
 pub(crate) use self::messages::actions::resend::Resend;
 pub use self::messages::actions::settle::{Fate, Settle};
+use self::messages::actions::stops::Stops;
 pub(crate) use self::messages::actions::vendor_list::SettleFromList;
 pub use self::messages::intake::enqueue::Enqueue;
 pub(crate) use self::messages::intake::unused::NoteUnused;
@@ -126,6 +127,7 @@ pub struct Operator {
     report_exchange: ReportExchange,
     /// Shared outboxes that timed out, each with the time until which it is skipped, and its error.
     backoffs: Mutex<HashMap<String, (Instant, String)>>,
+    stops: Arc<Stops>,
     /// Set for one action that a person has confirmed.
     confirmation: Option<Mutex<Confirmation>>,
 }
@@ -159,6 +161,7 @@ impl Operator {
             last_day: LastDay::default(),
             report_exchange,
             backoffs: Mutex::default(),
+            stops: Arc::default(),
             confirmation: None,
         }
     }
@@ -184,6 +187,7 @@ impl Operator {
             names_version,
             inbox: self.inbox.clone(),
             outbox: self.outbox.clone(),
+            stops: self.stops.clone(),
             ..Self::new(settings, self.dispatcher.clone())
         })
     }
@@ -201,6 +205,7 @@ impl Operator {
             names_version: self.names_version,
             inbox: self.inbox.clone(),
             outbox: self.outbox.clone(),
+            stops: self.stops.clone(),
             ..Self::new(self.settings.clone(), self.dispatcher.clone())
         }
     }
@@ -247,6 +252,11 @@ impl Operator {
             return Err(not_migrated(state_dir, version));
         }
         Ok(reader)
+    }
+
+    /// [`Self::read`], for many statements in a row.
+    pub(crate) fn snapshot(&self) -> Result<Reader<'_>, Refusal> {
+        Ok(self.read()?.snapshot()?)
     }
 
     /// The SQLite outboxes, with their full paths.

@@ -6,6 +6,10 @@ use std::sync::{Condvar, Mutex, PoisonError};
 /// a double click see the result of the first.
 pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
 
+/// Held by a confirmed upload and by a bulk resend, so that each sees the other's messages when it
+/// compares texts. An upload takes it before [`UPLOAD`], so that no opt-out waits for a resend.
+pub(crate) static SENDING_IN_BULK: Mutex<()> = Mutex::new(());
+
 /// The agent's answer to a large request that it has not read, because of other uploads.
 pub(crate) const BUSY: &str = "Other uploads are in progress, so nothing was done. Try again.";
 

@@ -88,6 +88,6 @@ fn it_never_keeps_an_open_transaction() {
         .unwrap()
         .execute_batch("BEGIN; SELECT * FROM t")
         .unwrap();
-    assert_eq!(descriptors(&path), 0);
     assert!(pool.get().unwrap().is_autocommit());
+    assert_eq!(descriptors(&path), 1);
 }

@@ -39,6 +39,7 @@ mod slips;
 mod support;
 mod templates;
 mod trials;
+mod two_operators;
 mod verdict;
 mod withdrawals;
 
@@ -181,7 +182,7 @@ fn round(mut dice: Rng) {
 /// The databases have the same events, so a second price is held again at its release, as the twin
 /// of another source's message. Unless people have released it earlier, it needs two releases now.
 fn release_all(world: &World) {
-    let release = ["release", "--all", "--state", "HELD", "--yes"];
+    let release = ["release", "--all", "--both", "--state", "HELD", "--yes"];
     world.exits(0, &release);
 
     let other_holds = "SELECT count(*) FROM inbox WHERE status = 'HELD'

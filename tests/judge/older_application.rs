@@ -91,7 +91,7 @@ fn a_release_after_a_restore_sends_the_lost_rows_and_names_the_holds_that_will_c
         let said = world.exits(0, &["release", "--restored", mode]);
         for named in [
             "ROW_CHANGED when due: deleted, edited.",
-            "OTHER_REGION when due: korean.",
+            "on hold: korean (OTHER_REGION).",
         ] {
             assert!(said.contains(named), "{said}");
         }

@@ -101,7 +101,7 @@ fn only_a_decision_on_every_correction_frees_the_original() {
     assert_eq!(reason(&world, &twice.0), "HOLD: wait");
 
     let released = corrected(&world, "released in bulk");
-    let said = world.exits(1, &["release", "--all", "--yes"]);
+    let said = world.exits(1, &["release", "--all", "--both", "--yes"]);
     assert!(said.contains("3 were not changed"), "{said}");
     world.exits(0, &["resume"]);
     world.ends(&released.1, "SENT", 1);

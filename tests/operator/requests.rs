@@ -285,6 +285,7 @@ fn an_action_changes_what_it_fits_and_nothing_else() {
             note: Some("why".into()),
             operator_hold: None,
             is_confirmed: false,
+            sends_both: false,
         };
         let tried = world.ask(change(action, true));
         assert_eq!(
@@ -339,6 +340,7 @@ fn all_that_match_are_changed_in_batches() {
             note: None,
             operator_hold: None,
             is_confirmed: false,
+            sends_both: true,
         })
     };
     assert_eq!(all(Action::Cancel, json!({"kind": "OTHER"})).changed, 0);
@@ -387,6 +389,7 @@ fn what_may_reach_a_customer_twice_is_counted_before_it_goes() {
             action,
             all,
             dry_run: true,
+            sends_both: true,
             ..Change::default()
         });
         assert_eq!(
@@ -438,6 +441,7 @@ fn a_key_finds_all_that_came_under_it_and_only_an_id_cancels_the_conflict() {
 #[test]
 fn an_unknown_outcome_goes_again_only_after_somebody_has_asked_the_vendor() {
     let settle = |message: &str, fate, note: Option<&str>| Settle {
+        dry_run: false,
         messages: vec![message.into()],
         source: None,
         fate,

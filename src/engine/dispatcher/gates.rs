@@ -7,16 +7,15 @@
 //!
 //! # A gate that holds
 //!
-//! Most holds are set earlier, because a gate sees a scheduled message only when it is due.
-//! `src/store/inbox/holds/mod.rs` says where a new one belongs. A hold needs a gate only if it depends
+//! A gate that holds only names an [`Occasion`], and the table of holds says which rules it asks.
+//! `src/store/inbox/rules/holds/mod.rs` says how to add one. Such a gate is needed only if a hold depends
 //! on the time or the settings at the claim, or if its message can return to the queue by a retry.
 //!
-//! 1. Add the gate before `within_limits`. It calls the rule, and returns `Decision::Recorded`.
-//! 2. Let a message pass that a person has released. It meets every gate again, and would otherwise
-//!    be held for ever. The limits store that in `limit_state`, and other rules in a `Fact`.
-//! 3. Restore that record when a message returns from a shared outbox, in
-//!    `src/store/inbox/shared/ownership.rs`.
-//! 4. If the hold can meet a list, let the preview predict it, in `src/lists/preview/forecast.rs`.
+//! - A message that a person has released meets every gate again, and must then pass. The limits store
+//!   that in `limit_state`, and the rules in a `Fact`.
+//! - `src/store/inbox/shared/ownership.rs` restores that record when a message returns from a shared
+//!   outbox.
+//! - If a hold can meet a list, `src/lists/preview/forecast.rs` predicts it.
 
 use std::time::{Duration, Instant};
 
@@ -27,33 +26,33 @@ use crate::engine::destination::Destination;
 use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Occasion, ReasonCode};
 use crate::policy::{Stage, Verdict, wait_for_clock};
 use crate::store::inbox::doubt::restore;
 use crate::store::inbox::jobs::first_run;
 use crate::store::inbox::record::age;
 use crate::store::inbox::record::doubt::Cause;
+use crate::store::inbox::rules::holds::Subject;
 use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against
 /// the limits, so it must stay last.
-const GATES: [Gate; 17] = [
+const GATES: [Gate; 16] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
-    not_corrected_in_flight,
+    |planner, candidate| no_hold_is_due(planner, candidate, Occasion::Retry),
     requests_were_read,
     doubt_allows_it,
     copy_is_still_needed,
     can_be_rendered,
-    not_read_as_korean,
+    |planner, candidate| no_hold_is_due(planner, candidate, Occasion::Rendered),
     keeps_its_number,
     not_opted_out,
     policy_allows_it_now,
     age_is_known,
     its_job_has_run,
-    its_list_is_not_on_hold,
-    its_day_has_not_passed,
+    |planner, candidate| no_hold_is_due(planner, candidate, Occasion::Claim),
     within_limits,
 ];
 
@@ -250,17 +249,21 @@ fn not_cancelled_in_flight(
     Ok(Decision::recorded_if(is_cancelled))
 }
 
-/// Holds a message whose number was corrected after an earlier attempt had begun, or against which
-/// another list has spoken meanwhile.
-fn not_corrected_in_flight(
+/// Asks the rules that the table of holds names for this gate.
+fn no_hold_is_due(
     planner: &Planner<'_>,
-    candidate: &mut Candidate<'_>,
+    candidate: &Candidate<'_>,
+    occasion: Occasion,
 ) -> rusqlite::Result<Decision> {
-    let Waiting { id, message, .. } = &candidate.waiting;
-    let turn = planner.turn;
-    let is_corrected = turn.apply_late_correction(*id, &message.message_id)?;
-    let is_contradicted = turn.hold_if_contradicted(*id, message)?;
-    Ok(Decision::recorded_if(is_corrected || is_contradicted))
+    let Waiting {
+        source, message, ..
+    } = &candidate.waiting;
+    let settings = Some(planner.rules.policy.settings());
+    let is_held =
+        planner
+            .turn
+            .hold_as_due(&Subject::unread(source, message), occasion, settings)?;
+    Ok(Decision::recorded_if(is_held))
 }
 
 /// Blocks the message while its outbox may have an unread request to cancel or reschedule it.
@@ -342,19 +345,6 @@ fn can_be_rendered(
             Ok(Decision::End(Status::Parked, unfit.reason))
         }
     }
-}
-
-/// Holds a message that would go to Korea only because `[agent] region` was not yet written.
-fn not_read_as_korean(
-    planner: &Planner<'_>,
-    candidate: &mut Candidate<'_>,
-) -> rusqlite::Result<Decision> {
-    let Waiting { id, message, .. } = &candidate.waiting;
-    let settings = planner.rules.policy.settings();
-    let is_held = planner
-        .turn
-        .hold_if_read_as_korean(*id, message, settings)?;
-    Ok(Decision::recorded_if(is_held))
 }
 
 /// Sends the number as it was read at ingest. After a change of `[agent] region`, a template's
@@ -495,29 +485,6 @@ fn age_is_known(
         return Ok(Decision::Postpone { until_ms, reason });
     }
     Ok(Decision::Pass)
-}
-
-/// Holds a message that has returned to the queue while its whole list is on hold.
-fn its_list_is_not_on_hold(
-    planner: &Planner<'_>,
-    candidate: &mut Candidate<'_>,
-) -> rusqlite::Result<Decision> {
-    let Waiting { id, message, .. } = &candidate.waiting;
-    let is_held = planner.turn.hold_with_its_list(*id, message)?;
-    Ok(Decision::recorded_if(is_held))
-}
-
-/// Holds a late message whose text says "tomorrow".
-fn its_day_has_not_passed(
-    planner: &Planner<'_>,
-    candidate: &mut Candidate<'_>,
-) -> rusqlite::Result<Decision> {
-    let Waiting { id, message, .. } = &candidate.waiting;
-    let settings = planner.rules.policy.settings();
-    let is_held = planner
-        .turn
-        .hold_if_day_has_passed(*id, message, settings)?;
-    Ok(Decision::recorded_if(is_held))
 }
 
 /// Counts the message against `[limits]`, and holds it if it exceeds one.

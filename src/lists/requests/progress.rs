@@ -22,7 +22,7 @@ use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
-use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 

@@ -33,7 +33,7 @@ use crate::lists::stored::{erased_conditions, memory};
 use crate::model::message::Class;
 use crate::model::recipient::Region;
 use crate::operations::text::file::FileBytes;
-use crate::operations::upload_lock::{UPLOAD, Writing};
+use crate::operations::upload_lock::{SENDING_IN_BULK, UPLOAD, Writing};
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::list::mailing::Mailing;
 use crate::spreadsheet::table::{Sheet, UNKNOWN_ENCODING, exact, shown};
@@ -85,6 +85,11 @@ impl ListOptions {
         confirmation: Option<&str>,
         who: &str,
     ) -> Result<ListReport, ListError> {
+        let _no_resend = confirmation.map(|_| {
+            SENDING_IN_BULK
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+        });
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let _writing = confirmation.map(|_| Writing::begin(self.key()));
 

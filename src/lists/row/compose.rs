@@ -33,13 +33,12 @@ use crate::spreadsheet::list::mailing::{self, Mailing};
 use crate::spreadsheet::meaning::cell::is_unreadable;
 use crate::spreadsheet::table::{Cell, Row};
 use crate::store::inbox::lists::sheet_rows::SheetRow;
+use crate::store::inbox::record::list_keys::PRIORITY;
 use crate::store::inbox::rules::names::Names;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 
 pub(crate) const DEFAULT_KIND: &str = "LIST";
-/// The lowest priority, so that a list never delays other messages.
-const PRIORITY: u8 = 9;
 /// Maximum length of a name or key cell that is stored for the results.
 const KEPT_CHARS_MAX: usize = 100;
 

@@ -28,7 +28,7 @@ use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::identity::missing::MissingPeriod;
-use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
 

@@ -18,7 +18,7 @@ use crate::store::inbox::lists::batches::{self, Member, MemberQuery, RowFacts};
 use crate::store::inbox::lists::{marks, sheet_rows};
 use crate::store::inbox::privacy::erase::cancel_reason;
 use crate::store::inbox::record::relation::list_row_key;
-use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 

@@ -10,7 +10,6 @@ use crate::model::recipient::frozen;
 
 /// The text on one channel.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct FinalText {
     /// Such as `SMS`, `LMS` or `ALIMTALK`.
     pub message_type: String,

@@ -10,7 +10,6 @@ macro_rules! codes {
         /// The cause of a state. Only a message's status says whether it was sent.
         #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize, schemars::JsonSchema)]
         #[schemars(with = "String")] // not a closed list, because later releases add codes
-        #[non_exhaustive]
         pub enum ReasonCode {
             $($(#[doc = $meaning])+ $(#[serde($option)])? #[serde(rename = $stored)] $name,)*
         }

@@ -6,8 +6,10 @@
 //! so no text in a note is ever taken for another hold.
 
 use std::fmt;
+use std::sync::LazyLock;
 
 use super::{Reason, ReasonCode, markers};
+use crate::model::lifecycle::Status;
 
 const SEPARATOR: &str = "; ";
 
@@ -15,25 +17,36 @@ const SEPARATOR: &str = "; ";
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Holds<'a>(Vec<Reason<'a>>);
 
-/// The step that sets a hold.
+/// When the rules are asked which holds a message gets.
 #[derive(Clone, Copy, PartialEq)]
-enum SetBy {
-    /// A person's command, or the agent on a person's behalf.
-    Person,
-    /// `adopt`, a merge, or a failover of a shared outbox.
-    Recovery,
-    /// The relay, a job or `adopt`, when this message or a related one arrives or changes.
+pub(crate) enum Occasion {
+    /// A producer has delivered it.
     Ingest,
-    /// A list's upload.
-    List,
-    /// A start or a reload with other settings.
-    Settings,
-    /// The making of a copy.
+    /// A list's upload has added or changed it.
+    Upload,
+    /// It is copied. The answer is for the copy.
     Resend,
-    /// The return of a message to the queue, by `settle --not-sent`, a lookup or a release.
+    Release,
+    /// It returns from ERROR to the queue, by `settle --not-sent` or a lookup.
     Return,
-    /// A gate of the claim.
-    Gate,
+    /// The claim's gate for what has happened while an earlier attempt was in flight.
+    Retry,
+    /// The claim's gate after the message is rendered.
+    Rendered,
+    /// The claim's last gate before the limits.
+    Claim,
+}
+
+/// A file in `src/store/inbox/rules/holds/`.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Rule {
+    OtherLists,
+    WholeList,
+    OtherSources,
+    Mocks,
+    CorrectedNumber,
+    OtherRegion,
+    DayPassed,
 }
 
 /// What a bulk release does with a hold.
@@ -42,6 +55,8 @@ pub(crate) enum InBulk {
     /// It lifts only this hold, which was put on all messages without regard to why they waited.
     LiftedAlone,
     Lifted,
+    /// It lifts this hold unless another version of the key waits, or may have arrived.
+    LiftedIfOnlyVersion,
     /// Only a release that names the message, or this hold, lifts it.
     Kept,
 }
@@ -55,50 +70,64 @@ enum Alerts {
     Always,
 }
 
-/// A row of the table in [`ReasonCode::hold_rule`].
+/// A row of the table in [`ReasonCode::hold_row`].
 #[derive(Clone, Copy)]
-struct HoldRule {
+struct HoldRow {
     in_bulk: InBulk,
     alerts: Alerts,
+    /// `None` if only an event sets the hold: a command, a restore, a key conflict or a limit.
+    rule: Option<(Rule, &'static [Occasion])>,
 }
 
-impl HoldRule {
-    fn new(set_by: &[SetBy], in_bulk: InBulk, alerts: Alerts) -> Self {
-        // These can hold a message in the very turn in which a person sends it.
-        let may_surprise = set_by.contains(&SetBy::Return) || set_by.contains(&SetBy::Gate);
-        debug_assert!(alerts == Alerts::Always || !may_surprise);
-        Self { in_bulk, alerts }
+impl Occasion {
+    /// The rules that the table names for this occasion, each once.
+    pub(crate) fn rules(self) -> impl Iterator<Item = Rule> {
+        static RULES: LazyLock<Vec<(Rule, &[Occasion])>> = LazyLock::new(|| {
+            let rows = ReasonCode::ALL.iter().filter_map(|code| code.hold_row());
+            let mut rules = Vec::new();
+            for rule in rows.filter_map(|row| row.rule) {
+                if !rules.contains(&rule) {
+                    rules.push(rule);
+                }
+            }
+            rules
+        });
+
+        let asked = RULES.iter().filter(move |(_, all)| all.contains(&self));
+        asked.map(|(rule, _)| *rule)
     }
 }
 
 impl ReasonCode {
     /// The table of holds. It has no wildcard, so that a new code does not compile until it is
-    /// classified. `src/store/inbox/holds/mod.rs` says how to add a hold.
+    /// classified. `src/store/inbox/rules/holds/mod.rs` says how to add a hold.
     #[rustfmt::skip]
-    fn hold_rule(self) -> Option<HoldRule> {
-        use {Alerts::*, InBulk::*, ReasonCode::*, SetBy::*};
-        let hold = |set_by: &[SetBy], in_bulk, alerts| Some(HoldRule::new(set_by, in_bulk, alerts));
+    fn hold_row(self) -> Option<HoldRow> {
+        use {Alerts::*, InBulk::*, Occasion::*, ReasonCode::*};
+        let event = |in_bulk, alerts| Some(HoldRow { in_bulk, alerts, rule: None });
+        // A rule can hold a message in the very turn in which a person sends it.
+        let rule = |in_bulk, rule, when| Some(HoldRow { in_bulk, alerts: Always, rule: Some((rule, when)) });
 
         match self {
-            Adopted           => hold(&[Recovery, List, Resend],   LiftedAlone, UnlessCaused),
-            // A gate only puts this hold back, and never after a release.
-            MayBeSent         => hold(&[Recovery],                 LiftedAlone, UnlessCaused),
+            Adopted           => event(LiftedAlone, UnlessCaused),
+            MayBeSent         => event(LiftedAlone, UnlessCaused),
             // See also `Holds::OF_AGENT`.
-            Hold              => hold(&[Person],                   Lifted,      UnlessCaused),
-            RowChanged        => hold(&[Ingest, Recovery],         Lifted,      UnlessCaused),
-            RowInvalid        => hold(&[List, Resend, Return, Gate], Lifted,    Always),
-            RefusedInList     => hold(&[List, Resend, Return, Gate], Kept,      Always),
-            ListHold          => hold(&[List, Return, Gate],       Lifted,      Always),
-            NewJob            => hold(&[Ingest],                   Lifted,      UnlessCaused),
-            OtherContent      => hold(&[Ingest],                   Lifted,      UnlessCaused),
-            OtherSource       => hold(&[Ingest, Resend, Return],   Lifted,      Always),
-            MockVendor        => hold(&[Settings, Ingest, Resend, Return], Lifted, Always),
-            NumberCorrected   => hold(&[Ingest, Return, Gate],     Kept,        Always),
-            OtherRegion       => hold(&[Resend, Return, Gate],     Kept,        Always),
-            DayPassed         => hold(&[Return, Gate],             Lifted,      Always),
-            LimitSameText     => hold(&[Gate],                     Lifted,      Always),
-            LimitPerRecipient => hold(&[Gate],                     Lifted,      Always),
-            LimitTotal        => hold(&[Gate],                     Lifted,      Always),
+            Hold              => event(Lifted, UnlessCaused),
+            RowChanged        => event(Lifted, UnlessCaused),
+            NewJob            => event(Lifted, UnlessCaused),
+            OtherContent      => event(LiftedIfOnlyVersion, UnlessCaused),
+            LimitSameText     => event(Lifted, Always),
+            LimitPerRecipient => event(Lifted, Always),
+            LimitTotal        => event(Lifted, Always),
+
+            RowInvalid | RefusedInList
+                            => rule(Kept,   Rule::OtherLists,      &[Resend, Release, Return, Retry][..]),
+            ListHold        => rule(Lifted, Rule::WholeList,       &[Upload, Return, Claim]),
+            OtherSource     => rule(Lifted, Rule::OtherSources,    &[Ingest, Resend, Release, Return]),
+            MockVendor      => rule(Lifted, Rule::Mocks,           &[Ingest, Resend, Return]),
+            NumberCorrected => rule(Kept,   Rule::CorrectedNumber, &[Release, Return, Retry]),
+            OtherRegion     => rule(Kept,   Rule::OtherRegion,     &[Resend, Release, Return, Rendered]),
+            DayPassed       => rule(Lifted, Rule::DayPassed,       &[Resend, Release, Return, Claim]),
 
             Consent | OptOuts | Environment | Deadline | Window | QuietHours | MaxAge | Clock
             | KindWaits | NoRoute | NoDestination | Damaged | TooLong | InvalidRecipient
@@ -120,12 +149,12 @@ impl ReasonCode {
     /// Whether this reason makes a message HELD. Any other reason that stops a waiting message
     /// makes it PARKED.
     pub(crate) fn is_hold(self) -> bool {
-        self.hold_rule().is_some()
+        self.hold_row().is_some()
     }
 
     /// What a bulk release does with this reason of a HELD or PARKED message.
     pub(crate) fn in_bulk(self) -> InBulk {
-        self.hold_rule().map_or(InBulk::Lifted, |rule| rule.in_bulk)
+        self.hold_row().map_or(InBulk::Lifted, |row| row.in_bulk)
     }
 
     /// Whether this reason, in an outbox row, means that the message may have been sent.
@@ -174,7 +203,7 @@ impl Holds<'_> {
     pub(crate) fn always_alerting() -> Vec<String> {
         let mut starts = Vec::new();
         for code in ReasonCode::ALL {
-            if code.hold_rule().map(|rule| rule.alerts) == Some(Alerts::Always) {
+            if code.hold_row().map(|row| row.alerts) == Some(Alerts::Always) {
                 starts.push(format!("{}:", code.as_str()));
             }
         }
@@ -211,6 +240,22 @@ impl<'a> Holds<'a> {
             rest = end.map_or("", |end| &rest[end + SEPARATOR.len()..]);
         }
         Self(reasons)
+    }
+
+    /// Why a message with this status and reason waits. Empty unless it is HELD or PARKED.
+    pub(crate) fn of(status: Status, reason: Option<&'a str>) -> Self {
+        Self::parse(reason.filter(|_| matches!(status, Status::Held | Status::Parked)))
+    }
+
+    /// The status of a waiting message with these reasons.
+    pub(crate) fn status(&self) -> Status {
+        if self.iter().any(|reason| reason.code.is_hold()) {
+            Status::Held
+        } else if self.is_empty() {
+            Status::Pending
+        } else {
+            Status::Parked
+        }
     }
 
     /// Adds reasons. Each replaces an earlier one with its code.

@@ -27,7 +27,7 @@ pub(crate) mod markers;
 mod tests;
 
 pub(crate) use self::code::ReasonCode;
-pub(crate) use self::holds::{Holds, InBulk};
+pub(crate) use self::holds::{Holds, InBulk, Occasion, Rule};
 
 /// Maximum length of a detail in an alert, in characters.
 const ALERT_DETAIL_MAX: usize = 80;

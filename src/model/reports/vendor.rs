@@ -111,7 +111,6 @@ pub(crate) struct LookupQuery {
 /// A message at the vendor that has the same recipient at about the same time, but does not carry
 /// our id.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct Resemblance {
     /// The vendor's id.
     pub vendor_ref: String,

@@ -8,7 +8,6 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::actions::held::is_scheduled;
-use crate::operations::messages::actions::skips::Bulk;
 use crate::operations::messages::actions::vendor_check::can_be_verified;
 use crate::operations::sources::unreadable;
 use crate::operations::text::words;
@@ -17,6 +16,7 @@ use crate::store::inbox;
 use crate::store::inbox::identity::forgotten::{self, Forgotten};
 use crate::store::inbox::identity::missing::{MissingPeriod, UNKNOWN_START};
 use crate::store::inbox::identity::unadopted;
+use crate::store::inbox::rules::skips::Bulk;
 
 /// `status` reads no more held messages than this.
 const STATUS_LIMIT: usize = 1_000;

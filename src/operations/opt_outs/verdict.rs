@@ -19,31 +19,41 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
 
     let region = operator.settings.agent.region;
     let inbox = operator.read().ok();
-    let keys = messages
-        .iter()
-        .flat_map(|message| consent::keys(message, region));
+    let keys = Vec::from_iter(
+        messages
+            .iter()
+            .map(|message| consent::keys(message, region)),
+    );
     let Ok(matches) = in_outbox(operator, |outbox| {
-        Matches::of_keys(outbox, inbox.as_deref(), region, keys)
+        Matches::of_keys(
+            outbox,
+            inbox.as_deref(),
+            region,
+            keys.iter().flatten().cloned(),
+        )
     }) else {
         return Vec::new();
     };
 
+    let inbox = inbox.and_then(|inbox| inbox.snapshot().ok());
     let names = inbox
         .as_deref()
         .and_then(|inbox| Names::under(inbox, &operator.settings).ok())
         .unwrap_or_default();
-    let is_covered = |message: &Message| {
-        let mut routed = message.clone();
+    let is_covered = |(message, keys): (&&Message, &Vec<String>)| {
+        let mut scopes = matches.scopes(keys);
+        if let Some(inbox) = &inbox {
+            let refused = refusals::with_keys(inbox, keys).unwrap_or_default();
+            scopes.extend(refused.into_iter().map(|refusal| refusal.scope));
+        }
+        if scopes.is_empty() {
+            return false;
+        }
+
+        let mut routed = (*message).clone();
         names.update(&mut routed);
         // Rendering a rendered message changes neither its class nor its channels.
         let rendered = render::predict(&operator.settings, &mut routed);
-
-        let keys = consent::keys(message, region);
-        let mut scopes = matches.scopes(&keys);
-        if let Some(inbox) = &inbox {
-            let refused = refusals::with_keys(inbox, &keys).unwrap_or_default();
-            scopes.extend(refused.into_iter().map(|refusal| refusal.scope));
-        }
         names.extend_opt_outs(&mut scopes);
         scopes.retain(|scope| {
             rendered.message_type != MessageType::Invalid || scope.covers_all_channels()
@@ -51,5 +61,5 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
         consent::judge_at(&operator.settings, &scopes, &rendered.apply(routed)).is_some()
     };
 
-    messages.iter().copied().map(is_covered).collect()
+    messages.iter().zip(&keys).map(is_covered).collect()
 }

@@ -129,6 +129,28 @@ impl Drop for Pool {
     }
 }
 
+impl Reader<'_> {
+    /// Makes all statements share one read transaction, instead of locking the file for each.
+    pub(crate) fn snapshot(self) -> rusqlite::Result<Self> {
+        self.renew()?;
+        Ok(self)
+    }
+
+    /// Makes the next statement begin a new snapshot. Until then, no lock keeps the WAL from
+    /// shrinking, so call this before any wait.
+    pub(crate) fn renew(&self) -> rusqlite::Result<()> {
+        self.end_snapshot()?;
+        self.prepare_cached("BEGIN")?.execute([]).map(drop)
+    }
+
+    fn end_snapshot(&self) -> rusqlite::Result<()> {
+        if !self.is_autocommit() {
+            self.prepare_cached("ROLLBACK")?.execute([])?;
+        }
+        Ok(())
+    }
+}
+
 impl Deref for Reader<'_> {
     type Target = Connection;
     fn deref(&self) -> &Connection {
@@ -138,7 +160,7 @@ impl Deref for Reader<'_> {
 
 impl Drop for Reader<'_> {
     fn drop(&mut self) {
-        if self.0.state().idle_connections >= IDLE_CONNECTIONS_MAX {
+        if self.end_snapshot().is_err() || self.0.state().idle_connections >= IDLE_CONNECTIONS_MAX {
             *self.1 = None;
         }
     }

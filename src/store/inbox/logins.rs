@@ -19,7 +19,6 @@ const ID_LENGTH: usize = 8;
 
 /// A link or a browser session, without its secret.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub(crate) struct StoredLogin {
     /// The login's id, which stays the same when the link becomes a session.
     pub id: String,

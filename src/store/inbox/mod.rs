@@ -126,7 +126,7 @@ use crate::store::db::boot::{self, LastWrite};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::{self, RewriteError};
 use crate::store::db::{self, DbError, FilePlace, Transaction, Use, from_row};
-use crate::store::inbox::holds::other_sources::SourcesWithMessages;
+use crate::store::inbox::rules::holds::other_sources::SourcesWithMessages;
 
 /// The open database.
 #[derive(Debug)]
@@ -282,7 +282,6 @@ impl Inbox {
             has_run_alone: Cell::new(false),
             region: self.region,
             sources: &self.sources,
-            former_mocks: RefCell::default(),
         })
     }
 
@@ -322,8 +321,6 @@ pub struct Turn<'a> {
     has_run_alone: Cell<bool>,
     region: Region,
     sources: &'a SourcesWithMessages,
-    /// The values of `Meta::MockUntil`, once an ingest has read them.
-    former_mocks: RefCell<Option<Vec<(String, String)>>>,
 }
 
 impl Deref for Turn<'_> {

@@ -6,8 +6,8 @@ use serde::Deserialize;
 
 use super::route::Handler;
 use super::{Call, Route};
-use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::lift::OperatorHold;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, Change, Fate, Kind, Refusal, Replace, Resend, Settle};
 use crate::web::ask::json;
 
@@ -144,6 +144,7 @@ fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
         source,
         fate,
         note,
+        dry_run: false,
     })?)
 }
 

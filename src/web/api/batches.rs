@@ -8,7 +8,7 @@ use super::call::{number, unknown_parameter};
 use super::route::{Content, Handler};
 use super::{Call, ORIGIN, Route};
 use crate::lists::{BatchName, Batches, ListBatches, ListOptions, ListReport, Progress, ShowBatch};
-use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, Change, Filter, Refusal};
 use crate::web::ask::json;
 

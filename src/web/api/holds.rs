@@ -6,8 +6,8 @@ use serde::Deserialize;
 
 use super::call::unknown_parameter;
 use super::{Call, Route, lists};
-use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::lift::OperatorHold;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, Change, Refusal};
 
 #[derive(Default, Deserialize, JsonSchema)]

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::route::Handler;
 use super::{Call, Route};
-use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, ChangeOverLimit, Limit, Refusal};
 
 #[derive(Default, Deserialize, JsonSchema)]

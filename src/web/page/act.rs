@@ -13,8 +13,9 @@ use super::{Privacy, Visit, redirect};
 use crate::model::condition::Scope;
 use crate::model::lifecycle::Status;
 use crate::model::reason::markers;
-use crate::operations::messages::actions::apply::Changed;
+use crate::operations::messages::actions::cancel::upload_again;
 use crate::operations::messages::actions::denial::Denial;
+use crate::operations::messages::actions::resend::Resent;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
@@ -22,9 +23,8 @@ use crate::operations::{
     Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
     Show,
 };
-use crate::store::inbox::rules::lost_fallback;
+use crate::store::inbox::Load;
 use crate::store::inbox::rules::seen::Seen;
-use crate::store::inbox::{Load, holds};
 
 const OTHERS_SHOWN: u32 = 10;
 
@@ -40,7 +40,14 @@ impl Visit<'_> {
             reveal: false,
         };
         let story = self.show(&show)?;
-        let plan = match self.dry_run(id, &story) {
+        let Resent {
+            result: plan,
+            lost_fallbacks,
+            repeated,
+            corrected,
+            of_held_lists,
+            ..
+        } = match self.dry_run(id, &story) {
             Ok(plan) => plan,
             Err(denial) => return self.denied(denial),
         };
@@ -85,22 +92,10 @@ impl Visit<'_> {
             None
         };
         let beside = match &record {
-            Some(record) if plan.has_other_versions && conflict.is_none() => {
+            Some(record) if sends && plan.has_other_versions && conflict.is_none() => {
                 Some(self.versions_beside(record)?)
             }
             _ => None,
-        };
-        let copy_holds = match &record {
-            Some(record) if path == "/resend" => {
-                holds::of_copy(&*self.operator.read()?, record, &self.operator.settings)?
-            }
-            _ => Vec::new(),
-        };
-        let departures = match &record {
-            Some(record) if path == "/resend" && copy_holds.is_empty() => {
-                self.if_sent_again(record, None)
-            }
-            _ => plan.departures,
         };
         let still_waiting = if path == "/cancel" {
             self.version_still_waiting(one)?
@@ -108,26 +103,19 @@ impl Visit<'_> {
             None
         };
 
-        let has_lost_fallback = path == "/resend"
-            && lost_fallback::applies_to(&*self.operator.read()?, &one.message_id)?;
-
-        let (mut overtaken, mut same_text) = (None, None);
-        if path == "/resend" {
-            overtaken = self.warn_if_overtaken(&one.message_id)?;
-            same_text = self.with_same_text(&one.message_id)?;
-        }
-
         let values = context! {
-            still_waiting, overtaken, same_text, beside,
+            still_waiting, beside, lost_fallbacks,
+            overtaken => self.warn_of_overtaken(&plan),
+            same_text => repeated.first().map(|(_, other)| other.as_str()),
+            is_corrected => !corrected.is_empty(),
+            passes_list_hold => !of_held_lists.is_empty(),
             is_second => conflict.is_some() && plan.has_other_versions,
-            copy_holds => self.describe_copy_holds(&copy_holds),
-            notes => self.describe_departures(&departures),
+            new_holds => self.describe_new_holds(&plan),
+            notes => self.describe_departures(&plan.departures),
             missed_time => has_missed_its_time.then(|| words.day_at(planned_ms)),
-            lost_fallbacks => u32::from(has_lost_fallback),
             may_repeat => one.in_doubt && sends,
-            is_corrected => path == "/resend" && self.is_corrected(&one.message_id)?,
             others => self.other_reminders(one)?,
-            relying => self.warn_of_lists_relying_on_message()?,
+            relying => upload_again(&plan.relying).map(|remark| self.remark(&remark)),
             conflict, id, path, fate, to, what, reason, then, back
         };
         if path == "/now" && one.appointment().is_some() {
@@ -136,9 +124,9 @@ impl Visit<'_> {
         Ok(self.render("one.html", values))
     }
 
-    /// The command's own dry run. It gives the plan of a release, and finds out whether an action
-    /// would be denied, because a stale page can still have its button.
-    fn dry_run(&self, id: &str, story: &Story) -> Result<Changed, Denial> {
+    /// The command's own dry run. It says what the action would do, or why it would be denied,
+    /// because a stale page can still have its button.
+    fn dry_run(&self, id: &str, story: &Story) -> Result<Resent, Denial> {
         let who = &self.login.who;
         let messages = vec![story.message.message_id.clone()];
         let is_waiting = story.message.status.is_waiting();
@@ -147,25 +135,26 @@ impl Visit<'_> {
             "/release" => Action::Release,
             "/now" => Action::ReleaseNow,
             "/hold" if !is_waiting => Action::Hold,
-            "/cancel" if !is_waiting => Action::Cancel,
+            "/cancel" => Action::Cancel,
             "/replace" => {
                 let change = Change {
                     dry_run: true,
                     ..self.replacement(id)?
                 };
-                return Replace::new(change).apply_to_one(self.operator, who);
+                return Ok(Replace::new(change)
+                    .apply_to_one(self.operator, who)?
+                    .into());
             }
-            "/resend" if !story.you_can.iter().any(|it| it.action == "resend") => {
+            "/resend" => {
                 let resend = Resend {
                     lost_fallbacks_max: Some(1),
                     messages,
                     dry_run: true,
                     ..Resend::default()
                 };
-                resend.apply_to_one(self.operator, who)?;
-                return Ok(Changed::default());
+                return resend.apply_to_one(self.operator, who);
             }
-            _ => return Ok(Changed::default()),
+            _ => return Ok(Resent::default()),
         };
 
         let change = Change {
@@ -174,7 +163,7 @@ impl Visit<'_> {
             dry_run: true,
             ..Change::default()
         };
-        change.apply_to_one(self.operator, who)
+        Ok(change.apply_to_one(self.operator, who)?.into())
     }
 
     /// The URL and label of the customer's other waiting reminders. A customer who cancels by phone
@@ -371,6 +360,7 @@ impl Visit<'_> {
             source: None,
             fate,
             note,
+            dry_run: false,
         };
         let outcome = settle.apply_to_one(self.operator, &self.login.who);
         self.go_to(outcome, &self.message_url(id))

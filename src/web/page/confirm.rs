@@ -126,7 +126,7 @@ impl Visit<'_> {
         self.fields
             .retain(|(name, _)| !OF_QUESTION.contains(&name.as_str()));
         self.fields.push((OUTDATED.into(), undone.into()));
-        self.seen = Seen::now(&*self.operator.read()?)?;
+        self.seen = self.operator.seen()?;
 
         let mut question = ask(&self)?;
         if let Some(id) = self.field("id") {

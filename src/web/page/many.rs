@@ -10,8 +10,9 @@ use super::Visit;
 use super::conflict::is_conflict;
 use super::words::full_stop;
 use crate::model::lifecycle::Status;
-use crate::operations::messages::actions::apply::Changed;
 use crate::operations::messages::actions::lift::Lift;
+use crate::operations::messages::actions::outcome::Changed;
+use crate::operations::messages::actions::stops::Stop;
 use crate::operations::messages::queries::queue::Extent;
 use crate::operations::{Action, Change, Filter, Queue, Refusal};
 use crate::store::inbox::rules::views::COUNT_MAX;
@@ -75,6 +76,7 @@ impl Visit<'_> {
             left => plan.left - plan.passed_over,
             passed_over => plan.passed_over,
             still_held => plan.still_held,
+            new_holds => self.describe_new_holds(&plan),
             oldest_days => plan.oldest_days,
             conflicts => plan.conflicts,
             may_repeat => !cancels && plan.may_repeat > 0,
@@ -96,6 +98,9 @@ impl Visit<'_> {
         selection.as_of = Some(as_of);
         if number("after").is_none() {
             self.operator.check_confirmation_of_all(&selection)?;
+            if action == Action::Cancel {
+                self.operator.announce(Stop::matching(&selection));
+            }
         }
 
         let page = self.run(&Queue {

@@ -8,13 +8,11 @@ use super::trials::trial_url;
 use super::words::full_stop;
 use super::{Visit, redirect, url_encode};
 use crate::engine::destination::NextTrial;
+use crate::model::message::MessageId;
 use crate::operations::messages::actions::resend::Resent;
-use crate::operations::messages::actions::resend::offers::has_correction;
-use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::show::Story;
-use crate::operations::{Filter, Refusal, Resend, Show};
-use crate::store::inbox::rules::overtaken;
-use crate::store::inbox::rules::same_text::SameTexts;
+use crate::operations::{Filter, Refusal, Resend};
+use crate::store::inbox::record::relation;
 use crate::store::inbox::{self, AuditEntry, Did};
 
 const SKIPPED_SHOWN: usize = 10;
@@ -70,46 +68,13 @@ impl Visit<'_> {
         self.field("lost_fallbacks")?.parse().ok()
     }
 
-    /// Whether a copy of the message would have an outdated number or text.
-    pub(super) fn is_corrected(&self, id: &str) -> Result<bool, Refusal> {
-        let found = self.operator.find(&*self.operator.read()?, id, None)?;
-        match found {
-            Found::Taken(record) => has_correction(&record, self.operator),
-            _ => Ok(false),
-        }
-    }
-
-    /// Another message from which the customer has this one's text, or soon will.
-    pub(super) fn with_same_text(&self, id: &str) -> Result<Option<String>, Refusal> {
-        let reader = self.operator.read()?;
-        let Found::Taken(record) = self.operator.find(&reader, id, None)? else {
-            return Ok(None);
-        };
-
-        let other = SameTexts::default().find(&reader, &record, &self.operator.settings)?;
-        Ok(other.map(|id| id.to_string()))
-    }
-
-    /// The warning against sending a message again after a later one with its ordering key.
-    pub(super) fn warn_if_overtaken(&self, id: &str) -> Result<Option<&str>, Refusal> {
-        let reader = self.operator.read()?;
-        let rows = inbox::named(&reader, id, None)?;
-        if overtaken::count(&reader, &rows)? == 0 {
-            return Ok(None);
-        }
-
-        Ok(Some(self.words.say(
-            "A message that was meant to follow this one has gone, or goes first. Sending this one again can replace newer information with older.",
-            "이 메시지보다 나중 순서의 메시지가 이미 발송되었거나 먼저 발송됩니다. 다시 보내면 최신 내용이 이전 내용으로 바뀔 수 있습니다.",
-        )))
-    }
-
     fn resend_facts(&self, resent: &Resent) -> Value {
         let changed = &resent.result;
         let kinds = resent.kinds.iter();
         let kinds = kinds.map(|(kind, count)| (self.words.kind_name(kind).to_owned(), *count));
         let skips = changed.skipped_messages.iter().map(|one| &one.message);
-        let explained = [&resent.out_of_date, &resent.unwanted, &resent.repeated];
+        let repeated = Vec::from_iter(resent.repeated.iter().map(|(id, _)| id.clone()));
+        let explained = [&resent.out_of_date, &resent.unwanted, &repeated];
         let other_skips = skips.filter(|id| !explained.iter().any(|ids| ids.contains(id)));
         let is_for_account = self.field("account").is_some();
         let back = match self.field("batch") {
@@ -132,18 +97,19 @@ impl Visit<'_> {
             stopped, back, is_for_account,
             only_trial => trial,
             held => changed.may_repeat,
-            held_copies => resent.held_copies.len(),
-            hold_reasons => self.describe_copy_holds(resent.held_copies.iter().flatten()),
+            held_copies => changed.newly_held.len(),
+            hold_reasons => self.describe_new_holds(changed),
             kinds => Vec::from_iter(kinds),
             destinations => Vec::from_iter(resent.destinations.keys().cloned()),
             count => changed.changed,
             lost_fallbacks => resent.lost_fallbacks,
-            left => changed.left - resent.unasked,
-            overtaken => resent.overtaken,
-            opted_out => resent.opted_out,
+            left => (changed.left - changed.stopped).saturating_sub(resent.unasked),
+            stopped_meanwhile => changed.stopped,
+            overtaken => changed.overtaken,
+            opted_out => resent.opted_out(),
             unasked => resent.unasked,
-            overnight => resent.overnight.count,
-            morning => self.words.at(resent.overnight.until_ms),
+            overnight => resent.overnight,
+            morning => self.words.at(resent.morning_ms),
             skipped => changed.skipped,
             skipped_links => self.message_links(other_skips.take(SKIPPED_SHOWN)),
             out_of_date => resent.out_of_date.len(),
@@ -151,7 +117,7 @@ impl Visit<'_> {
             unwanted => resent.unwanted.len(),
             unwanted_links => self.message_links(resent.unwanted.iter().take(SKIPPED_SHOWN)),
             repeated => resent.repeated.len(),
-            repeated_links => self.message_links(resent.repeated.iter().take(SKIPPED_SHOWN)),
+            repeated_links => self.message_links(repeated.iter().take(SKIPPED_SHOWN)),
             oldest => self.words.long_span(resent.oldest_ms),
             cancelled_originals => changed.cancelled_originals,
             batch => self.field("batch"),
@@ -186,10 +152,8 @@ impl Visit<'_> {
             return self.denied(denial);
         }
 
-        let story = self.show(&Show {
-            message: id.to_owned(),
-            ..Show::default()
-        })?;
-        Ok(redirect(&self.message_url(copy_id(&story).unwrap_or(id))))
+        let original = self.named_record()?.map(|record| record.message.message_id);
+        let copy = relation::copy_id(&original.unwrap_or_else(|| MessageId::new(id)));
+        Ok(redirect(&self.message_url(copy.as_str())))
     }
 }

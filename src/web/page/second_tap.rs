@@ -84,7 +84,7 @@ impl Visit<'_> {
         };
 
         // While the inbox is unchanged, a new question has the same fields, and is a new attempt.
-        let after = Seen::now(&*operator.read()?)?;
+        let after = operator.seen()?;
         if after != before && (works_once || response.status == 303) {
             *first = Some((response.clone(), after));
         }

@@ -82,12 +82,6 @@ impl Visit<'_> {
         let is_unwanted =
             can_resend && has_matched_cancellation(&*self.operator.read()?, &one.message_id)?;
 
-        let overtaken = if one.status == Status::Error && !is_too_late {
-            self.warn_if_overtaken(&one.message_id)?
-        } else {
-            None
-        };
-
         let doubt = self.doubt_about(one);
         let why_undelivered = self.why_undelivered(&*self.operator.read()?, one)?;
 
@@ -117,8 +111,7 @@ impl Visit<'_> {
             can_cancel => can("cancel"),
             can_hold => can("hold"),
             can_reschedule => can("reschedule") && !one.opted_out,
-            can_resend, is_unwanted, overtaken,
-            sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
+            can_resend, is_unwanted,             sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
             has_lost_fallback,
             successor => story.successor.as_ref().map(|one| self.describe_successor(one, doubt.is_some())),
             other_version => self.other_version(one)?,

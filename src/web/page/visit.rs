@@ -50,7 +50,7 @@ impl<'a> Visit<'a> {
             })
             .collect();
         let token = digest_of(&format!("form {cookie}"));
-        let seen = Seen::now(&*operator.read()?)?;
+        let seen = operator.seen()?;
         let overview = GetStatus::default().answer(operator, &login.who)?;
 
         let visit = Self {

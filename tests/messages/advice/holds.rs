@@ -2,6 +2,7 @@
 
 use super::branch::{Branch, LIST, REJECTED, UNDELIVERED};
 use super::{assert_has, on_terminal, run};
+use crate::support::wait;
 
 #[test]
 fn hold_prints_the_command_that_undoes_it() {
@@ -217,4 +218,23 @@ fn a_named_hold_warns_that_the_message_keeps_an_earlier_one() {
             &["already on hold", earlier, "will go when that is lifted"],
         );
     }
+}
+
+#[test]
+#[ignore = "needs script"]
+fn a_terminal_is_asked_before_both_versions_go() {
+    let branch = Branch::quiet("K");
+    let world = &branch.world;
+    let due = (world.now_ms() + 3_600_000).to_string();
+    for payload in [r#"'{"text": "At two"}'"#, r#"'{"text": "At three"}'"#] {
+        world.insert_with("a", &[("payload", payload), ("not_before_ms", &due)]);
+    }
+    wait("the correction is held", || world.count("HELD") == 1);
+
+    let both = "onceward release --all --kind K --both";
+    let declined = on_terminal(world, both, "n");
+    assert_has(&declined.text(), &["Both versions go", "[y/N]"]);
+    assert_eq!(world.count("HELD"), 1);
+    assert_eq!(on_terminal(world, both, "y").code, 0);
+    assert_eq!(world.count("HELD"), 0);
 }

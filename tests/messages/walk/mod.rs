@@ -87,7 +87,7 @@ const ROWS: &[Row] = &[
         code: "ROW_INVALID",
         cause: |shop| shop.plant("ROW_INVALID"),
         // A valid row is what this hold waits for.
-        sent_by: &[Resend, Settle, Correction, ListUpdate, BulkRelease, Adopt],
+        sent_by: &[Resend, Settle, Correction, ListUpdate, Adopt],
         ..ROW
     },
     Row {
@@ -111,8 +111,8 @@ const ROWS: &[Row] = &[
                 shop.log(key, &number(key), "An earlier text", 0);
             }
         },
-        // Only the waiting messages are corrections. A replacement is too late for their originals.
-        sent_by: &[Resend, Settle, ListUpdate, BulkRelease],
+        // Only the waiting messages are corrections. Their originals have gone.
+        sent_by: &[Resend, Settle, ListUpdate],
         ..ROW
     },
     Row {
@@ -218,28 +218,33 @@ fn try_to_send(shop: &mut Shop, way: Way) -> &'static str {
     match way {
         Resend => {
             let resend = ["resend", "--all", "--state", "FAILED", "--yes"];
-            let plan = shop.attempt(&[&resend[..], &["--dry-run"]].concat());
-            shop.attempt(&resend);
+            let plan = act(shop, &resend);
             shop.wait_until_idle();
             let holds = shop.holds_of("failed");
             assert_eq!(named_holds(&plan), named_holds(&holds), "{plan}");
             "failed"
         }
         Settle => {
-            shop.run(&["settle", "id-unknown", "--not-sent", "--note", "asked"]);
+            act(
+                shop,
+                &["settle", "id-unknown", "--not-sent", "--note", "asked"],
+            );
             "unknown"
         }
         Correction => {
             let text = format!("{TEXT} at nine");
             shop.log("corrected", &number("corrected"), &text, 0);
-            shop.attempt(&[
-                "release",
-                "--all",
-                "--replace",
-                "--key",
-                "corrected*",
-                "--yes",
-            ]);
+            act(
+                shop,
+                &[
+                    "release",
+                    "--all",
+                    "--replace",
+                    "--key",
+                    "corrected*",
+                    "--yes",
+                ],
+            );
             "corrected"
         }
         ListUpdate => {
@@ -251,15 +256,23 @@ fn try_to_send(shop: &mut Shop, way: Way) -> &'static str {
             "waiting"
         }
         BulkRelease => {
-            shop.attempt(&["release", "--all", "--key", "waiting*", "--yes"]);
+            act(shop, &["release", "--all", "--key", "waiting*", "--yes"]);
             "waiting"
         }
         Adopt => {
             shop.restore("backup");
-            shop.attempt(&["release", "--restored", "--yes"]);
+            act(shop, &["release", "--restored", "--yes"]);
             "waiting"
         }
     }
+}
+
+/// Runs an action after its dry run, and returns that. Both must name the same holds.
+fn act(shop: &Shop, command: &[&str]) -> String {
+    let plan = shop.attempt(&[command, &["--dry-run"]].concat());
+    let result = shop.attempt(command);
+    assert_eq!(named_holds(&plan), named_holds(&result), "{plan}\n{result}");
+    plan
 }
 
 /// The holds that a text names. A dry run describes a restore's hold without its code.

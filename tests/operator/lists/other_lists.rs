@@ -325,7 +325,12 @@ fn a_cancelled_row_under_a_new_name_holds_yesterdays_reminder_once() {
         desk.has("monday", "HELD PENDING PENDING PENDING PENDING");
         wait("it alerts", || desk.alerts().contains("on hold"));
 
-        desk.world.exits(0, &["release", "--batch=monday", "--yes"]);
+        desk.world.exits(1, &["release", "--batch=monday", "--yes"]);
+        let held = desk.world.rows(
+            "inbox",
+            "SELECT message_id FROM inbox WHERE status = 'HELD'",
+        );
+        desk.world.exits(0, &["release", &held]);
         for batch in ["tuesday", "wednesday"] {
             assert_eq!(desk.send(batch, REMIND, BOOKED)["contradicted"], 0);
         }

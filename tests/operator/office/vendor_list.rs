@@ -79,9 +79,7 @@ fn a_wrong_file_a_wrong_flag_or_a_proposal_changes_nothing() {
     );
     assert_eq!(settle(&world, "ow-a", &["--not-sent"]).code, 64);
     assert_eq!(
-        world
-            .command(&["settle", "ow-a", "--sent", "--dry-run"])
-            .code,
+        world.command(&["settle", "ow-a", "--sent", "--json"]).code,
         64
     );
     assert!(

@@ -371,8 +371,9 @@ fn send_all_does_not_free_the_original_of_a_corrected_number() {
     wait("both are held", || world.count("HELD") == 2);
 
     let question = browser.get("/release?show=HELD");
-    confirm(&browser, "/release?show=HELD", &question);
+    assert!(question.contains("Nothing can be sent"), "{question}");
 
+    world.exits(1, &["release", "--all", "--both", "--yes"]);
     assert_eq!(world.count("PENDING"), 1);
     assert_eq!(world.status(&original), "HELD");
 }

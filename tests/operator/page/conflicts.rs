@@ -50,7 +50,7 @@ fn a_conflict_shows_its_original_and_says_that_both_go_out() {
     assert!(
         browser
             .get("/release?show=HELD")
-            .contains("both can go out")
+            .contains("another version waits or has gone")
     );
 
     let both = text(&browser.post("/message", &format!("id={conflict}")).body);

@@ -199,7 +199,7 @@ fn no_route_gives_any_login_the_text_of_a_message_in_any_trouble() {
         "/list",
         "/download",
         "/message?id=v200",
-        "/release?show=HELD",
+        "/cancel?show=HELD",
     ] {
         assert!(logins[0].get(path).contains(MARK), "{path} quotes nothing");
     }

@@ -38,7 +38,13 @@ fn a_copy_is_not_retried_once_its_original_has_arrived() {
     let rig = Rig::new(HTTP);
     let copy = rig.store(|turn| {
         let original = requested(turn, message("a"), Status::Failed)?;
-        turn.resend(original, &CopyTerms::default(), &operator(Did::Resend))?;
+        turn.resend(
+            original,
+            &CopyTerms::default(),
+            &operator(Did::Resend),
+            None,
+        )?
+        .unwrap();
         turn.last_row()
     });
 

@@ -12,165 +12,66 @@
 //! - **A message that returns to the queue is rendered again,** in the same turn.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use rusqlite::Connection;
 
-use super::correction::Caution;
-use super::departures::{Departure, Departures};
-use super::lift::LiftedHold;
+use super::denial::{just_changed, stopped};
+use super::departures::Departure;
+use super::edited_rows;
+use super::outcome::{Changed, Outcome};
 use super::vendor_check::{can_be_verified, note_unwarned};
 use super::versions::{VersionRule, Versions};
-use crate::base::clock;
+use crate::base::clock::{self, DAY_MS};
+use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::lifecycle::Status;
-use crate::model::message::Message;
+use crate::model::message::DestinationName;
 use crate::model::reason::{Holds, ReasonCode};
-use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Refusal};
+use crate::operations::{Filter, Operator, Refusal};
 use crate::policy::Policy;
+use crate::store::db::pool::Reader;
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::list_keys;
-use crate::store::inbox::rules::versions::OtherVersions;
+use crate::store::inbox::rules::holds::other_sources::SourcesWithMessages;
+use crate::store::inbox::rules::holds::{self, Context, Subject};
+use crate::store::inbox::rules::versions::{OtherVersions, cancelled_original};
 use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 
 /// Messages per turn of the dispatcher, which delays other events.
 pub(super) const BATCH: usize = 256;
-/// How many unchanged messages a response lists.
-pub(super) const REFUSED_MAX: usize = 100;
-pub(super) const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
-const UNWARNED: &str = "it may have been sent already, and no lookup could rule that out. Repeat the command to decide whether to send it anyway";
 
-/// The result of an action.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Changed {
-    /// One sentence: "12 messages are on hold." or "No message matches ..."
-    pub text: String,
-    /// Number of messages that were changed, or would be in a dry run.
-    pub changed: u32,
-    /// Number of messages that were not changed.
-    pub left: u32,
-    /// How many of those were in doubt: their retries have stopped, and they became ERROR instead.
-    #[serde(default)]
-    pub retries_stopped: u32,
-    /// The first 100 unchanged messages, with reasons.
-    pub refused: Vec<Unchanged>,
-    /// Number of released messages that may have been sent before a restore or by another copy:
-    /// these customers may get them twice.
-    #[serde(default)]
-    pub may_repeat: u32,
-    /// How many of those have a vendor that cannot be asked whether it has them.
-    #[serde(default)]
-    pub unverified: u32,
-    /// For how many whole days the oldest released message has been due.
-    #[serde(default)]
-    pub oldest_days: u32,
-    /// Number of messages that lost one hold and still have another. They are not counted in
-    /// `changed`.
-    #[serde(default)]
-    pub still_held: u32,
-    /// The messages that the agent has held instead of queueing them, each with its holds. `text`
-    /// names them.
-    #[serde(skip)]
-    pub newly_held: Vec<String>,
-    /// Number of released messages that reuse the key of another message. Only the page shows it.
-    #[serde(skip)]
-    pub conflicts: u32,
-    /// Number of other versions that a replacement has cancelled, or would in a dry run.
-    #[serde(default)]
-    pub replaced: u32,
-    /// Whether a released message has another version that waits, or may have been sent. `text`
-    /// names those.
-    #[serde(default)]
-    pub has_other_versions: bool,
-    /// How many of `left` stay on hold because another version of their key goes, or may have
-    /// arrived.
-    #[serde(default)]
-    pub passed_over: u32,
-    /// Number of matches that a bulk action has left to a person, such as those with a newer
-    /// version. They are not counted in `left`.
-    #[serde(default)]
-    pub skipped: u32,
-    /// The first 100 skipped messages, with reasons.
-    #[serde(default)]
-    pub skipped_messages: Vec<Unchanged>,
-    /// Number of messages that a bulk action sends although their original was cancelled.
-    #[serde(default)]
-    pub cancelled_originals: u32,
-    /// For a bulk release: the holds that it lifts, by their 20 most frequent causes.
-    #[serde(default)]
-    pub lifted: Vec<LiftedHold>,
-    /// For a bulk cancellation: the same for the holds of its messages. `text` names them.
-    #[serde(skip)]
-    pub cancelled_holds: Vec<LiftedHold>,
-    /// For a replacement: the reasons to confirm it. `text` explains them.
-    #[serde(default)]
-    pub cautions: Vec<Caution>,
-    /// Number of originals that a decision on their correction has freed, or would in a dry run.
-    /// They go to their own number.
-    #[serde(default)]
-    pub freed_originals: u32,
-    /// Whether a reminder goes before its planned time. `text` warns of that.
-    #[serde(default)]
-    pub has_early_reminders: bool,
-    /// Whether rows of a list were released. `text` says that they are not rendered again.
-    #[serde(skip)]
-    pub has_list_rows: bool,
-    /// When and where the queued messages go. `text` says what is unusual about that.
-    #[serde(skip)]
-    pub(crate) departures: Departures,
-    /// Number of whole lists that were put on hold, or whose hold has ended.
-    #[serde(default)]
-    pub lists: u32,
-    /// Number of further matches that are unchanged because they are not ingested yet. At most
-    /// 1,000.
-    #[serde(default)]
-    pub in_outboxes: u32,
-    /// For a filter: the last status change before the count. Pass it in the filter to select the
-    /// same messages, and no later ones.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub as_of: Option<i64>,
-}
-
-/// A message that was not changed.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Unchanged {
-    /// The id or key, as given.
-    pub message: String,
-    /// The message does not exist.
-    pub unknown: bool,
-    /// Why it was not changed, and what to do instead.
-    pub why: String,
-}
+/// Returns the change for a message, or why it is refused. It renews the snapshot before it asks a
+/// vendor.
+type Plan<'a> = &'a dyn Fn(&Reader<'_>, &Record) -> Result<Move, Remark>;
 
 /// An action to apply to messages.
-pub(crate) struct Changes<'a> {
-    /// Reads and writes the inbox.
-    pub operator: &'a Operator,
+pub(super) struct Changes<'a> {
+    pub(super) operator: &'a Operator,
     /// The entry for the audit log.
-    pub by: By,
-    /// Only count the messages.
-    pub dry_run: bool,
-    /// Returns the change for a message, or why it is refused.
-    pub plan: &'a dyn Fn(&Record) -> Result<Move, String>,
+    pub(super) by: By,
+    pub(super) dry_run: bool,
+    /// The action yields to the stops after this one. See `stops.rs`.
+    pub(super) last_stop: i64,
+    /// A whole list is put on hold, so no message gets a hold of its own.
+    pub(super) holds_list: bool,
+    pub(super) versions: &'a Versions,
+    pub(super) plan: Plan<'a>,
+}
+
+struct Planned {
+    /// The message as the plan has found it. A hold that was added since must not be lost.
+    record: Record,
+    change: Move,
+    /// The number of other versions that it cancels.
+    replaces: u32,
 }
 
 impl Changes<'_> {
     /// Applies the action to messages by id or key.
-    pub(crate) fn named(
+    pub(super) fn named(
         &self,
-        names: &[String],
-        source: Option<&str>,
-        done: &mut Changed,
-    ) -> Result<(), Refusal> {
-        let versions = Versions::new(VersionRule::Independent);
-        self.named_under(&versions, names, source, done)
-    }
-
-    /// [`Self::named`], under a rule for the other versions of each key.
-    pub(super) fn named_under(
-        &self,
-        versions: &Versions,
         names: &[String],
         source: Option<&str>,
         done: &mut Changed,
@@ -178,129 +79,154 @@ impl Changes<'_> {
         let mut seen = HashSet::new();
         for names in names.chunks(BATCH) {
             let reader = self.operator.read()?;
-            let mut moves = Vec::new();
+            let mut targets = Vec::new();
             for name in names {
                 match self.operator.find_taken(&reader, name, source) {
-                    Err(refusal) => done.refuse_with(name, refusal),
-                    Ok(record) if !seen.insert(record.id) => {}
-                    Ok(record) => moves.extend(self.plan_one(&record, name, versions, done)?),
+                    Err(refusal) => done.count(name, Outcome::NotFound(refusal)),
+                    Ok(record) if seen.insert(record.id) => targets.push((name.clone(), record)),
+                    Ok(_) => {}
                 }
             }
-            drop(reader);
-
-            self.write(moves, versions, done)?;
+            self.apply(targets, done)?;
         }
         Ok(())
     }
 
     /// Applies the action to the messages that match both `filter` and `is_meant`.
-    pub(crate) fn all_where(
+    pub(super) fn all_where(
         &self,
-        versions: &Versions,
         filter: &Filter,
         is_meant: impl Fn(&Record) -> bool,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
         for_each_match(self.operator, filter, |records| {
-            let mut moves = Vec::new();
-            for record in records.iter().filter(|record| is_meant(record)) {
-                let name = record.message.message_id.as_str();
-                moves.extend(self.plan_one(record, name, versions, done)?);
-            }
-            self.write(moves, versions, done)
+            let meant = records.into_iter().filter(&is_meant);
+            let targets = meant.map(|record| (record.message.message_id.to_string(), record));
+            self.apply(targets.collect(), done)
         })
     }
 
-    /// Plans the change of one message, and counts its caveats in `done`. `None` if it is refused,
-    /// skipped, or passed over for another version.
-    fn plan_one(
-        &self,
-        record: &Record,
-        name: &str,
-        versions: &Versions,
-        done: &mut Changed,
-    ) -> Result<Option<Planned>, Refusal> {
-        let plan = match (self.plan)(record) {
-            Ok(plan) => plan,
-            Err(_) if self.has_left_selection(record.id, versions)? => return Ok(None),
-            Err(why) => {
-                done.refuse(name, why);
-                return Ok(None);
+    /// Plans the changes of these messages, writes them in one turn, and counts each outcome.
+    fn apply(&self, targets: Vec<(String, Record)>, done: &mut Changed) -> Result<(), Refusal> {
+        let operator = self.operator;
+        let is_in_bulk = self.versions.is_for_selection();
+        let inbox = operator.snapshot()?;
+
+        let records = targets.iter().map(|(_, record)| record);
+        let stopped_rows = operator
+            .stops_since(self.last_stop)
+            .among(&inbox, records)?;
+        let mut plans = Vec::new();
+        for (name, record) in targets {
+            if stopped_rows.contains(&record.id) {
+                done.count(&name, stopped(is_in_bulk));
+                continue;
             }
+            match self.plan_one(&inbox, record, done)? {
+                Ok(planned) => plans.push(planned),
+                Err(outcome) => done.count(&name, outcome),
+            }
+        }
+        drop(inbox);
+
+        let restored = plans.iter().filter(|one| one.ends_restore_hold());
+        let edited = edited_rows::among(operator, restored.map(|one| &one.record))?;
+        self.versions.edited.borrow_mut().extend(edited);
+
+        let plans = Arc::new(plans);
+        let outcomes = if self.dry_run || plans.is_empty() {
+            self.predict(&plans)?
+        } else {
+            self.write(&plans)?
         };
 
-        if let Some(bulk) = versions.bulk
-            && done
-                .skips(
-                    bulk,
-                    &*self.operator.read()?,
+        let mut departures = Vec::new();
+        for (one, outcome) in plans.iter().zip(outcomes) {
+            let Planned {
+                record,
+                change,
+                replaces,
+            } = one;
+            if matches!(outcome, Outcome::Changed | Outcome::StillHeld(_)) {
+                done.replaced += replaces;
+                self.versions.note_change(record, change);
+            }
+            if matches!(outcome, Outcome::Changed) && change.to == Status::Pending {
+                departures.push(Departure {
                     record,
-                    &self.operator.settings,
-                )?
-                .is_some()
-        {
-            return Ok(None);
+                    at_once: change.at_once,
+                    rerouted_to: change.destination.as_deref(),
+                });
+            }
+            done.count(change.message_id.as_str(), outcome);
+        }
+        done.departures.note(&departures, operator);
+        Ok(())
+    }
+
+    /// Plans the change of one message, and counts its caveats in `done`. Without a change, the
+    /// message has its outcome already.
+    fn plan_one(
+        &self,
+        inbox: &Reader<'_>,
+        record: Record,
+        done: &mut Changed,
+    ) -> Result<Result<Planned, Outcome>, Refusal> {
+        let versions = self.versions;
+        let settings = &self.operator.settings;
+        let change = match (self.plan)(inbox, &record) {
+            Ok(change) => change,
+            Err(why) => return Ok(Err(refused(inbox, record.id, why, versions)?)),
+        };
+
+        if let Some(bulk) = versions.bulk {
+            if let Some(skip) = bulk.skip(inbox, &record, settings)? {
+                return Ok(Err(Outcome::Skipped(skip.to_string())));
+            }
+            done.cancelled_originals += u32::from(cancelled_original(inbox, &record)?.is_some());
         }
 
-        let may_repeat = plan.to == Status::Pending && record.has_incomplete_history();
+        let mut planned = Planned {
+            record,
+            change,
+            replaces: 0,
+        };
+        if planned.change.to != Status::Pending {
+            return Ok(Ok(planned));
+        }
+
+        let record = &planned.record;
+        let may_repeat = record.has_incomplete_history();
         let is_inconclusive = versions.unverified.borrow().contains(&record.id);
-        let is_unverified = may_repeat && (is_inconclusive || !self.is_verifiable(record));
-
-        let mut replaces = 0;
-        if plan.to == Status::Pending && self.by.did == Did::Release.as_str() {
-            let reader = self.operator.read()?;
-            if !versions.allow(&reader, record, &self.operator.settings)? {
-                done.left += 1;
-                done.passed_over += 1;
-                return Ok(None);
+        let is_unverified =
+            may_repeat && (is_inconclusive || !can_be_verified(settings, inbox, record));
+        if self.by.did == Did::Release.as_str() {
+            if !versions.allow(inbox, record, settings)? {
+                return Ok(Err(Outcome::PassedOver));
             }
-
             if is_unverified && self.has_reached_warning(done) {
                 if is_inconclusive {
                     note_unwarned(self.operator, record.id)?;
                 }
-                done.refuse(name, UNWARNED.into());
-                return Ok(None);
+                return Ok(Err(Outcome::Refused(unwarned())));
             }
 
             match versions.rule {
-                VersionRule::Replace => replaces = versions.note_replacement(&reader, record)?,
-                _ => versions.note_others(&reader, record)?,
+                VersionRule::Replace => {
+                    planned.replaces = versions.note_replacement(inbox, record)?
+                }
+                _ => versions.note_others(inbox, record)?,
             }
         }
 
+        let days = clock::wall_ms().saturating_sub(record.message.meant_ms()) / DAY_MS;
+        done.oldest_days = done.oldest_days.max(days.try_into().unwrap_or(0));
         done.may_repeat += u32::from(may_repeat);
         done.unverified += u32::from(is_unverified);
-
-        if plan.to == Status::Pending {
-            let due_ms = record
-                .message
-                .created_at_ms
-                .max(record.message.not_before_ms);
-            let days = clock::wall_ms().saturating_sub(due_ms) / 86_400_000;
-            done.oldest_days = done.oldest_days.max(days.try_into().unwrap_or(0));
-        }
-        done.conflicts += u32::from(plan.to == Status::Pending && record.is_conflict());
-        let is_list_row = record.message.dedup_key.starts_with(list_keys::PREFIX);
-        done.has_list_rows |=
-            is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
-
-        let is_partial = match plan.to {
-            Status::Pending => !record.dormant_holds().is_empty(),
-            _ => self.by.did == Did::Release.as_str(),
-        };
-        Ok(Some(Planned {
-            change: plan,
-            holds: record.holds().to_string(),
-            is_partial,
-            replaces,
-        }))
-    }
-
-    fn is_verifiable(&self, record: &Record) -> bool {
-        self.operator
-            .read()
-            .is_ok_and(|reader| can_be_verified(&self.operator.settings, &reader, record))
+        done.conflicts += u32::from(record.is_conflict());
+        done.has_list_rows |= record.message.dedup_key.starts_with(list_keys::PREFIX)
+            && record.status != Status::Pending;
+        Ok(Ok(planned))
     }
 
     /// Whether the release already has as many unverified messages as the person was warned of.
@@ -309,94 +235,52 @@ impl Changes<'_> {
         !self.dry_run && limit.is_some_and(|limit| done.unverified >= limit)
     }
 
-    /// Whether a bulk action's message was cancelled after it was selected. That is no failure: a
-    /// moment later, the action would not have selected it.
-    fn has_left_selection(&self, id: i64, versions: &Versions) -> Result<bool, Refusal> {
-        let record = inbox::records(&*self.operator.read()?, &[id])?.pop();
-        let is_cancelled = record.is_some_and(|record| record.status == Status::Cancelled);
-        Ok(is_cancelled && versions.is_for_selection())
+    /// The outcomes that [`Self::write`] would have, unless a message changes first.
+    fn predict(&self, plans: &[Planned]) -> Result<Vec<Outcome>, Refusal> {
+        let inbox = self.operator.snapshot()?;
+        let sources = SourcesWithMessages::default();
+        let is_in_bulk = self.versions.is_for_selection();
+        let context = Context::of_dry_run(&inbox, &sources, &self.operator.settings, is_in_bulk);
+
+        let mut outcomes = Vec::new();
+        for Planned { record, change, .. } in plans {
+            let holds = match change.to {
+                Status::Pending => holds::due(context, &Subject::of(record), change.occasion())?,
+                _ => Vec::new(),
+            };
+            let ends_retries = record.doubt == Some(Cause::Retry) && change.to == Status::Held;
+            outcomes.push(if ends_retries {
+                Outcome::RetriesStopped
+            } else {
+                written(change, holds, &self.by)
+            });
+        }
+        Ok(outcomes)
     }
 
-    /// Writes the plans in one turn, and counts the results in `done`.
-    fn write(
-        &self,
-        moves: Vec<Planned>,
-        versions: &Versions,
-        done: &mut Changed,
-    ) -> Result<(), Refusal> {
-        let restored = moves.iter().filter(|one| one.ends_restore_hold());
-        let restored = Vec::from_iter(restored.map(|one| one.change.id));
-        let restored = inbox::records(&*self.operator.read()?, &restored)?;
-        versions
-            .second_holds
-            .borrow_mut()
-            .note(self.operator, &restored)?;
+    fn write(&self, plans: &Arc<Vec<Planned>>) -> Result<Vec<Outcome>, Refusal> {
+        let records = plans.iter().map(|one| &one.record);
+        let rows = records.clone().map(|record| record.id).collect();
+        let stops = self.operator.stops_since(self.last_stop);
+        let stopped_rows = stops.among(&*self.operator.read()?, records)?;
 
-        let queued = moves.iter().filter(|one| one.change.to == Status::Pending);
-        let queued = Vec::from_iter(queued.map(|one| one.change.id));
-        let queued = inbox::records(&*self.operator.read()?, &queued)?;
-        let mut departures = Vec::new();
+        let (plans, by, holds_list) = (plans.clone(), self.by.clone(), self.holds_list);
+        let policy = Policy::new(&self.operator.settings);
+        let (rule, bulk) = (self.versions.rule.clone(), self.versions.bulk);
+        self.operator.write_as_confirmed(rows, move |turn| {
+            let mut versions = Versions::new(rule.clone());
+            versions.bulk = bulk;
 
-        let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
-            moves.iter().map(|_| Written::Done).collect()
-        } else {
-            let moves = moves.clone();
-            let by = self.by.clone();
-            let policy = Policy::new(&self.operator.settings);
-            let rule = versions.rule.clone();
-            let rows = moves.iter().map(|one| one.change.id).collect();
-            self.operator.write_as_confirmed(rows, move |turn| {
-                let versions = Versions::new(rule.clone());
-                moves
-                    .iter()
-                    .map(|one| one.write(turn, &by, &policy, &versions))
-                    .collect()
-            })?
-        };
-
-        for (one, outcome) in moves.iter().zip(outcomes) {
-            let id = one.change.message_id.as_str();
-            if matches!(outcome, Written::Done | Written::Held(_)) {
-                done.replaced += one.replaces;
-                let before = Holds::parse(Some(&one.holds));
-                let after = Holds::parse(one.change.reason.as_deref());
-                versions.causes.borrow_mut().count(&before, &after);
-                if before.has(ReasonCode::OtherContent) && one.change.to == Status::Pending {
-                    versions
-                        .released_corrections
-                        .borrow_mut()
-                        .push(one.change.id);
-                }
+            let mut outcomes = Vec::new();
+            for one in plans.iter() {
+                outcomes.push(if stopped_rows.contains(&one.record.id) {
+                    stopped(versions.is_for_selection())
+                } else {
+                    one.write(turn, &by, &policy, &versions, holds_list)?
+                });
             }
-            match outcome {
-                Written::Done if one.is_partial => done.still_held += 1,
-                Written::Done => {
-                    done.changed += 1;
-                    let record = queued.iter().find(|record| record.id == one.change.id);
-                    departures.extend(record.map(|record| Departure {
-                        record,
-                        at_once: one.change.at_once,
-                        rerouted_to: one.change.destination.as_deref(),
-                    }));
-                }
-                Written::Held(record) => {
-                    done.still_held += 1;
-                    done.note_hold(&record);
-                }
-                Written::RetriesStopped => {
-                    done.retries_stopped += 1;
-                    done.refuse(id, RETRIES_STOPPED.into());
-                }
-                Written::Outdated if self.has_left_selection(one.change.id, versions)? => {}
-                Written::Outdated => {
-                    let why =
-                        "its state has just changed. Check it with `onceward show`, then try again";
-                    done.refuse(id, why.into());
-                }
-            }
-        }
-        done.departures.note(&departures, self.operator);
-        Ok(())
+            Ok(outcomes)
+        })
     }
 }
 
@@ -411,7 +295,7 @@ pub(super) fn for_each_match(
     while let Some(last) = before {
         let found = filter.find_in(region, &*operator.read()?, last, u32::MAX)?;
         for ids in found.ids.chunks(BATCH) {
-            let records = inbox::records(&*operator.read()?, ids)?;
+            let records = inbox::records(&*operator.snapshot()?, ids)?;
             visit(records)?;
         }
         before = found.next;
@@ -419,31 +303,42 @@ pub(super) fn for_each_match(
     Ok(())
 }
 
-#[derive(Clone)]
-struct Planned {
-    change: Move,
-    /// The holds that the plan is based on. One that was added since must not be lost.
-    holds: String,
-    /// A release that leaves another hold.
-    is_partial: bool,
-    /// The number of other versions that it cancels.
-    replaces: u32,
+/// The outcome of a change that is made, and after which the rules have set these holds.
+fn written(change: &Move, holds: Vec<String>, by: &By) -> Outcome {
+    let keeps_a_hold = by.did == Did::Release.as_str() && change.to != Status::Pending;
+    if keeps_a_hold || !holds.is_empty() {
+        Outcome::StillHeld(holds)
+    } else {
+        Outcome::Changed
+    }
 }
 
-enum Written {
-    Done,
-    /// The change was made, but the agent has held the message instead of queueing it.
-    Held(Box<Record>),
-    /// The message was in doubt, and became ERROR instead.
-    RetriesStopped,
-    /// The message has changed since the plan.
-    Outdated,
+fn refused(
+    inbox: &Connection,
+    id: i64,
+    why: Remark,
+    versions: &Versions,
+) -> rusqlite::Result<Outcome> {
+    let record = inbox::records(inbox, &[id])?.pop();
+    let is_cancelled = record.is_some_and(|record| record.status == Status::Cancelled);
+    Ok(if is_cancelled && versions.is_for_selection() {
+        Outcome::LeftSelection
+    } else {
+        Outcome::Refused(why)
+    })
+}
+
+fn unwarned() -> Remark {
+    remark!(
+        "JUST_CHANGED",
+        "it may have been sent already, and no lookup could rule that out. Repeat the command to decide whether to send it anyway",
+        "방금 상태가 바뀌었습니다. 메시지를 다시 열어 확인해 주세요"
+    )
 }
 
 impl Planned {
     fn ends_restore_hold(&self) -> bool {
-        self.change.to == Status::Pending
-            && Holds::parse(Some(&self.holds)).has(ReasonCode::Adopted)
+        self.change.to == Status::Pending && self.record.holds().has(ReasonCode::Adopted)
     }
 
     fn write(
@@ -452,155 +347,86 @@ impl Planned {
         by: &By,
         policy: &Policy,
         versions: &Versions,
-    ) -> rusqlite::Result<Written> {
+        holds_list: bool,
+    ) -> rusqlite::Result<Outcome> {
         let change = &self.change;
+        let settings = policy.settings();
+        let outdated = || refused(turn, change.id, just_changed(), versions);
         let Some(record) = inbox::records(turn, &[change.id])?.pop() else {
-            return Ok(Written::Outdated);
+            return outdated();
         };
-        if record.holds().to_string() != self.holds {
-            return Ok(Written::Outdated);
+        if record.holds() != self.record.holds() {
+            return outdated();
         }
 
         // Another version may have been claimed or released since the plan.
         let is_replacement = matches!(versions.rule, VersionRule::Replace);
         if is_replacement && OtherVersions::of(turn, &record)?.obstacle().is_some() {
-            return Ok(Written::Outdated);
+            return outdated();
         }
-        if change.to == Status::Pending && !versions.allow(turn, &record, policy.settings())? {
-            return Ok(Written::Outdated);
+        if change.to == Status::Pending && !versions.allow(turn, &record, settings)? {
+            return outdated();
         }
 
-        if turn.change(change, by)? {
-            if change.to == Status::Pending {
-                turn.hold_ahead_of_gates(&record, versions.is_for_selection(), policy.settings())?;
+        let context = Context {
+            is_in_bulk: versions.is_for_selection(),
+            ..turn.context(Some(settings))
+        };
+        let Some(holds) = turn.change_record(&record, change, by, context)? else {
+            if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
+                return outdated();
             }
-            if is_replacement {
-                turn.retire_versions(&OtherVersions::of(turn, &record)?, &change.message_id, by)?;
-            }
+            let (before, after) = (change.from.as_str(), Status::Error.as_str());
+            turn.audit(by, change.message_id.as_str(), Some(before), Some(after))?;
+            return Ok(Outcome::RetriesStopped);
+        };
 
-            // Otherwise a message that is released "to be sent now" would wait for the morning, or
-            // expire.
-            let is_overdue = |message: Message| {
-                policy.is_late(&message, record.age_from_ms, turn.now_ms)
-                    || policy
-                        .expiry(&message, record.age_from_ms, clock::now())
-                        .is_some()
-            };
-            if change.at_once && change.to == Status::Pending && is_overdue(record.outgoing()) {
+        if by.did == Did::Hold.as_str() && !holds_list {
+            turn.keep_repeated_hold(&record, &Holds::parse(change.reason.as_deref()))?;
+        }
+        if is_replacement {
+            turn.retire_versions(&OtherVersions::of(turn, &record)?, &change.message_id, by)?;
+        }
+
+        // Otherwise a message that is released "to be sent now" would wait for the morning, or expire.
+        if change.at_once && change.to == Status::Pending {
+            let message = record.outgoing();
+            let is_late = policy.is_late(&message, record.age_from_ms, turn.now_ms);
+            if is_late
+                || policy
+                    .expiry(&message, record.age_from_ms, clock::now())
+                    .is_some()
+            {
                 turn.reschedule_to_now(change, by)?;
             }
-
-            render_again(turn, change, policy.settings())?;
-            return Ok(match inbox::records(turn, &[change.id])?.pop() {
-                Some(now) if change.to == Status::Pending && now.status == Status::Held => {
-                    Written::Held(Box::new(now))
-                }
-                _ => Written::Done,
-            });
         }
 
-        if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
-            return Ok(Written::Outdated);
-        }
-        turn.audit(
-            by,
-            change.message_id.as_str(),
-            Some(change.from.as_str()),
-            Some(Status::Error.as_str()),
-        )?;
-        Ok(Written::RetriesStopped)
+        render_again(turn, &record, change, settings)?;
+        Ok(written(change, holds, by))
     }
 }
 
 /// Renders a message that returns to the queue with the current template and marks. If that fails,
 /// the claim parks it.
-fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite::Result<()> {
+fn render_again(
+    turn: &Turn<'_>,
+    record: &Record,
+    change: &Move,
+    settings: &Settings,
+) -> rusqlite::Result<()> {
     if change.to != Status::Pending || change.from == Status::Pending {
         return Ok(());
     }
 
-    let settings = turn.settings_to_render(change.id, settings)?;
-    let rendered = render::predict(&settings, &mut turn.input(change.id)?);
+    let mut input = record.message.clone();
+    if let Some(name) = &change.destination {
+        input.destination = DestinationName::new(name);
+    }
+    let rendered = render::predict(&record.settings_to_render(settings), &mut input);
+    if record.rendered.as_ref() == Some(&rendered) {
+        return Ok(());
+    }
     turn.store_rendered(change.id, &rendered)
-}
-
-impl Changed {
-    /// Warns of messages that go again after a later one with their ordering key.
-    pub(super) fn warn_of_overtaken(&mut self, count: u32) {
-        if count > 0 {
-            self.text += &format!(" {}", Self::overtaken_warning(count));
-        }
-    }
-
-    pub(crate) fn overtaken_warning(count: u32) -> String {
-        format!(
-            "Warning: for {}, a later one with the same ordering_key has gone, or goes first. The older content can overwrite the newer.",
-            words::count(count, "message", "messages")
-        )
-    }
-
-    /// Makes the summary name the holds of a message that was expected to go. A restore's hold has its
-    /// own sentence.
-    pub(super) fn note_hold(&mut self, record: &Record) {
-        let holds = record.holds().only(|code| !code.implies_doubt());
-        let codes = Vec::from_iter(holds.iter().map(|hold| hold.code.as_str()));
-        if !codes.is_empty() {
-            let id = &record.message.message_id;
-            self.newly_held.push(format!("{id} ({})", codes.join(", ")));
-        }
-    }
-
-    /// Counts a message that stays unchanged.
-    pub(super) fn refuse(&mut self, name: &str, why: String) {
-        self.refuse_with(name, Refusal::new(Kind::No, why));
-    }
-
-    /// Counts a name that stays unchanged because of an error, such as that no message has it.
-    pub(super) fn refuse_with(&mut self, name: &str, refusal: Refusal) {
-        self.left += 1;
-        if self.refused.len() < REFUSED_MAX {
-            self.refused.push(Unchanged {
-                message: name.to_owned(),
-                unknown: refusal.kind == Kind::NotFound,
-                why: refusal.text,
-            });
-        }
-    }
-
-    /// Prepends the summary to `text`. `one` and `many` are predicates such as `is held` and
-    /// `are held`.
-    pub fn say(&mut self, one: &str, many: &str) {
-        let one = format!("message {one}");
-        let many = format!("messages {many}");
-        let said = match (self.changed, self.left - self.retries_stopped) {
-            (0, _) if self.retries_stopped + self.still_held == 0 => {
-                "No status was changed.".into()
-            }
-            (changed, 0) => format!("{}.", words::count(changed, &one, &many)),
-            (changed, left) => {
-                format!(
-                    "{}. {} not changed.",
-                    words::count(changed, &one, &many),
-                    words::count(left, "was", "were")
-                )
-            }
-        };
-
-        if !self.newly_held.is_empty() {
-            let count = words::count(self.newly_held.len() as u32, "message", "messages");
-            let named = words::first_few(std::mem::take(&mut self.newly_held));
-            let held = format!(" The agent has put {count} on hold: {named}.");
-            self.text.insert_str(0, &held);
-        }
-        if self.retries_stopped > 0 {
-            let stopped = format!(" {} became ERROR instead.", self.retries_stopped);
-            self.text.insert_str(0, &stopped);
-        }
-        self.text.insert_str(0, &said);
-        if self.has_list_rows {
-            self.text += " Messages from a list keep their previewed text, even if the template has changed.";
-        }
-    }
 }
 
 #[cfg(test)]

@@ -8,10 +8,11 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use rusqlite::Connection;
 
-use super::apply::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
+use super::apply::{BATCH, for_each_match};
 use super::change::Action;
 use super::denial::unfitting;
 use super::lift::Causes;
+use super::outcome::{Changed, Outcome};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode, markers};
@@ -43,8 +44,6 @@ pub(super) struct Canceller<'a> {
     pub(super) corrections: Vec<i64>,
     /// Why the messages of a selection were held or parked.
     causes: Causes,
-    /// The lists that have left rows to the cancelled messages.
-    relying: BTreeSet<String>,
 }
 
 /// A message that the command has selected.
@@ -59,7 +58,7 @@ struct Target {
 }
 
 /// A message of a target's event, as it was before. Without an effect, it was left alone.
-type Outcome = (Record, Option<Cancellation>);
+type Reached = (Record, Option<Cancellation>);
 
 impl<'a> Canceller<'a> {
     pub(super) fn new(operator: &'a Operator, by: By, dry_run: bool) -> Self {
@@ -75,7 +74,6 @@ impl<'a> Canceller<'a> {
             conflicts: BTreeMap::new(),
             corrections: Vec::new(),
             causes: Causes::default(),
-            relying: BTreeSet::new(),
         }
     }
 
@@ -96,7 +94,7 @@ impl<'a> Canceller<'a> {
                         {
                             refusal.text += &format!(". {text}");
                         }
-                        done.refuse_with(name, refusal);
+                        done.count(name, Outcome::NotFound(refusal));
                     }
                     Ok(record) => {
                         let is_by_key = record.is_named_by_key(name);
@@ -195,7 +193,7 @@ impl<'a> Canceller<'a> {
         // This covers the rows that were cancelled in the outbox.
         if self.is_impersonal {
             let prefix = filter.key.as_deref().and_then(|key| key.strip_suffix('*'));
-            self.note_relying(prefix)?;
+            self.note_relying(prefix, done)?;
         }
 
         // Without `as_of`, which would omit the messages that were sent during the cancellation.
@@ -244,8 +242,8 @@ impl<'a> Canceller<'a> {
 
     /// Cancels the targets in one turn, or predicts that in a dry run, and counts the outcomes.
     fn apply(&mut self, targets: Vec<Target>, done: &mut Changed) -> Result<(), Refusal> {
-        let outcomes: Vec<Vec<Outcome>> = if self.dry_run || targets.is_empty() {
-            let reader = self.operator.read()?;
+        let outcomes: Vec<Vec<Reached>> = if self.dry_run || targets.is_empty() {
+            let reader = self.operator.snapshot()?;
             targets
                 .iter()
                 .map(|target| target.visit(&reader, |record| Ok(Cancellation::of(record))))
@@ -272,17 +270,24 @@ impl<'a> Canceller<'a> {
 
         let records = targets.iter().map(|target| &target.record);
         let waiting = records.filter(|record| record.status.is_waiting());
-        self.note_relying(waiting.map(|record| record.message.dedup_key.as_str()))
+        self.note_relying(
+            waiting.map(|record| record.message.dedup_key.as_str()),
+            done,
+        )
     }
 
-    fn note_relying<'k>(&mut self, keys: impl IntoIterator<Item = &'k str>) -> Result<(), Refusal> {
-        let names = relying_on(&*self.operator.read()?, keys, self.is_impersonal)?;
-        self.relying.extend(names);
+    fn note_relying<'k>(
+        &self,
+        keys: impl IntoIterator<Item = &'k str>,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        let names = relying_on(&*self.operator.snapshot()?, keys, self.is_impersonal)?;
+        done.relying.extend(names);
         Ok(())
     }
 
-    fn count(&mut self, target: &Target, outcomes: &[Outcome], done: &mut Changed) {
-        let stops = |(_, effect): &&Outcome| {
+    fn count(&mut self, target: &Target, outcomes: &[Reached], done: &mut Changed) {
+        let stops = |(_, effect): &&Reached| {
             matches!(
                 effect,
                 Some(Cancellation::Stops | Cancellation::StopsInDoubt)
@@ -306,36 +311,38 @@ impl<'a> Canceller<'a> {
                 }
                 Some(_) if !self.seen.insert(record.id) => {}
                 Some(Cancellation::Stops | Cancellation::StopsInDoubt) => {
-                    done.changed += 1;
+                    done.count(id, Outcome::Changed);
                     self.in_doubt += u32::from(*effect == Some(Cancellation::StopsInDoubt));
                     if self.is_for_selection && record.reason.as_deref() != Some(markers::FETCHED) {
                         self.causes.count(&record.holds(), &Holds::default());
                     }
                 }
-                Some(Cancellation::StopsRetries) => {
-                    done.retries_stopped += 1;
-                    done.refuse(id, RETRIES_STOPPED.into());
-                }
+                Some(Cancellation::StopsRetries) => done.count(id, Outcome::RetriesStopped),
                 Some(_) if !is_target || target.is_optional => {
                     self.started +=
                         u32::from(matches!(record.status, Status::Sending | Status::Error));
                 }
                 Some(_) if self.is_for_selection && record.status == Status::Cancelled => {}
-                Some(_) if stopped.is_empty() => {
-                    done.refuse(&target.name, unfitting(Action::Cancel, record).text)
-                }
+                Some(_) if stopped.is_empty() => done.count(
+                    &target.name,
+                    Outcome::Refused(unfitting(Action::Cancel, record)),
+                ),
                 Some(_) => {
                     let verb = if self.dry_run {
                         "would stop"
                     } else {
                         "stopped"
                     };
-                    let why = format!(
+                    let text = format!(
                         "it is {}, so the command {verb} only {}",
                         record.status,
                         stopped.join(", ")
                     );
-                    done.refuse(&target.name, why);
+                    let why = Remark {
+                        text,
+                        ..unfitting(Action::Cancel, record)
+                    };
+                    done.count(&target.name, Outcome::Refused(why));
                 }
             }
         }
@@ -353,7 +360,7 @@ impl<'a> Canceller<'a> {
         }
         done.cancelled_holds = causes;
 
-        if let Some(advice) = upload_again(&self.relying) {
+        if let Some(advice) = upload_again(&done.relying) {
             done.text += &format!(" {}.", advice.text);
         }
         if self.in_doubt > 0 {
@@ -404,7 +411,7 @@ impl Target {
         &self,
         inbox: &Connection,
         cancel: impl Fn(&Record) -> rusqlite::Result<Cancellation>,
-    ) -> rusqlite::Result<Vec<Outcome>> {
+    ) -> rusqlite::Result<Vec<Reached>> {
         let mut members = event_group::named_by(inbox, &self.record, self.is_by_key)?;
         if members.is_empty() {
             // A damaged key does not find its own message.

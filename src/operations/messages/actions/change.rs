@@ -3,16 +3,20 @@
 //! This file has the requests, and decides whether one message may be held or released. `run.rs`
 //! selects the messages, `apply.rs` writes holds and releases, and `cancel.rs` cancellations.
 
+use std::collections::HashSet;
+
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::apply::Changed;
 use super::correction::Caution;
-use super::denial::{Denial, objected, unfitting, unverified};
+use super::denial::{Denial, objected, unfitting, unreadable};
 use super::earlier_holds;
 use super::edit_check::EditCheck;
 use super::lift::{Lift, OperatorHold, is_kept_in_bulk};
+use super::outcome::Changed;
 use super::run::Run;
 use super::sendable::{check_expiry, check_sendable};
+use super::stops::Stop;
 use super::vendor_check::VendorCheck;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
@@ -20,7 +24,8 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode, markers};
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
-use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::db::pool::Reader;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::inbox::rules::objection::{Objection, awaits_its_outbox};
 use crate::store::inbox::{Did, Move, Record};
 
@@ -51,6 +56,9 @@ pub struct Change {
     /// For a release: a person has agreed that the correction of an advertisement may be a notice.
     #[serde(default)]
     pub is_confirmed: bool,
+    /// For a bulk release: also sends corrections beside their other versions.
+    #[serde(default)]
+    pub sends_both: bool,
 }
 
 /// An action on waiting messages.
@@ -80,6 +88,7 @@ impl Request for Change {
                 return Err(Refusal::new(Kind::Usage, text));
             }
             Some(hold) => hold.lift(&*operator.read()?)?,
+            None if self.all.is_some() && self.sends_both => Lift::InBulkWithVersions,
             None if self.all.is_some() => Lift::InBulk,
             None => Lift::All,
         };
@@ -94,22 +103,8 @@ impl Change {
         who: &str,
         lift: Lift,
     ) -> Result<Changed, Refusal> {
-        self.apply(operator, who, lift).map(Run::finish)
-    }
-
-    /// Applies the action for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
-        self.apply(operator, who, Lift::All)?.explain()
-    }
-
-    fn apply<'a>(
-        &'a self,
-        operator: &'a Operator,
-        who: &str,
-        lift: Lift,
-    ) -> Result<Run<'a>, Refusal> {
         // The page names the matches of a filter.
-        let is_bulk = matches!(lift, Lift::InBulk);
+        let is_bulk = lift.is_in_bulk();
         let mut run = Run::new(self, operator, who, lift);
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(filter)?,
@@ -117,6 +112,10 @@ impl Change {
                 let mut names = self.messages.clone();
                 let source = self.source.as_deref();
                 let mut missing = Vec::new();
+                // A cancellation by name is stored with the message, whatever its status.
+                if self.action == Action::Hold && !self.dry_run {
+                    operator.announce(Stop::Names(HashSet::from_iter(names.clone())));
+                }
                 if self.stops() {
                     operator.fetch_named(&mut names, source, self.dry_run, &mut run.changed)?;
                     missing = operator.take_missing(&mut names, source)?;
@@ -138,7 +137,12 @@ impl Change {
                 ));
             }
         }
-        Ok(run)
+        Ok(run.finish())
+    }
+
+    /// Applies the action for the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
+        self.run(operator, who, Lift::All)?.or_denial(operator)
     }
 
     /// Whether the action keeps messages from being sent.
@@ -170,13 +174,12 @@ impl Change {
 
     /// Fails if a held correction would pass the opt-outs from advertising unconfirmed. A dry run is the
     /// plan for the question. A filter's confirmation covers this only in a replacement.
-    fn check_class(&self, record: &Record, lift: &Lift, operator: &Operator) -> Result<(), Remark> {
+    fn check_class(&self, record: &Record, lift: &Lift, inbox: &Connection) -> Result<(), Remark> {
         if matches!(lift, Lift::All) && (self.is_confirmed || self.dry_run) {
             return Ok(());
         }
 
-        let read = || Ok(Caution::ends_advertising(&*operator.read()?, record)?);
-        if !read().map_err(|refusal: Refusal| unverified(refusal.text))? {
+        if !Caution::ends_advertising(inbox, record).map_err(unreadable)? {
             return Ok(());
         }
 
@@ -190,13 +193,14 @@ impl Change {
     /// current settings, before it expires, and without a vendor's sign that it was sent already.
     pub(super) fn plan_release(
         &self,
+        inbox: &Reader<'_>,
         record: &Record,
         lift: &Lift,
-        operator: &Operator,
         policy: &Policy,
         vendors: &VendorCheck<'_>,
         edits: &EditCheck,
     ) -> Result<Move, Remark> {
+        let operator = vendors.operator;
         if !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record));
         }
@@ -222,21 +226,23 @@ impl Change {
         }
 
         // Nothing of a source is released before `adopt` has read it.
-        let read = || -> Result<_, Refusal> {
-            let reader = operator.read()?;
-            let list = ListHold::of(&reader, &record.message.dedup_key)?;
-            Ok((awaits_its_outbox(&reader, record)?, list))
-        };
-        let Ok((false, list)) = read() else {
+        if awaits_its_outbox(inbox, record).map_err(unreadable)? {
             return Err(objected(Objection::Unadopted));
-        };
+        }
 
-        if matches!(lift, Lift::InBulk) && is_kept_in_bulk(record) {
+        if lift.is_in_bulk() && is_kept_in_bulk(record) {
             if record.holds().has(ReasonCode::RefusedInList) {
                 return Err(remark!(
                     "REFUSED_IN_LIST",
                     "another list says that its customer refuses advertising, so a bulk release leaves it on hold. If that is true, add the opt-out and cancel it",
                     "다른 명단에 광고 수신을 거부한 고객으로 적혀 있어 한꺼번에 보내지 않습니다. 메시지를 열어 확인해 주세요"
+                ));
+            }
+            if record.holds().has(ReasonCode::RowInvalid) {
+                return Err(remark!(
+                    "DOUBTFUL_ROW",
+                    "a list's upload speaks against it, and its booking may be cancelled or moved. Upload the corrected list, or release it by its ID",
+                    "예약이 취소되거나 바뀌었을 수 있어 한꺼번에 보내지 않습니다. 메시지를 열어 확인해 주세요"
                 ));
             }
             return Err(remark!(
@@ -247,13 +253,13 @@ impl Change {
         }
 
         // A message that had another hold when its list got one has never got the list's.
-        let holds = match &list {
+        let holds = match ListHold::of(inbox, &record.message.dedup_key).map_err(unreadable)? {
             Some(list) => list.added_to(record.holds()),
             None => record.holds(),
         };
         let holds = lift.remaining(record, holds);
         if !holds.has(ReasonCode::OtherContent) {
-            self.check_class(record, lift, operator)?;
+            self.check_class(record, lift, inbox)?;
         }
 
         let change = with_holds(record, &holds);
@@ -263,6 +269,7 @@ impl Change {
 
         edits.allows(record, &operator.settings)?;
         if record.has_incomplete_history() {
+            inbox.renew().map_err(unreadable)?;
             if self.dry_run {
                 vendors.sample(record);
             } else {

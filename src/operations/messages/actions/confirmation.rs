@@ -44,7 +44,7 @@ impl Request for BeginQuestion {
     type Answer = Seen;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Seen, Refusal> {
-        Ok(Seen::now(&*operator.read()?)?)
+        operator.seen()
     }
 }
 
@@ -108,7 +108,9 @@ impl Operator {
     /// Fails if the question is out of date for any of these messages.
     pub(crate) fn check_confirmation(&self, records: &[Record]) -> Result<(), Refusal> {
         if let Some(mut confirmation) = self.lock_confirmation()
-            && confirmation.seen.is_outdated_for(&*self.read()?, records)?
+            && confirmation
+                .seen
+                .is_outdated_for(&*self.snapshot()?, records)?
         {
             return Err(confirmation.refuse());
         }

@@ -23,7 +23,6 @@ const MINUTE_MS: u64 = 60_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "MessagePart")]
-#[non_exhaustive]
 pub enum Part {
     /// The recipient.
     Number,
@@ -110,7 +109,6 @@ impl Part {
 /// A reason to confirm a replacement.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Caution {
     /// It replaces advertising, but is transactional.
     NoLongerAdvertising,

@@ -1,12 +1,9 @@
 //! Why an action on a message is refused, as a code with a text in each language of the page.
 //!
-//! [`Refusal`] and [`Changed`] are what commands and the API return, in English. For the page, an
-//! action also leaves its [`Remark`] in [`Reasons`].
+//! Commands and the API return the English text.
 
-use std::cell::OnceCell;
-
-use super::apply::{Changed, RETRIES_STOPPED};
 use super::change::Action;
+use super::outcome::{Changed, Outcome};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::messages::queries::named::Found;
@@ -29,75 +26,62 @@ impl From<Refusal> for Denial {
     }
 }
 
-/// Keeps the first reason for which an action has refused a message.
-#[derive(Default)]
-pub(super) struct Reasons(OnceCell<Remark>);
-
-impl Reasons {
-    /// Keeps the remark if it is the first, and returns its English text.
-    pub(super) fn note(&self, remark: Remark) -> String {
-        let text = remark.text.clone();
-        self.0.get_or_init(|| remark);
-        text
-    }
-
-    /// Fails if the action has refused a message. If it noted no reason, `by_state` may find one.
-    pub(super) fn explain(
-        &self,
-        changed: &Changed,
-        operator: &Operator,
-        by_state: impl Fn(&Record) -> Option<Remark>,
-    ) -> Result<(), Denial> {
-        let Some(refused) = changed.refused.first() else {
-            return Ok(());
+impl Changed {
+    /// For the page, which names one message: fails if the action has refused it.
+    pub(super) fn or_denial(self, operator: &Operator) -> Result<Self, Denial> {
+        let Some(refused) = self.refused.first() else {
+            return Ok(self);
         };
+        if let Some(remark) = &refused.remark {
+            return Err(Denial::Conflict(remark.clone()));
+        }
 
-        let why = &refused.why;
-        let remark = match self.0.get() {
-            Some(remark) => remark.clone(),
-            None if changed.retries_stopped > 0 => remark!(
-                "RETRIES_STOPPED",
-                "{RETRIES_STOPPED}",
-                "이미 발송되었을 수 있어 재시도만 멈췄습니다. 업체에 확인하고 답변을 기록해 주세요"
+        let (code, korean) = match operator.find(&*operator.read()?, &refused.message, None) {
+            Err(refusal) if refusal.kind == Kind::NotFound => (
+                "NO_SUCH_MESSAGE",
+                "그런 메시지가 없습니다. 보관 기간이 지나 삭제되었을 수 있습니다",
             ),
-            None => match operator.find(&*operator.read()?, &refused.message, None) {
-                Err(refusal) if refusal.kind == Kind::NotFound => {
-                    remark!(
-                        "NO_SUCH_MESSAGE",
-                        "{why}",
-                        "그런 메시지가 없습니다. 보관 기간이 지나 삭제되었을 수 있습니다"
-                    )
-                }
-                Err(refusal) => return Err(refusal.into()),
-                Ok(Found::InOutbox(..)) => {
-                    remark!(
-                        "NOT_INGESTED",
-                        "{why}",
-                        "아직 접수 중인 메시지입니다. 잠시 후 다시 시도해 주세요"
-                    )
-                }
-                Ok(Found::Elsewhere(..)) => {
-                    remark!(
-                        "OTHER_AGENT",
-                        "{why}",
-                        "다른 서버의 메시지입니다. 그 서버의 페이지에서 처리해 주세요"
-                    )
-                }
-                Ok(Found::Taken(record)) => match by_state(&record) {
-                    Some(remark) => Remark {
-                        text: why.clone(),
-                        ..remark
-                    },
-                    None => remark!(
-                        "JUST_CHANGED",
-                        "{why}",
-                        "방금 상태가 바뀌었습니다. 메시지를 다시 열어 확인해 주세요"
-                    ),
-                },
-            },
+            Err(refusal) => return Err(refusal.into()),
+            Ok(Found::InOutbox(..) | Found::Taken(_)) => (
+                "NOT_INGESTED",
+                "아직 접수 중인 메시지입니다. 잠시 후 다시 시도해 주세요",
+            ),
+            Ok(Found::Elsewhere(..)) => (
+                "OTHER_AGENT",
+                "다른 서버의 메시지입니다. 그 서버의 페이지에서 처리해 주세요",
+            ),
         };
-        Err(Denial::Conflict(remark))
+        Err(Denial::Conflict(remark_of(code, &refused.why, korean)))
     }
+}
+
+pub(super) fn retries_stopped() -> Remark {
+    remark!(
+        "RETRIES_STOPPED",
+        "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`",
+        "이미 발송되었을 수 있어 재시도만 멈췄습니다. 업체에 확인하고 답변을 기록해 주세요"
+    )
+}
+
+pub(super) fn just_changed() -> Remark {
+    remark!(
+        "JUST_CHANGED",
+        "its state has just changed. Check it with `onceward show`, then try again",
+        "방금 상태가 바뀌었습니다. 메시지를 다시 열어 확인해 주세요"
+    )
+}
+
+/// The outcome of a message that somebody has stopped since the action began. Whoever has named it
+/// expects it to go, and is told.
+pub(super) fn stopped(is_in_bulk: bool) -> Outcome {
+    if is_in_bulk {
+        return Outcome::Stopped;
+    }
+    Outcome::Refused(remark!(
+        "JUST_CHANGED",
+        "somebody has just held or cancelled it. Check it with `onceward show`",
+        "방금 다른 사람이 멈춘 메시지입니다. 메시지를 다시 열어 확인해 주세요"
+    ))
 }
 
 /// Why an action does not apply to the message's state, and what to do instead.
@@ -221,6 +205,10 @@ pub(super) fn unverified(why: String) -> Remark {
         "{why}",
         "이미 발송되었는지 업체에 확인하지 못했습니다. 잠시 후 다시 시도해 주세요"
     )
+}
+
+pub(super) fn unreadable(error: rusqlite::Error) -> Remark {
+    unverified(Refusal::from(error).text)
 }
 
 fn remark_of(code: &str, text: &str, korean: &str) -> Remark {

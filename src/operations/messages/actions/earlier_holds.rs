@@ -1,8 +1,9 @@
 //! Tells a `hold` of the messages that an operator has held before. A message has room for one
 //! operator's hold, so these keep the earlier one.
 
-use super::apply::{Changed, REFUSED_MAX, for_each_match};
+use super::apply::for_each_match;
 use super::lift::OperatorHold;
+use super::outcome::{Changed, REFUSED_MAX};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;

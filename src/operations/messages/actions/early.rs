@@ -3,7 +3,7 @@
 
 use std::cell::{Cell, OnceCell};
 
-use super::apply::Changed;
+use super::outcome::Changed;
 use crate::base::clock;
 use crate::base::text::shell;
 use crate::operations::Operator;

@@ -28,6 +28,7 @@ impl EditCheck {
             .on_disk
             .get_or_init(|| Settings::load(&running.file_as_named).ok());
         match on_disk {
+            Some(same) if same.text.as_str() == running.text.as_str() => Ok(()),
             Some(edited)
                 if render::render(edited, input).ok() != render::render(running, input).ok() =>
             {

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::apply::Changed;
+use super::outcome::Changed;
 use crate::base::clock;
 use crate::config::SourceSettings;
 use crate::model::reason::markers;

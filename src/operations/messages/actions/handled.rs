@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::apply::{BATCH, Changed};
-use super::denial::{Denial, Reasons};
+use super::apply::BATCH;
+use super::denial::Denial;
+use super::outcome::{Changed, Outcome};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
@@ -42,19 +43,17 @@ impl Request for MarkHandled {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        self.run(operator, who, &Reasons::default())
+        self.run(operator, who)
     }
 }
 
 impl MarkHandled {
     /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
-        let reasons = Reasons::default();
-        let changed = self.run(operator, who, &reasons)?;
-        reasons.explain(&changed, operator, |_| None)
+        self.run(operator, who)?.or_denial(operator).map(drop)
     }
 
-    fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
+    fn run(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         let open = self.open_problems(operator)?;
         let mut changed = Changed::default();
         let by = By::new(who, Did::Handled, self.note.clone());
@@ -77,7 +76,7 @@ impl MarkHandled {
                     .for_failures()
                     .among(region, &*operator.read()?, &ids)?
             }
-            (None, [_, ..]) => self.named(operator, &open, reasons, &by, &mut changed)?,
+            (None, [_, ..]) => self.named(operator, &open, &by, &mut changed)?,
             _ => {
                 return Err(Refusal::new(
                     Kind::Usage,
@@ -92,9 +91,10 @@ impl MarkHandled {
         for ids in ids.chunks(BATCH) {
             let mut records = inbox::records(&*operator.read()?, ids)?;
             for record in records.extract_if(.., |record| self.skips(record, &open)) {
-                changed.count_skip(
-                    &record,
-                    &"its fallback has no report yet. To mark it as handled, name it",
+                let why = "its fallback has no report yet. To mark it as handled, name it";
+                changed.count(
+                    record.message.message_id.as_str(),
+                    Outcome::Skipped(why.into()),
                 );
             }
 
@@ -183,7 +183,6 @@ impl MarkHandled {
         &self,
         operator: &Operator,
         open: &Problems,
-        reasons: &Reasons,
         by: &By,
         changed: &mut Changed,
     ) -> Result<Vec<i64>, Refusal> {
@@ -197,7 +196,7 @@ impl MarkHandled {
                 Ok(record) => record,
                 Err(_) if inputs > 0 => continue,
                 Err(refusal) => {
-                    changed.refuse_with(name, refusal);
+                    changed.count(name, Outcome::NotFound(refusal));
                     continue;
                 }
             };
@@ -220,7 +219,7 @@ impl MarkHandled {
                 .map(|member| member.status)
                 .find(|status| status.needs_a_person());
             if ids.len() == before && inputs == 0 && (undecided.is_some() || !was_handled) {
-                changed.refuse(name, reasons.note(nothing_to_handle(undecided)));
+                changed.count(name, Outcome::Refused(nothing_to_handle(undecided)));
             }
         }
         Ok(ids)

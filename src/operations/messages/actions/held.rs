@@ -4,16 +4,15 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::apply::Changed;
 use super::change::{Action, Change};
 use super::lift::Lift;
+use super::outcome::Changed;
 use super::run::Run;
-use super::skips::Bulk;
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::jobs;
-use crate::store::inbox::{self, Record};
+use crate::store::inbox::rules::skips::Bulk;
+use crate::store::inbox::{self, Record, jobs};
 
 /// A key of `[limits]`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, clap::ValueEnum, schemars::JsonSchema)]
@@ -194,6 +193,7 @@ fn change_held(
     operator: &Operator,
     who: &str,
 ) -> Result<Changed, Refusal> {
+    let mut run = Run::new(change, operator, who, Lift::Only(code));
     let mut ids = Vec::new();
     let mut after = 0;
     let reader = operator.read()?;
@@ -205,7 +205,6 @@ fn change_held(
     }
     drop(snapshot);
 
-    let mut run = Run::new(change, operator, who, Lift::Only(code));
     if code == ReasonCode::Adopted {
         run.skip_as(Bulk::Restored);
     }

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::apply::Changed;
+use super::outcome::Changed;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, InBulk, Reason, ReasonCode, markers};
 use crate::store::inbox::Record;
 use crate::store::inbox::record::list_keys;
-use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 
 /// How many causes a response lists.
 pub(crate) const CAUSES_MAX: usize = 20;
@@ -22,6 +22,8 @@ pub(crate) enum Lift {
     All,
     /// As [`InBulk`] says of each hold.
     InBulk,
+    /// The same, but a correction goes beside its other versions.
+    InBulkWithVersions,
     Only(ReasonCode),
     /// With the keys of the lists that are on hold with another note, and so stay on hold.
     Operators(OperatorHold, Vec<String>),
@@ -32,8 +34,18 @@ impl Lift {
     pub(super) fn applies_to(&self, record: &Record) -> bool {
         match self {
             Self::Operators(..) => self.remaining(record, record.holds()) != record.holds(),
-            Self::All | Self::InBulk | Self::Only(_) => true,
+            Self::All | Self::InBulk | Self::InBulkWithVersions | Self::Only(_) => true,
         }
+    }
+
+    pub(super) fn is_in_bulk(&self) -> bool {
+        matches!(self, Self::InBulk | Self::InBulkWithVersions)
+    }
+
+    /// Whether this frees the message only if no other version of its key can reach the customer.
+    pub(super) fn needs_only_version(&self, record: &Record) -> bool {
+        let is_conditional = |hold: Reason<'_>| hold.code.in_bulk() == InBulk::LiftedIfOnlyVersion;
+        matches!(self, Self::InBulk) && record.holds().iter().any(is_conditional)
     }
 
     /// Whether the message is on hold, and this would return it to the queue.
@@ -58,14 +70,14 @@ impl Lift {
                     _ => true,
                 })
             }
-            Self::InBulk
+            Self::InBulk | Self::InBulkWithVersions
                 if holds
                     .iter()
                     .any(|hold| hold.code.in_bulk() == InBulk::LiftedAlone) =>
             {
                 holds.only(|code| code.in_bulk() != InBulk::LiftedAlone)
             }
-            Self::InBulk => holds.only(is_kept),
+            Self::InBulk | Self::InBulkWithVersions => holds.only(is_kept),
             Self::All => Holds::default(),
         }
     }
@@ -129,7 +141,6 @@ fn comparable(note: &str) -> &str {
 
 /// The holds of one cause that a release has lifted.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct LiftedHold {
     /// The hold's reason code.
     pub code: ReasonCode,

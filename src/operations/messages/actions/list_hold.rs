@@ -1,4 +1,4 @@
-//! Begins and ends the hold of a whole list (`src/store/inbox/holds/whole_list.rs`).
+//! Begins and ends the hold of a whole list (`src/store/inbox/rules/holds/whole_list.rs`).
 //!
 //! | Action | The list's hold |
 //! |---|---|
@@ -9,18 +9,20 @@
 use std::cell::RefCell;
 use std::collections::HashSet;
 
-use super::apply::{Changed, for_each_match};
+use super::apply::for_each_match;
 use super::change::{Action, Change};
 use super::earlier_holds::with_note;
 use super::lift::Lift;
+use super::outcome::Changed;
 use super::stop_batch::is_impersonal;
+use super::stops::LaterStops;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal};
 use crate::store::inbox::lists::batches;
 use crate::store::inbox::record::list_keys::{self, PREFIX};
-use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::inbox::{By, Record};
 
 /// The lists whose holds a bulk release or cancellation may end.
@@ -50,18 +52,21 @@ fn held_rows_of(list: &str) -> Filter {
     }
 }
 
+/// The list's key, if the filter selects one whole list.
+pub(super) fn whole_list(filter: &Filter) -> Option<&str> {
+    let list = list_keys::list_key(filter.key.as_deref()?)?;
+    (!list.contains('*') && *filter == rows_of(list)).then_some(list)
+}
+
 /// The list's key, if this is a `hold` of one whole list that is not on hold yet.
 pub(super) fn list_to_hold<'a>(
     operator: &Operator,
     change: &Change,
     filter: &'a Filter,
 ) -> Result<Option<&'a str>, Refusal> {
-    let Some(list) = filter.key.as_deref().and_then(list_keys::list_key) else {
+    let Some(list) = whole_list(filter).filter(|_| change.action == Action::Hold) else {
         return Ok(None);
     };
-    if change.action != Action::Hold || list.contains('*') || *filter != rows_of(list) {
-        return Ok(None);
-    }
 
     let is_on_hold = ListHold::of(&*operator.read()?, list)?.is_some();
     Ok((!is_on_hold).then_some(list))
@@ -99,6 +104,13 @@ pub(super) fn begin(
     changed: &mut Changed,
 ) -> Result<(), Refusal> {
     let Some(list) = list_to_hold(operator, change, filter)? else {
+        if let Some(list) = whole_list(filter)
+            && change.action == Action::Hold
+            && !change.dry_run
+        {
+            let list = list.to_owned();
+            operator.write(move |turn| turn.renew_list_hold(&list))?;
+        }
         return Ok(());
     };
 
@@ -172,6 +184,12 @@ impl EndingHolds {
                 ending.unreached.borrow_mut().remove(&record.id);
             }
         }
+    }
+
+    /// Leaves the holds of the lists that somebody has stopped since the action began.
+    pub(super) fn without(mut self, stops: &LaterStops<'_>) -> Self {
+        self.0.retain(|ending| !stops.cover(&rows_of(&ending.list)));
+        self
     }
 
     pub(super) fn end(

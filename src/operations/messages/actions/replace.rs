@@ -12,11 +12,11 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::apply::{Changed, for_each_match};
+use super::apply::for_each_match;
 use super::change::{Action, Change};
 use super::denial::{Denial, unverified};
+use super::outcome::{Changed, Outcome};
 use super::run::Run;
-use super::skips::Bulk;
 use super::vendor_check::VendorCheck;
 use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
@@ -28,6 +28,7 @@ use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::store::inbox::Record;
 use crate::store::inbox::record::event_group::{self, Lineage};
 use crate::store::inbox::rules::printed;
+use crate::store::inbox::rules::skips::Bulk;
 use crate::store::inbox::rules::versions::{Obstacle, OtherVersions};
 use crate::store::outbox::shared::Among;
 
@@ -64,7 +65,7 @@ impl Replace {
 
     /// Runs the request for the page, which names one message.
     pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
-        self.run(operator, who)?.explain()
+        self.run(operator, who)?.finish().or_denial(operator)
     }
 
     fn run<'a>(&'a self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
@@ -111,7 +112,7 @@ impl Replace {
         let mut ids_of_event = HashMap::<Event, HashSet<i64>>::new();
         for name in &self.change.messages {
             match self.find(operator, &reader, name) {
-                Err(refusal) => changed.refuse_with(name, refusal),
+                Err(refusal) => changed.count(name, Outcome::NotFound(refusal)),
                 Ok(record) => {
                     let event = event_of(&reader, &record)?;
                     ids_of_event

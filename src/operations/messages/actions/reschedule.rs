@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::apply::Changed;
+use super::outcome::Changed;
 use crate::base::clock;
 use crate::ingest::render;
 use crate::model::reason;

@@ -4,45 +4,46 @@
 //! before the vendor's waiting reports are fetched, and again in the turn that makes the copy.
 
 pub(crate) mod offers;
+mod summary;
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, PoisonError};
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use self::offers::{copy_can_go, has_correction, has_opted_out, opted_out, unsent_copy};
-use super::apply::{BATCH, Changed};
-use super::denial::{Denial, Reasons, objected, unverified};
+pub(crate) use self::summary::Resent;
+use self::summary::{Needless, Resending};
+use super::apply::BATCH;
+use super::denial::{Denial, objected, stopped, unverified};
+use super::departures::Departure;
 use super::edit_check::EditCheck;
-use super::skips::{Bulk, Skip};
+use super::outcome::Outcome;
+use super::stops;
 use super::vendor_check::VendorCheck;
 use crate::base::clock;
-use crate::base::text::format;
 use crate::base::text::remark::Remark;
 use crate::model::lifecycle::Status;
-use crate::model::reason::Reason;
-use crate::operations::text::words;
+use crate::operations::upload_lock::SENDING_IN_BULK;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
+use crate::store::db::pool::Reader;
 use crate::store::inbox::actions::resend::CopyTerms;
 use crate::store::inbox::history::facts::was_cancelled;
-use crate::store::inbox::holds::day_passed;
 use crate::store::inbox::record::age;
-use crate::store::inbox::record::event_group::{self, is_superseded};
+use crate::store::inbox::record::event_group::is_superseded;
+use crate::store::inbox::record::relation::copy_id;
 use crate::store::inbox::rules::handled::is_result_handled;
+use crate::store::inbox::rules::holds::Context;
+use crate::store::inbox::rules::holds::other_sources::SourcesWithMessages;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::inbox::rules::objection::Objection;
-use crate::store::inbox::rules::resend::{Eligibility, Proof, eligibility, is_advisable};
+use crate::store::inbox::rules::resend::{Eligibility, NewCopy, Proof, eligibility, is_advisable};
 use crate::store::inbox::rules::same_text::SameTexts;
-use crate::store::inbox::rules::skips::has_matched_cancellation;
+use crate::store::inbox::rules::skips::{Bulk, Skip, has_matched_cancellation};
+use crate::store::inbox::rules::versions::cancelled_original;
 use crate::store::inbox::rules::{lost_fallback, overtaken};
 use crate::store::inbox::{self, By, Did, Record};
-
-/// Held by a bulk resend, so that the next one sees its copies when it compares texts.
-static IN_BULK: Mutex<()> = Mutex::new(());
-
-/// A summary gives the age of the oldest message from this age on.
-const NOTABLE_AGE_MS: i64 = 60_000;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -63,217 +64,96 @@ pub(crate) struct Resend {
     pub(crate) is_on_page: bool,
 }
 
-/// The answer to [`Resend`].
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Resent {
-    #[serde(flatten)]
-    pub(crate) result: Changed,
-    /// The number of copies of each kind.
-    pub(crate) kinds: BTreeMap<String, u32>,
-    /// The number of copies for each destination.
-    pub(crate) destinations: BTreeMap<String, u32>,
-    /// How many of the copies need [`Resend::lost_fallbacks_max`].
-    pub(crate) lost_fallbacks: u32,
-    /// For the page: how long ago the oldest message that is copied was due.
-    #[serde(skip)]
-    pub(crate) oldest_ms: i64,
-    /// For the page: the ids of the skipped messages that would have expired by now.
-    #[serde(skip)]
-    pub(crate) out_of_date: Vec<String>,
-    /// For the page: the ids of the skipped messages that a bulk cancellation has matched.
-    #[serde(skip)]
-    pub(crate) unwanted: Vec<String>,
-    /// The ids of the messages whose number and text another message has. A filter skips them.
-    pub(crate) repeated: Vec<String>,
-    /// For the page.
-    #[serde(skip)]
-    pub(crate) overnight: Overnight,
-    /// For the page: how many messages were refused because the vendor could not be asked.
-    #[serde(skip)]
-    pub(crate) unasked: u32,
-    /// For the page: how many matches were skipped because their customers have opted out.
-    #[serde(skip)]
-    pub(crate) opted_out: u32,
-    /// How many copies follow a later message with their ordering key.
-    pub(crate) overtaken: u32,
-    /// For the page: the reasons of each copy that the agent holds, apart from a restore's.
-    #[serde(skip)]
-    pub(crate) held_copies: Vec<Vec<String>>,
-}
-
-/// The copies that wait for the quiet hours to end.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Overnight {
-    pub(crate) count: u32,
-    pub(crate) until_ms: i64,
-}
-
 impl Request for Resend {
     const NAME: &'static str = "resend";
     const ACTS: bool = true;
     type Answer = Resent;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Resent, Refusal> {
-        let run = self.run(operator, who)?;
-        let overtaken = overtaken::count(&*operator.read()?, &run.copied)?;
-        Ok(run.summary(overtaken))
-    }
-}
-
-impl Resend {
-    /// Runs the request for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
-        let run = self.run(operator, who)?;
-        run.reasons.explain(&run.changed, operator, |_| None)
-    }
-
-    fn run<'a>(&self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
         let by = By::new(who, Did::Resend, self.note.clone());
         let mut run = Run {
+            request: self,
             operator,
             vendors: VendorCheck::of_action(operator, &by, self.dry_run),
             edits: EditCheck::default(),
             policy: Policy::new(&operator.settings),
             by,
-            dry_run: self.dry_run,
-            is_bulk: self.all.is_some(),
-            rule: if self.is_on_page {
-                Bulk::ResendOnPage
+            last_stop: if self.dry_run {
+                stops::NEVER
             } else {
-                Bulk::Resend
+                operator.last_known_stop()
             },
-            changed: Changed::default(),
-            kinds: BTreeMap::new(),
-            destinations: BTreeMap::new(),
-            oldest_ms: 0,
-            out_of_date: Vec::new(),
-            unwanted: Vec::new(),
             texts: SameTexts::default(),
-            repeated: Vec::new(),
-            overnight: Overnight::default(),
-            unasked: 0,
-            lost_fallbacks: 0,
-            lost_fallbacks_max: self.lost_fallbacks_max.unwrap_or(0),
             copied: Vec::new(),
-            held_copies: Vec::new(),
-            corrected: Vec::new(),
-            already_copied: 0,
-            unsent_copies: 0,
-            failed_copies: 0,
-            cancelled: 0,
-            superseded: 0,
-            handled: 0,
-            opted_out: 0,
-            inferred: Inferred::default(),
-            reasons: Reasons::default(),
+            resent: Resent::default(),
         };
 
         match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => {
-                // Staff may have just sent the failed texts as a new list.
-                operator.await_backlogs()?;
-                let _alone = IN_BULK.lock().unwrap_or_else(PoisonError::into_inner);
-
-                run.changed.as_of = match filter.as_of {
-                    None => Some(inbox::last_change(&*operator.read()?)?),
-                    given => given,
-                };
-                run.matching(&filter.for_failures())?
-            }
-            (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
+            (Some(filter), []) => run.matching(filter)?,
+            (None, [_, ..]) => run.named()?,
             _ => {
-                return Err(Refusal::new(
-                    Kind::Usage,
-                    "specify either message IDs or keys, or a filter, but not both",
-                ));
+                let text = "specify either message IDs or keys, or a filter, but not both";
+                return Err(Refusal::new(Kind::Usage, text));
             }
         }
-        Ok(run)
+
+        let overtaken = overtaken::count(&*operator.snapshot()?, &run.copied)?;
+        Ok(run.resent.summarize(self, overtaken, &operator.settings))
     }
 }
 
-fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    is_result_handled(
-        inbox,
-        record.message.message_id.as_str(),
-        record.status,
-        record.delivery(),
-    )
+impl Resend {
+    /// Runs the request for the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Resent, Denial> {
+        let mut resent = self.answer(operator, who)?;
+        resent.result = resent.result.or_denial(operator)?;
+        Ok(resent)
+    }
+
+    /// What the filter skips, if there is one.
+    fn bulk(&self) -> Option<Bulk> {
+        let rule = if self.is_on_page {
+            Bulk::ResendOnPage
+        } else {
+            Bulk::Resend
+        };
+        self.all.is_some().then_some(rule)
+    }
 }
 
-/// How many of the messages that a filter passes over have a loss that is only inferred. In a script,
-/// their ids are refused too.
-#[derive(Default)]
-struct Inferred {
-    skipped: u32,
-    handled: u32,
-    failed_copies: u32,
-}
-
-fn is_inferred(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    lost_fallback::applies_to(inbox, record.message.message_id.as_str())
-}
-
-/// The advice to name one of `count` messages, unless all of their losses are only inferred.
-fn advise_naming(count: u32, inferred: u32, advice: &str) -> &str {
-    if count > inferred { advice } else { "" }
-}
-
-/// One `resend` command, and the counts for its summary.
+/// One `resend` command.
 struct Run<'a> {
+    request: &'a Resend,
     operator: &'a Operator,
     vendors: VendorCheck<'a>,
     edits: EditCheck,
     policy: Policy,
     by: By,
-    dry_run: bool,
-    is_bulk: bool,
-    /// What a filter skips.
-    rule: Bulk,
-    changed: Changed,
-    kinds: BTreeMap<String, u32>,
-    destinations: BTreeMap<String, u32>,
-    oldest_ms: i64,
-    out_of_date: Vec<String>,
-    unwanted: Vec<String>,
+    /// It yields to the stops after this one. See `stops.rs`.
+    last_stop: i64,
     texts: SameTexts,
-    repeated: Vec<String>,
-    overnight: Overnight,
-    unasked: u32,
-    lost_fallbacks: u32,
-    lost_fallbacks_max: u32,
     /// The rows of the messages that are copied.
     copied: Vec<i64>,
-    /// The messages whose copies the agent holds, each with its reasons.
-    held_copies: Vec<(String, Vec<String>)>,
-    /// Named messages that are copied although they have a correction.
-    corrected: Vec<String>,
-    already_copied: u32,
-    /// Matches of a filter whose only copy has ended unsent.
-    unsent_copies: u32,
-    /// Copies that have failed too, and that a filter passes over.
-    failed_copies: u32,
-    /// Matches of a filter that were cancelled.
-    cancelled: u32,
-    /// Matches of a filter with a released correction.
-    superseded: u32,
-    /// Matches of a filter that were marked as handled.
-    handled: u32,
-    /// Matches of a filter whose customers have opted out.
-    opted_out: u32,
-    inferred: Inferred,
-    reasons: Reasons,
+    resent: Resent,
+}
+
+enum Plan {
+    Copy(CopyTerms, Eligibility),
+    Leave(Resending),
 }
 
 impl Run<'_> {
-    fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
-        for names in names.chunks(BATCH) {
+    fn named(&mut self) -> Result<(), Refusal> {
+        let Resend {
+            messages, source, ..
+        } = self.request;
+        for names in messages.chunks(BATCH) {
+            let reader = self.operator.read()?;
             let mut records = Vec::new();
             for name in names {
-                let reader = self.operator.read()?;
-                match self.operator.find_taken(&reader, name, source) {
+                match self.operator.find_taken(&reader, name, source.as_deref()) {
                     Ok(record) => records.push(record),
-                    Err(refusal) => self.changed.refuse_with(name, refusal),
+                    Err(refusal) => self.resent.result.count(name, Outcome::NotFound(refusal)),
                 }
             }
             self.copy(records)?;
@@ -284,6 +164,16 @@ impl Run<'_> {
     /// Copies all matches, oldest first, so that those with the same `ordering_key` keep their
     /// order.
     fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+        // Staff may have just sent the failed texts as a new list.
+        let _alone = SENDING_IN_BULK
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        self.operator.await_backlogs()?;
+
+        let last_change = inbox::last_change(&*self.operator.read()?)?;
+        self.resent.result.as_of = filter.as_of.or(Some(last_change));
+        let filter = &filter.for_failures();
+
         let region = self.operator.settings.agent.region;
         let mut ids = Vec::new();
         for status in [Status::Failed, Status::Sent] {
@@ -308,438 +198,353 @@ impl Run<'_> {
         ids.sort_unstable();
 
         for ids in ids.chunks(BATCH) {
-            let records = inbox::records(&*self.operator.read()?, ids)?;
-
+            let inbox = self.operator.snapshot()?;
             let mut current = Vec::new();
-            for record in records {
-                let reader = self.operator.read()?;
-                // A skipped copy is named only if the same filter lists it as a problem.
-                if !filter.is_listing && self.rule.skips_as_copy(&reader, &record)? {
-                    let is_open = is_advisable(&reader, &record, Proof::WithoutFallback)?
-                        && !is_handled(&reader, &record)?;
-                    self.failed_copies += u32::from(is_open);
-                    self.inferred.failed_copies +=
-                        u32::from(is_open && is_inferred(&reader, &record)?);
-                    continue;
-                }
-
-                // A replacement also cancels, so the correction is the more exact cause.
-                if is_superseded(&reader, &record)? {
-                    self.superseded += 1;
-                } else if was_cancelled(&reader, record.id)? {
-                    self.cancelled += 1;
-                } else if is_handled(&reader, &record)? {
-                    self.handled += 1;
-                    self.inferred.handled += u32::from(is_inferred(&reader, &record)?);
-                } else {
-                    current.push(record);
+            for record in inbox::records(&inbox, ids)? {
+                match self.why_needless(&inbox, &record, filter)? {
+                    Some(why) => self.count(&inbox, &record, Resending::Needless(why))?,
+                    None => current.push(record),
                 }
             }
+            drop(inbox);
             self.copy(current)?;
         }
         Ok(())
     }
 
-    /// Checks each message, and then makes the copies in one turn.
+    /// Why a filter passes over a match without naming it.
+    fn why_needless(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+        filter: &Filter,
+    ) -> Result<Option<Needless>, Refusal> {
+        let id = record.message.message_id.as_str();
+        let is_handled = || is_result_handled(inbox, id, record.status, record.delivery());
+
+        // A skipped copy is named only if the same filter lists it as a problem.
+        if let Some(bulk) = self.request.bulk()
+            && !filter.is_listing
+            && bulk.skips_as_copy(inbox, record)?
+        {
+            let is_open = is_advisable(inbox, record, Proof::WithoutFallback)? && !is_handled()?;
+            return Ok(Some(if is_open {
+                Needless::FailedCopy
+            } else {
+                Needless::ClosedCopy
+            }));
+        }
+
+        // A replacement also cancels, so the correction is the more exact cause.
+        Ok(if is_superseded(inbox, record)? {
+            Some(Needless::Superseded)
+        } else if was_cancelled(inbox, record.id)? {
+            Some(Needless::Cancelled)
+        } else {
+            is_handled()?.then_some(Needless::Handled)
+        })
+    }
+
+    /// Checks each message, makes the copies in one turn, and counts each outcome.
     fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
-        let blocked = opted_out(&records, self.operator);
+        let operator = self.operator;
+        let is_in_bulk = self.request.all.is_some();
+        let blocked = opted_out(&records, operator);
+        let inbox = operator.snapshot()?;
+        let stopped_rows = operator
+            .stops_since(self.last_stop)
+            .among(&inbox, records.iter())?;
+        let sources = SourcesWithMessages::default();
+        let context = Context::of_dry_run(&inbox, &sources, &operator.settings, is_in_bulk);
+
         let mut planned = Vec::new();
         for record in records {
-            let Some(terms) = self.plan(&record, blocked.contains(&record.id))? else {
-                continue;
+            let plan = if stopped_rows.contains(&record.id) {
+                Plan::Leave(Resending::Left(stopped(is_in_bulk)))
+            } else {
+                self.plan(&inbox, &record, blocked.contains(&record.id))?
             };
 
-            if self.dry_run {
-                let eligibility = eligibility(&*self.operator.read()?, &record, terms.proof)?;
-                self.count(&record, terms.destination, &eligibility)?;
-            } else {
-                planned.push((record, terms));
+            match plan {
+                Plan::Leave(outcome) => self.count(&inbox, &record, outcome)?,
+                Plan::Copy(terms, eligibility) if self.request.dry_run => {
+                    let answer = NewCopy::of(context, &record, eligibility)?;
+                    let outcome = self.outcome(&inbox, &record, &terms, answer)?;
+                    self.count(&inbox, &record, outcome)?;
+                }
+                Plan::Copy(terms, _) => planned.push((record, terms)),
             }
         }
+        inbox.renew()?;
         if planned.is_empty() {
             return Ok(());
         }
 
-        let by = self.by.clone();
-        let rows = planned.iter().map(|(record, _)| record.id).collect();
-        let results: Vec<_> = self.operator.write_as_confirmed(rows, move |turn| {
-            let mut results = Vec::new();
-            for (record, terms) in &planned {
-                let eligibility = turn.resend(record.id, terms, &by)?;
-                results.push((record.clone(), terms.destination.clone(), eligibility));
-            }
-            Ok(results)
-        })?;
-
-        for (record, destination, eligibility) in results {
-            self.count(&record, destination, &eligibility)?;
+        let planned = Arc::new(planned);
+        let answers = self.write(planned.clone())?;
+        for ((record, terms), answer) in planned.iter().zip(answers) {
+            let outcome = match answer {
+                Some(answer) => self.outcome(&inbox, record, terms, answer)?,
+                None => Resending::Left(stopped(is_in_bulk)),
+            };
+            self.count(&inbox, record, outcome)?;
         }
         Ok(())
     }
 
-    /// How to copy the message. `None` if it is refused or skipped, which is then counted.
-    fn plan(&mut self, record: &Record, is_blocked: bool) -> Result<Option<CopyTerms>, Refusal> {
-        let operator = self.operator;
-        let id = record.message.message_id.as_str();
+    /// Makes the copies. A message that somebody has stopped since its plan gets `None`.
+    fn write(
+        &self,
+        planned: Arc<Vec<(Record, CopyTerms)>>,
+    ) -> Result<Vec<Option<Result<NewCopy, Objection>>>, Refusal> {
+        let records = planned.iter().map(|(record, _)| record);
+        let rows = records.clone().map(|record| record.id).collect();
+        let stops = self.operator.stops_since(self.last_stop);
+        let stopped_rows = stops.among(&*self.operator.read()?, records)?;
 
-        let may_waive = self.lost_fallbacks < self.lost_fallbacks_max;
+        let (by, settings) = (self.by.clone(), self.operator.settings.clone());
+        self.operator.write_as_confirmed(rows, move |turn| {
+            let mut answers = Vec::new();
+            for (record, terms) in planned.iter() {
+                answers.push(if stopped_rows.contains(&record.id) {
+                    None
+                } else {
+                    Some(turn.resend(record.id, terms, &by, Some(&settings))?)
+                });
+            }
+            Ok(answers)
+        })
+    }
+
+    fn plan(
+        &mut self,
+        inbox: &Reader<'_>,
+        record: &Record,
+        is_blocked: bool,
+    ) -> Result<Plan, Refusal> {
+        let settings = &self.operator.settings;
+        let id = record.message.message_id.as_str();
+        let is_in_bulk = self.request.all.is_some();
+
+        let may_waive = self.resent.lost_fallbacks < self.request.lost_fallbacks_max.unwrap_or(0);
         let least_proof = if may_waive {
             Proof::WithoutFallback
         } else {
             Proof::Complete
         };
-        let before = eligibility(&*operator.read()?, record, least_proof)?;
-        if !before.allows_copy() {
+        let mut eligible = eligibility(inbox, record, least_proof)?;
+        if let Eligibility::Refused(objection) = eligible {
             // The advice to answer a question would lead nowhere, if the filter skips it anyway.
-            if matches!(before, Eligibility::Refused(Objection::FallbackUnreported))
-                && (record.delivery.is_none() || has_matched_cancellation(&*operator.read()?, id)?)
-                && self.skips(&*operator.read()?, record)?
+            if objection == Objection::FallbackUnreported
+                && (record.delivery.is_none() || has_matched_cancellation(inbox, id)?)
+                && let Some(skip) = self.skip(inbox, record)?
             {
-                return Ok(None);
+                return Ok(Plan::Leave(Resending::Skipped(skip)));
             }
-            self.count(record, None, &before)?;
-            return Ok(None);
+            return Ok(Plan::Leave(self.objected(inbox, record, objection)?));
         }
 
+        if is_blocked && is_in_bulk {
+            return Ok(Plan::Leave(Resending::Needless(Needless::OptedOut)));
+        }
         if is_blocked {
-            if self.is_bulk {
-                self.opted_out += 1;
-            } else {
-                self.refuse(record, has_opted_out());
-            }
-            return Ok(None);
+            return Ok(Plan::Leave(self.refused(record, has_opted_out())));
         }
-
-        let destination = match self.prepare(record) {
+        let destination = match self.check_copy(record) {
             Ok(destination) => destination,
-            Err(why) => {
-                self.refuse(record, why);
-                return Ok(None);
-            }
+            Err(why) => return Ok(Plan::Leave(self.refused(record, why))),
         };
 
-        // `prepare` may have stored reports, which can change these answers.
-        let reader = operator.read()?;
-        if self.skips(&reader, record)? {
-            return Ok(None);
-        }
-
-        if !self.is_bulk
-            && self
-                .texts
-                .find(&reader, record, &operator.settings)?
-                .is_some()
-        {
-            self.repeated.push(id.to_owned());
-        }
-        self.texts.note_copy(record, &operator.settings);
-
-        let mut proof = Proof::Complete;
-        if may_waive && lost_fallback::applies_to(&reader, id)? {
-            proof = Proof::WithoutFallback;
-            self.lost_fallbacks += 1;
-        }
-        Ok(Some(CopyTerms {
-            destination,
-            inherits_age: self.is_bulk,
-            proof,
-        }))
-    }
-
-    /// Whether a filter leaves the message to a person, which is then counted.
-    fn skips(&mut self, reader: &Connection, record: &Record) -> Result<bool, Refusal> {
-        if !self.is_bulk {
-            return Ok(false);
-        }
-
-        let settings = &self.operator.settings;
-        let id = &record.message.message_id;
-        match self.changed.skips(self.rule, reader, record, settings)? {
-            Some(Skip::OutOfDate(_)) => self.out_of_date.push(id.to_string()),
-            Some(Skip::MatchedCancellation) => self.unwanted.push(id.to_string()),
-            Some(_) => {}
-            None => {
-                let Some(other) = self.texts.find(reader, record, settings)? else {
-                    return Ok(false);
-                };
-                self.changed.count_skip(record, &Skip::SameText(other));
-                self.repeated.push(id.to_string());
+        // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real run.
+        if record.status == Status::Sent || record.delivery.is_some() {
+            inbox.renew()?;
+            if let Err(why) = self
+                .vendors
+                .fetch_reports(record.message.destination.as_str(), record)
+            {
+                self.resent.unasked += 1;
+                return Ok(Plan::Leave(self.refused(record, unverified(why))));
+            }
+            if self.request.dry_run {
+                eligible = eligibility(inbox, record, least_proof)?;
             }
         }
 
-        self.inferred.skipped += u32::from(is_inferred(reader, record)?);
-        Ok(true)
-    }
-
-    /// A filter also matches a message whose loss is only inferred. That must not fail a command, so it
-    /// counts as skipped.
-    fn refuse(&mut self, record: &Record, why: Remark) {
-        let is_inferred = record.status == Status::Sent && record.delivery.is_none();
-        if is_inferred && self.is_bulk && self.rule == Bulk::Resend {
-            self.changed.count_skip(record, &why.text);
-            self.inferred.skipped += 1;
-        } else {
-            let id = record.message.message_id.as_str();
-            self.changed.refuse(id, self.reasons.note(why));
+        if let Some(skip) = self.skip(inbox, record)? {
+            return Ok(Plan::Leave(Resending::Skipped(skip)));
         }
+        if !is_in_bulk && let Some(other) = self.texts.find(inbox, record, settings)? {
+            self.resent
+                .repeated
+                .push((id.to_owned(), other.to_string()));
+        }
+        self.texts.note_copy(inbox, record, settings)?;
+
+        let mut proof = Proof::Complete;
+        if may_waive && lost_fallback::applies_to(inbox, id)? {
+            proof = Proof::WithoutFallback;
+            self.resent.lost_fallbacks += 1;
+        }
+        Ok(Plan::Copy(
+            CopyTerms {
+                destination,
+                is_in_bulk,
+                proof,
+            },
+            eligible,
+        ))
     }
 
     /// Checks that a copy could be sent. Returns its destination if the original's is no longer in
     /// the settings.
-    fn prepare(&mut self, record: &Record) -> Result<Option<String>, Remark> {
+    fn check_copy(&self, record: &Record) -> Result<Option<String>, Remark> {
         let destination = copy_can_go(record, self.operator)?;
         self.edits.allows(record, &self.operator.settings)?;
-        if record.status == Status::Sent || record.delivery.is_some() {
-            // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real
-            // run.
-            let fetched = self
-                .vendors
-                .fetch_reports(record.message.destination.as_str(), record);
-            self.unasked += u32::from(fetched.is_err());
-            fetched.map_err(unverified)?;
-        }
         Ok(destination)
     }
 
-    fn count(
-        &mut self,
-        record: &Record,
-        rerouted_to: Option<String>,
-        eligibility: &Eligibility,
-    ) -> Result<(), Refusal> {
-        match eligibility {
-            Eligibility::Copy => self.count_copy(record, rerouted_to)?,
-            Eligibility::CopyOnHold => {
-                self.count_copy(record, rerouted_to)?;
-                self.changed.may_repeat += 1;
-            }
-            Eligibility::Refused(Objection::Copied) => self.count_earlier_copy(record)?,
-            Eligibility::Refused(objection) => self.refuse(record, objected(*objection)),
+    /// Why a filter leaves the message to a person, if it does.
+    fn skip(&mut self, inbox: &Connection, record: &Record) -> Result<Option<Skip>, Refusal> {
+        let settings = &self.operator.settings;
+        let Some(bulk) = self.request.bulk() else {
+            return Ok(None);
+        };
+        match bulk.skip(inbox, record, settings)? {
+            None => Ok(self
+                .texts
+                .find(inbox, record, settings)?
+                .map(Skip::SameText)),
+            skip => Ok(skip),
         }
-        Ok(())
+    }
+
+    fn outcome(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+        terms: &CopyTerms,
+        answer: Result<NewCopy, Objection>,
+    ) -> Result<Resending, Refusal> {
+        match answer {
+            Ok(copy) => Ok(Resending::Queued(copy, terms.destination.clone())),
+            Err(objection) => self.objected(inbox, record, objection),
+        }
     }
 
     /// Repeating a resend is harmless, but must not pass for a success if its copy never went. A filter
     /// matches such a message for as long as it is kept, so that does not fail.
-    fn count_earlier_copy(&mut self, record: &Record) -> Result<(), Refusal> {
-        match unsent_copy(&*self.operator.read()?, record)? {
-            None => self.already_copied += 1,
-            Some(_) if self.is_bulk => self.unsent_copies += 1,
-            Some(why) => self.refuse(record, why),
+    fn objected(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+        objection: Objection,
+    ) -> Result<Resending, Refusal> {
+        if objection != Objection::Copied {
+            return Ok(self.refused(record, objected(objection)));
         }
+        Ok(match unsent_copy(inbox, record)? {
+            None => Resending::Needless(Needless::Resent),
+            Some(_) if self.request.all.is_some() => Resending::Needless(Needless::UnsentCopy),
+            Some(why) => self.refused(record, why),
+        })
+    }
+
+    /// A filter also matches a message whose loss is only inferred. That must not fail a command, so it
+    /// counts as skipped.
+    fn refused(&self, record: &Record, why: Remark) -> Resending {
+        let is_inferred = record.status == Status::Sent && record.delivery.is_none();
+        if is_inferred && self.request.bulk() == Some(Bulk::Resend) {
+            Resending::Left(Outcome::Skipped(why.text))
+        } else {
+            Resending::Left(Outcome::Refused(why))
+        }
+    }
+
+    fn count(
+        &mut self,
+        inbox: &Connection,
+        record: &Record,
+        outcome: Resending,
+    ) -> Result<(), Refusal> {
+        let id = record.message.message_id.as_str();
+        let is_inferred = match &outcome {
+            Resending::Queued(copy, rerouted_to) => {
+                self.note_copy(inbox, record, copy, rerouted_to.as_deref())?;
+                false
+            }
+            Resending::Left(outcome) => matches!(outcome, Outcome::Skipped(_)),
+            _ => record.status == Status::Sent && lost_fallback::applies_to(inbox, id)?,
+        };
+        self.resent.count(id, outcome, is_inferred);
         Ok(())
     }
 
-    fn count_copy(&mut self, record: &Record, rerouted_to: Option<String>) -> Result<(), Refusal> {
+    /// Notes what a person should know about a copy.
+    fn note_copy(
+        &mut self,
+        inbox: &Connection,
+        record: &Record,
+        copy: &NewCopy,
+        rerouted_to: Option<&str>,
+    ) -> Result<(), Refusal> {
+        let Self {
+            request,
+            resent,
+            operator,
+            ..
+        } = self;
         let message = &record.message;
-        let destination = rerouted_to.unwrap_or_else(|| message.destination.to_string());
-        self.changed.changed += 1;
+        let id = &message.message_id;
         self.copied.push(record.id);
-        self.note_holds_of_copy(record)?;
-        *self.kinds.entry(message.kind.clone()).or_default() += 1;
-        *self.destinations.entry(destination).or_default() += 1;
+
+        let destination = rerouted_to.unwrap_or(message.destination.as_str());
+        *resent
+            .destinations
+            .entry(destination.to_owned())
+            .or_default() += 1;
+        *resent.kinds.entry(message.kind.clone()).or_default() += 1;
+        if !copy.holds.is_empty() {
+            let name = if request.dry_run {
+                format!("the copy of {id}")
+            } else {
+                copy_id(id).to_string()
+            };
+            resent.result.note_holds(&name, copy.holds.clone());
+        }
 
         let now_ms = clock::wall_ms();
-        let age_from_ms = age::start_of_copy_ms(&*self.operator.read()?, record)?;
-        self.oldest_ms = self.oldest_ms.max(lateness::age_ms(age_from_ms, now_ms));
-
-        let verdict = self
-            .policy
-            .judge_lateness(&record.outgoing(), age_from_ms, now_ms);
-        if self.is_bulk
-            && let Some(Verdict::Wait { until_ms, .. }) = verdict
-        {
-            self.overnight.count += 1;
-            self.overnight.until_ms = until_ms;
+        let age_from_ms = age::start_of_copy_ms(inbox, record)?;
+        resent.oldest_ms = resent.oldest_ms.max(lateness::age_ms(age_from_ms, now_ms));
+        if request.all.is_some() {
+            resent.result.cancelled_originals +=
+                u32::from(cancelled_original(inbox, record)?.is_some());
+            if let Some(Verdict::Wait { until_ms, .. }) =
+                self.policy
+                    .judge_lateness(&record.outgoing(), age_from_ms, now_ms)
+            {
+                resent.overnight += 1;
+                resent.morning_ms = until_ms;
+            }
+            return Ok(());
         }
 
         // A filter has skipped these.
-        if !self.is_bulk && has_correction(record, self.operator)? {
-            self.corrected.push(message.message_id.to_string());
+        if has_correction(inbox, record, &operator.settings)? {
+            resent.corrected.push(id.to_string());
         }
-        Ok(())
-    }
-
-    fn note_holds_of_copy(&mut self, record: &Record) -> Result<(), Refusal> {
-        let reader = self.operator.read()?;
-        let mut reasons = Vec::new();
-        if self.dry_run {
-            let settings = &self.operator.settings;
-            reasons = inbox::holds::of_copy(&reader, record, settings)?;
-            if self.is_bulk && reasons.is_empty() {
-                reasons.extend(day_passed::of_bulk_copy(&reader, record, settings)?);
-            }
-        } else if let Some(copy) = event_group::copy_of(&reader, record)? {
-            self.changed.note_hold(&copy);
-            let holds = copy.holds().only(|code| !code.implies_doubt());
-            reasons.extend(holds.iter().map(|hold| hold.code.with(hold.detail)));
+        if ListHold::of(inbox, &message.dedup_key)?.is_some() {
+            resent.of_held_lists.push(id.to_string());
         }
-
-        if !reasons.is_empty() {
-            let id = record.message.message_id.to_string();
-            self.held_copies.push((id, reasons));
-        }
-        Ok(())
-    }
-
-    fn summary(self, overtaken: u32) -> Resent {
-        let Self {
-            operator,
-            mut changed,
-            kinds,
-            destinations,
-            oldest_ms,
-            out_of_date,
-            unwanted,
-            repeated,
-            overnight,
-            unasked,
-            lost_fallbacks,
-            corrected,
-            held_copies,
-            is_bulk,
-            already_copied,
-            unsent_copies,
-            failed_copies,
-            cancelled,
-            superseded,
-            handled,
-            opted_out,
-            inferred,
-            dry_run,
-            ..
-        } = self;
-
-        if is_bulk && changed.changed > 0 {
-            changed.text += &format!(" Kinds: {}.", with_counts(&kinds));
-        }
-        if is_bulk && destinations.len() > 1 {
-            changed.text += &format!(" Destinations: {}.", with_counts(&destinations));
-        }
-        if is_bulk && oldest_ms >= NOTABLE_AGE_MS {
-            changed.text += &format!(" The oldest was due {} ago.", words::span(oldest_ms));
-        }
-        if overnight.count > 0 {
-            let copies = words::count(overnight.count, "resent copy", "resent copies");
-            let zone = &operator.settings.agent.timezone;
-            let end = format::time(overnight.until_ms, clock::wall_ms(), zone);
-            changed.text += &format!(
-                " {copies} will wait until the quiet hours end, {}.",
-                format::at(&end)
-            );
-        }
-        if dry_run && !held_copies.is_empty() {
-            let copies = words::count(held_copies.len() as u32, "copy", "copies");
-            let named = held_copies.iter().map(|(id, reasons)| {
-                let codes = reasons.iter().map(|one| Reason::parse(one).code.as_str());
-                format!("that of {id} ({})", Vec::from_iter(codes).join(", "))
-            });
-            let named = words::first_few(named.collect());
-            changed.text += &format!(" The agent would put {copies} on hold: {named}.");
-        }
-        if !corrected.is_empty() {
-            changed.has_other_versions = true;
-            changed.text += &format!(
-                " Warning for {}: the application has corrected it, and the resent copy has the old number and text. See `onceward show`.",
-                words::first_few(corrected)
-            );
-        }
-        if !is_bulk && !repeated.is_empty() {
-            changed.text += &format!(
-                " Warning for {}: another message with the same number and text has gone, may have, or is queued or on hold. The customer may get it twice.",
-                words::first_few(repeated.clone())
-            );
-        }
-        changed.warn_of_overtaken(overtaken);
-        let skipped = |count: u32, noun: &str| {
-            let (one, many) = if dry_run {
-                ("would be", "would be")
-            } else {
-                ("was", "were")
+        if copy.holds.is_empty() {
+            let departure = Departure {
+                record,
+                at_once: true,
+                rerouted_to: None,
             };
-            words::count(count, &format!("{noun} {one}"), &format!("{noun}s {many}")) + " skipped"
-        };
-        if handled > 0 {
-            let advice = advise_naming(handled, inferred.handled, " To resend one, name it.");
-            changed.text += &format!(" {}.{advice}", skipped(handled, "handled message"));
+            resent.result.departures.note(&[departure], operator);
         }
-        for (count, cause) in [
-            (cancelled, "of a cancellation"),
-            (
-                unsent_copies,
-                "the only resent copy was cancelled, was skipped or has expired",
-            ),
-            (opted_out, "of an opt-out"),
-            (superseded, "a correction was released"),
-        ] {
-            if count > 0 {
-                changed.text += &format!(" {}, because {cause}.", skipped(count, "message"));
-            }
-        }
-        let advice = advise_naming(changed.skipped, inferred.skipped, Changed::NAME_ITS_ID);
-        changed.summarize_skips_with(dry_run, advice);
-
-        let skipped =
-            changed.skipped + cancelled + superseded + handled + opted_out + unsent_copies;
-        if already_copied > 0 {
-            changed.text += &format!(
-                " {} already resent.",
-                words::count(already_copied, "message was", "messages were")
-            );
-        } else if changed.changed + changed.left + skipped == 0 {
-            changed.text += " No rejected or undelivered message matches.";
-        }
-        if failed_copies > 0 {
-            let copies = words::count(failed_copies, "copy has", "copies have");
-            let advice = advise_naming(
-                failed_copies,
-                inferred.failed_copies,
-                " To resend one, name its ID from `onceward queue --trouble`.",
-            );
-            changed.text += &format!(" {copies} failed too.{advice}");
-        }
-        let inferred = inferred.skipped + inferred.handled + inferred.failed_copies;
-        if inferred > 0 {
-            changed.text += &format!(
-                " The vendor has not confirmed the loss of {inferred} of those. A script cannot resend such a message: use the page, or a terminal without --yes."
-            );
-        }
-        if changed.may_repeat > 0 {
-            let held = words::count(changed.may_repeat, "copy starts", "copies start");
-            changed.text += &format!(
-                " {held} on hold, because a restore may have lost the record of an earlier resend: see `onceward release --restored`."
-            );
-        }
-
-        if dry_run {
-            changed.say("would be resent", "would be resent");
-        } else {
-            changed.say("is queued again as a copy", "are queued again as copies");
-        }
-        Resent {
-            result: changed,
-            kinds,
-            destinations,
-            oldest_ms,
-            out_of_date,
-            unwanted,
-            repeated,
-            overnight,
-            unasked,
-            lost_fallbacks,
-            opted_out,
-            overtaken,
-            held_copies: held_copies.into_iter().map(|(_, why)| why).collect(),
-        }
+        Ok(())
     }
-}
-
-/// `ORDER_READY (2), PAYMENT (1)`
-fn with_counts(counts: &BTreeMap<String, u32>) -> String {
-    let all = counts
-        .iter()
-        .map(|(name, count)| format!("{name} ({count})"));
-    words::first_few(all.collect())
 }
 
 #[cfg(test)]

@@ -18,19 +18,20 @@
 
 use std::collections::HashSet;
 
-use super::apply::{Changed, Changes};
+use super::apply::Changes;
 use super::cancel::Canceller;
 use super::catch_up::Stuck;
 use super::change::{Action, Change, with_holds};
-use super::denial::{Denial, Reasons, unfitting};
+use super::denial::unreadable;
 use super::earlier_holds::EarlierHolds;
 use super::early::EarlyReminders;
 use super::edit_check::EditCheck;
 use super::lift::Lift;
 use super::list_hold::{self, EndingHolds};
+use super::outcome::Changed;
 use super::replace;
-use super::skips::Bulk;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
+use super::stops::{self, Stop};
 use super::too_late::{Marker, TooLate};
 use super::vendor_check::VendorCheck;
 use super::versions::{VersionRule, Versions};
@@ -43,8 +44,9 @@ use crate::operations::messages::queries::queue::nothing_selected;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Queue, Refusal, Request};
 use crate::policy::Policy;
-use crate::store::inbox::holds::corrected_number;
-use crate::store::inbox::rules::skips::Failure;
+use crate::store::db::pool::Reader;
+use crate::store::inbox::rules::holds::corrected_number;
+use crate::store::inbox::rules::skips::{Bulk, Failure};
 use crate::store::inbox::{self, By, Move, Record};
 
 /// How many matches are looked for in SQLite outboxes.
@@ -60,7 +62,8 @@ pub(super) struct Run<'a> {
     lift: Lift,
     vendors: VendorCheck<'a>,
     edits: EditCheck,
-    reasons: Reasons,
+    /// See [`Changes::last_stop`].
+    last_stop: i64,
     early: EarlyReminders,
     earlier_holds: EarlierHolds,
     ending_holds: EndingHolds,
@@ -82,7 +85,7 @@ impl<'a> Run<'a> {
         let rule = match lift {
             Lift::All => VersionRule::Independent,
             Lift::Operators(..) if change.all.is_none() => VersionRule::Independent,
-            Lift::InBulk | Lift::Only(_) | Lift::Operators(..) => VersionRule::Newest(lift.clone()),
+            _ => VersionRule::Newest(lift.clone()),
         };
 
         let versions = Versions::new(rule);
@@ -96,7 +99,11 @@ impl<'a> Run<'a> {
             lift,
             vendors,
             edits,
-            reasons: Reasons::default(),
+            last_stop: if change.stops() || change.dry_run {
+                stops::NEVER
+            } else {
+                operator.last_known_stop()
+            },
             early: EarlyReminders::default(),
             earlier_holds: EarlierHolds::default(),
             ending_holds: EndingHolds::default(),
@@ -127,9 +134,7 @@ impl<'a> Run<'a> {
     pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
         match self.change.action {
             Action::Cancel => self.canceller.named(names, source, &mut self.changed),
-            _ => self.with_changes(|changes, versions, changed| {
-                changes.named_under(versions, names, source, changed)
-            }),
+            _ => self.with_changes(|changes, _, changed| changes.named(names, source, changed)),
         }
     }
 
@@ -181,7 +186,9 @@ impl<'a> Run<'a> {
         self.too_late = self.mark_too_late(filter, failure)?;
         self.changed.text += &self.too_late.in_words(self.change.dry_run);
 
-        std::mem::take(&mut self.ending_holds).end(operator, change, &self.by, &mut self.changed)
+        let stops = operator.stops_since(self.last_stop);
+        let ending = std::mem::take(&mut self.ending_holds).without(&stops);
+        ending.end(operator, change, &self.by, &mut self.changed)
     }
 
     fn mark_too_late(&self, filter: &Filter, failure: Failure) -> Result<TooLate, Refusal> {
@@ -213,6 +220,9 @@ impl<'a> Run<'a> {
         };
 
         operator.check_confirmation_of_all(&narrower)?;
+        if self.awaits_ingest() {
+            operator.announce(Stop::matching(filter));
+        }
 
         if change.action == Action::Hold && !wanted(filter, &[Status::Held]).is_empty() {
             match list_hold::list_to_hold(operator, change, filter)? {
@@ -428,12 +438,15 @@ impl<'a> Run<'a> {
                 }
                 Ok(())
             }
-            action => self.with_changes(|changes, versions, changed| {
-                let is_meant = |record: &Record| match action {
-                    Action::Hold => !record.holds().has(ReasonCode::Hold),
-                    _ => lift.applies_to(record),
+            action => self.with_changes(|changes, ending_holds, changed| {
+                let is_meant = |record: &Record| {
+                    ending_holds.reach(record, &lift);
+                    match action {
+                        Action::Hold => !record.holds().has(ReasonCode::Hold),
+                        _ => lift.applies_to(record),
+                    }
                 };
-                changes.all_where(versions, &narrower, is_meant, changed)
+                changes.all_where(&narrower, is_meant, changed)
             }),
         }
     }
@@ -458,7 +471,7 @@ impl<'a> Run<'a> {
     /// Calls `work` with the [`Changes`] that plan this hold or release.
     fn with_changes(
         &mut self,
-        work: impl FnOnce(&Changes<'_>, &Versions, &mut Changed) -> Result<(), Refusal>,
+        work: impl FnOnce(&Changes<'_>, &EndingHolds, &mut Changed) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let Self {
             change,
@@ -467,7 +480,8 @@ impl<'a> Run<'a> {
             lift,
             vendors,
             edits,
-            reasons,
+            last_stop,
+            selection,
             early,
             ending_holds,
             versions,
@@ -476,8 +490,7 @@ impl<'a> Run<'a> {
         } = self;
 
         let policy = Policy::new(&operator.settings);
-        let plan = |record: &Record| -> Result<Move, Remark> {
-            ending_holds.reach(record, lift);
+        let plan = |inbox: &Reader<'_>, record: &Record| -> Result<Move, Remark> {
             let is_replacement = matches!(versions.rule, VersionRule::Replace);
             let planned = match change.action {
                 Action::Hold => change.plan_hold(record)?,
@@ -485,9 +498,10 @@ impl<'a> Run<'a> {
                 Action::Release if is_replacement && record.status == Status::Pending => {
                     with_holds(record, &Holds::default())
                 }
-                _ => change.plan_release(record, lift, operator, &policy, vendors, edits)?,
+                _ => change.plan_release(inbox, record, lift, &policy, vendors, edits)?,
             };
             if is_replacement {
+                inbox.renew().map_err(unreadable)?;
                 replace::check(record, operator, vendors)?;
             }
             if record.has_incomplete_history() && vendors.is_inconclusive(record) {
@@ -503,20 +517,12 @@ impl<'a> Run<'a> {
             operator,
             by: by.clone(),
             dry_run: change.dry_run,
-            plan: &|record| plan(record).map_err(|remark| reasons.note(remark)),
+            last_stop: *last_stop,
+            holds_list: selection.as_ref().and_then(list_hold::whole_list).is_some(),
+            versions,
+            plan: &plan,
         };
-        work(&changes, versions, changed)
-    }
-
-    /// Like [`Self::finish`], but fails with the reason if the only message was refused.
-    pub(super) fn explain(self) -> Result<Changed, Denial> {
-        let action = self.change.action;
-        let fits = |record: &Record| action.states().contains(&record.status);
-        self.reasons
-            .explain(&self.changed, self.operator, |record| {
-                (!fits(record)).then(|| unfitting(action, record))
-            })?;
-        Ok(self.finish())
+        work(&changes, ending_holds, changed)
     }
 
     /// Completes the response with its summary.
@@ -575,18 +581,19 @@ impl Change {
             Action::ReleaseNow if staying > 0 => Action::Release,
             action => action,
         };
-        match (action, self.dry_run) {
-            (Action::Hold, false) => changed.say("is on hold", "are on hold"),
-            (Action::Release, false) => changed.say("is released", "are released"),
+        let (one, many) = match (action, self.dry_run) {
+            (Action::Hold, false) => ("is on hold", "are on hold"),
+            (Action::Release, false) => ("is released", "are released"),
             (Action::ReleaseNow, false) => {
-                changed.say("is released to be sent now", "are released to be sent now")
+                ("is released to be sent now", "are released to be sent now")
             }
-            (Action::Cancel, false) => changed.say("is cancelled", "are cancelled"),
-            (Action::Hold, true) => changed.say("would be put on hold", "would be put on hold"),
-            (Action::Release, true) => changed.say("would be released", "would be released"),
-            (Action::ReleaseNow, true) => changed.say("would be sent now", "would be sent now"),
-            (Action::Cancel, true) => changed.say("would be cancelled", "would be cancelled"),
-        }
+            (Action::Cancel, false) => ("is cancelled", "are cancelled"),
+            (Action::Hold, true) => ("would be put on hold", "would be put on hold"),
+            (Action::Release, true) => ("would be released", "would be released"),
+            (Action::ReleaseNow, true) => ("would be sent now", "would be sent now"),
+            (Action::Cancel, true) => ("would be cancelled", "would be cancelled"),
+        };
+        changed.say(self.dry_run, one, many);
 
         changed.text += &changed.departures.in_words(settings);
         if changed.oldest_days > 0 {

@@ -5,11 +5,14 @@ use std::cell::{Cell, RefCell};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::apply::{Changed, Changes};
-use super::denial::{Denial, Reasons, unverified};
+use super::apply::Changes;
+use super::denial::{Denial, unreadable, unverified};
 use super::edit_check::EditCheck;
+use super::outcome::Changed;
 use super::sendable::{check_expiry, check_sendable};
+use super::stops;
 use super::vendor_check::VendorCheck;
+use super::versions::{VersionRule, Versions};
 use crate::base::clock;
 use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
@@ -39,6 +42,9 @@ pub struct Settle {
     /// The evidence. Required for `not_sent`, because the message is sent again.
     #[serde(default)]
     pub note: Option<String>,
+    /// Only report what would change. No vendor is asked.
+    #[serde(default)]
+    pub dry_run: bool,
 }
 
 /// The actual outcome of a message.
@@ -83,7 +89,7 @@ impl Request for Settle {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        self.run(operator, who, &Reasons::default(), &[NeverReceived::Fails])
+        self.run(operator, who, &[NeverReceived::Fails])
     }
 }
 
@@ -95,20 +101,11 @@ impl Record {
     }
 }
 
-/// Whether [`Fate::NotSent`] would send the message, judging by what is stored.
-pub(crate) fn may_go_again(record: &Record, policy: &Policy) -> bool {
-    let is_open = record.status == Status::Error
-        || record.status == Status::Cancelled && record.has_incomplete_history();
-    is_open && check_expiry(record, true, policy).is_ok()
-}
-
 impl Settle {
     /// Runs the request for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
-        let reasons = Reasons::default();
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
         let fails = [NeverReceived::Fails, NeverReceived::IsUnwanted];
-        let changed = self.run(operator, who, &reasons, &fails)?;
-        reasons.explain(&changed, operator, |_| None)
+        self.run(operator, who, &fails)?.or_denial(operator)
     }
 
     /// `fails` has the cases in which [`Fate::NotSent`] makes a message FAILED.
@@ -116,10 +113,10 @@ impl Settle {
         &self,
         operator: &Operator,
         who: &str,
-        reasons: &Reasons,
         fails: &[NeverReceived],
     ) -> Result<Changed, Refusal> {
         if self.fate == Fate::NotSent
+            && !self.dry_run
             && self.note.as_ref().is_none_or(|note| note.trim().is_empty())
         {
             let text = "use --note TEXT to record how you know that the vendor never received the message. It will be sent again, so \
@@ -137,11 +134,13 @@ impl Settle {
         let changes = Changes {
             operator,
             by: By::new(who, Did::Settle, self.note.clone()),
-            dry_run: false,
-            plan: &|record| {
-                let change = self
-                    .plan(record, operator, &vendors, &edits, fails)
-                    .map_err(|remark| reasons.note(remark))?;
+            dry_run: self.dry_run,
+            last_stop: stops::NEVER,
+            holds_list: false,
+            versions: &Versions::new(VersionRule::Independent),
+            plan: &|inbox, record| {
+                inbox.renew().map_err(unreadable)?;
+                let change = self.plan(record, operator, &vendors, &edits, fails)?;
                 failing.set(failing.get() + u32::from(change.to == Status::Failed));
 
                 // Unlike `release`, this does not refuse a message that will expire, because the
@@ -162,19 +161,31 @@ impl Settle {
         let mut changed = Changed::default();
         changes.named(&self.messages, self.source.as_deref(), &mut changed)?;
 
-        match self.fate {
-            Fate::Sent => changed.say("is SENT", "are SENT"),
-            Fate::Failed => changed.say("is FAILED", "are FAILED"),
-            Fate::NotSent if failing.get() == 0 => {
-                changed.say("will be sent again", "will be sent again")
-            }
-            Fate::NotSent => {
-                changed.say("is settled", "are settled");
-                changed.text += &format!(
-                    " {} FAILED instead of being sent again, because the number and text were deleted.",
-                    words::count(failing.get(), "message is", "messages are")
-                );
-            }
+        let (is, are, result) = match self.fate {
+            Fate::Sent => ("is", "are", "SENT"),
+            Fate::Failed => ("is", "are", "FAILED"),
+            Fate::NotSent if failing.get() == 0 => ("will be", "will be", "sent again"),
+            Fate::NotSent => ("is", "are", "settled"),
+        };
+        let (is, are) = if self.dry_run {
+            ("would be", "would be")
+        } else {
+            (is, are)
+        };
+        changed.say(
+            self.dry_run,
+            &format!("{is} {result}"),
+            &format!("{are} {result}"),
+        );
+        if self.fate == Fate::NotSent && failing.get() > 0 {
+            changed.text += &format!(
+                " {} FAILED instead of being sent again, because the number and text were deleted.",
+                words::count(
+                    failing.get(),
+                    &format!("message {is}"),
+                    &format!("messages {are}")
+                )
+            );
         }
         if self.fate == Fate::Failed && changed.changed > 0 {
             changed.text += " Nothing will be sent again, so tell each customer another way.";
@@ -194,7 +205,7 @@ impl Settle {
                 words::count(inconclusive.get(), "message", "messages")
             );
         }
-        if changed.still_held > 0 {
+        if changed.still_held > 0 && !self.dry_run {
             changed.text +=
                 " The outcome is recorded, but only `onceward release` sends a held message.";
         }
@@ -243,7 +254,9 @@ impl Settle {
         let mut destination = None;
         if to == Status::Pending {
             edits.allows(record, &operator.settings)?;
-            vendors.allows_sending(record)?;
+            if !self.dry_run {
+                vendors.allows_sending(record)?;
+            }
             destination = check_sendable(record, operator)?;
         }
         if self.fate == Fate::NotSent {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use onceward_wire::Answer;
 use rusqlite::Connection;
 
-use super::apply::Changed;
+use super::outcome::Changed;
 use crate::base::clock;
 use crate::config::Settings;
 use crate::engine::tests::{Agent, Server};
@@ -197,6 +197,7 @@ pub(super) fn never_received(id: &str) -> Settle {
         source: None,
         fate: Fate::NotSent,
         note: Some("asked".into()),
+        dry_run: false,
     }
 }
 

@@ -48,7 +48,7 @@ const PAGES_MAX: u32 = 200;
 
 /// Fetches the reports of each account at most once per command.
 pub(super) struct VendorCheck<'a> {
-    operator: &'a Operator,
+    pub(super) operator: &'a Operator,
     logins: Logins,
     /// By destination: the result of fetching its reports.
     fetched: RefCell<HashMap<String, Result<(), String>>>,
@@ -227,7 +227,8 @@ impl<'a> VendorCheck<'a> {
 
     /// Stores the reports about this message that other agents have put into the shared outboxes.
     fn fetch_shared(&self, record: &Record) -> Result<(), Refusal> {
-        let related = Lineage::of(&*self.operator.read()?, record)?.related_ids();
+        let reader = self.operator.read()?;
+        let related = Lineage::of(&reader, record)?.related_ids(&reader)?;
         let mut ids: Vec<&str> = related
             .iter()
             .chain([&record.message.message_id])

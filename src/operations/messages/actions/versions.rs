@@ -1,5 +1,7 @@
 //! What a release does about the other versions of a message's key.
 //!
+//! A bulk release leaves a correction on hold while another version waits or may have arrived.
+//!
 //! Under `keep_first`, a bulk release sends no version if another is queued or may have arrived, or
 //! if the original is not in this agent's inbox.
 
@@ -8,20 +10,20 @@ use std::collections::{HashMap, HashSet};
 
 use rusqlite::{Connection, Result};
 
-use super::apply::Changed;
 use super::correction::Caution;
 use super::lift::{Causes, Lift};
-use super::second_holds::SecondHolds;
-use super::skips::Bulk;
+use super::outcome::{Changed, NAME_ITS_ID};
 use crate::config::Settings;
 use crate::model::first;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
+use crate::model::reason::Holds;
 use crate::operations::text::words;
 use crate::policy::route;
-use crate::store::inbox::Record;
 use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::rules::skips::Bulk;
 use crate::store::inbox::rules::versions::{self, OtherVersions, Standing};
+use crate::store::inbox::{Move, Record};
 
 /// How many messages get a warning, and how many versions each warning names.
 const NAMED_MAX: usize = 3;
@@ -44,12 +46,13 @@ pub(crate) struct Versions {
     /// Set if the action skips messages by the rule in `skips.rs`.
     pub(super) bulk: Option<Bulk>,
     /// The holds that were lifted so far.
-    pub(super) causes: RefCell<Causes>,
+    causes: RefCell<Causes>,
     /// The planned messages whose lookup was inconclusive.
     pub(super) unverified: RefCell<HashSet<i64>>,
     /// The held key conflicts that were released so far.
     pub(super) released_corrections: RefCell<Vec<i64>>,
-    pub(super) second_holds: RefCell<SecondHolds>,
+    /// See `edited_rows.rs`.
+    pub(super) edited: RefCell<Vec<String>>,
     /// By source and key: the messages that may go.
     chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
     warnings: RefCell<Vec<String>>,
@@ -65,7 +68,7 @@ impl Versions {
             causes: RefCell::default(),
             unverified: RefCell::default(),
             released_corrections: RefCell::default(),
-            second_holds: RefCell::default(),
+            edited: RefCell::default(),
             chosen: RefCell::default(),
             warnings: RefCell::default(),
             cautions: RefCell::default(),
@@ -88,8 +91,9 @@ impl Versions {
         let VersionRule::Newest(lift) = &self.rule else {
             return Ok(true);
         };
+        let keeps_first = route::keeps_first(settings, &record.message.kind);
         let is_contested = record.status != Status::Pending
-            && route::keeps_first(settings, &record.message.kind)
+            && (keeps_first || lift.needs_only_version(record))
             && versions::may_have_others(inbox, record)?;
         if !is_contested {
             return Ok(true);
@@ -105,10 +109,10 @@ impl Versions {
             let members = event_group::members(inbox, source, key)?;
             // An original that is unknown here may have been sent.
             let is_known = versions::has_original(&members, key);
-            let allowed = if is_known {
-                choose(inbox, &members, lift)?
-            } else {
-                HashSet::new()
+            let allowed = match (is_known, keeps_first) {
+                (false, _) => HashSet::new(),
+                (true, true) => choose(inbox, &members, lift)?,
+                (true, false) => only_version(inbox, &members)?,
             };
             chosen.insert(event.clone(), allowed);
         }
@@ -154,6 +158,15 @@ impl Versions {
         Ok(others.waiting().count() as u32)
     }
 
+    /// Notes the holds that a change has lifted.
+    pub(super) fn note_change(&self, before: &Record, change: &Move) {
+        let after = Holds::parse(change.reason.as_deref());
+        self.causes.borrow_mut().count(&before.holds(), &after);
+        if before.is_held_conflict() && change.to == Status::Pending {
+            self.released_corrections.borrow_mut().push(change.id);
+        }
+    }
+
     fn note_caution(&self, caution: Caution, about: &Record) {
         let id = about.message.message_id.clone();
         let mut cautions = self.cautions.borrow_mut();
@@ -185,12 +198,19 @@ impl Versions {
         if matches!(self.rule, VersionRule::Newest(_)) {
             self.causes.into_inner().summarize(changed);
         }
-        self.second_holds.into_inner().summarize(changed);
-        changed.summarize_skips(dry_run);
+        let edited = self.edited.into_inner();
+        if !edited.is_empty() {
+            let many = words::count(edited.len() as u32, "message", "messages");
+            changed.text += &format!(
+                " Warning: {many} will be held again with ROW_CHANGED when due: {}.",
+                words::first_few(edited)
+            );
+        }
+        changed.summarize_skips(dry_run, NAME_ITS_ID);
         if changed.passed_over > 0 {
             let versions = words::count(changed.passed_over, "version stays", "versions stay");
             changed.text += &format!(
-                " {versions} on hold, because the route sends only one message per key and recipient, and another version takes precedence."
+                " {versions} on hold, because another version of the key waits or may have arrived. `onceward release --all --replace` sends corrections instead of unsent originals. If they are separate events, add --both instead, unless the route keeps the first."
             );
         }
 
@@ -206,6 +226,20 @@ impl Versions {
             changed.text += " To send a correction instead of an unsent version, use `onceward release --replace`.";
         }
     }
+}
+
+/// The message that waits, if every other one of its event has provably failed.
+fn only_version(inbox: &Connection, members: &[Record]) -> Result<HashSet<i64>> {
+    let mut open = HashSet::new();
+    for member in members {
+        if Standing::of(inbox, member)? != Standing::Failed {
+            open.insert(member.id);
+        }
+        if open.len() > 1 {
+            return Ok(HashSet::new());
+        }
+    }
+    Ok(open)
 }
 
 /// Chooses one message for each recipient of an event, if no other waits or may have arrived.

@@ -28,8 +28,8 @@ pub struct Choice {
     pub action: String,
 }
 
-/// The action of `release --replace`. It has a name of its own, because a client of release 0.5.0
-/// would post a plain `release`, and send both versions.
+/// The action of `release --replace`. It has a name of its own, because a plain `release` would send
+/// both versions.
 const REPLACE: &str = "replace";
 
 impl Choice {

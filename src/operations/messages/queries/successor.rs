@@ -16,7 +16,6 @@ use crate::store::inbox::rules::{lost_fallback, versions};
 
 /// A message that has taken the place of another.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct Successor {
     /// True for a correction or its copy, and false for a copy of the same text.
     pub is_correction: bool,

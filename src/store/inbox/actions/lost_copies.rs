@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::resend::possibly_repeated;
+use crate::store::inbox::actions::resend::CopyTerms;
 use crate::store::inbox::record::event_group::Lineage;
 use crate::store::inbox::record::relation::copy_id;
+use crate::store::inbox::rules::resend::{Eligibility, NewCopy};
 use crate::store::inbox::{
     By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta, set_meta,
 };
@@ -85,7 +86,10 @@ impl Turn<'_> {
             }
             if !is_retained(self, copy.as_str())? {
                 let by = By::new("report", Did::Resend, None);
-                self.insert_copy(&parent, None, possibly_repeated(), &by)?;
+                if let Ok(new) = NewCopy::of(self.context(None), &parent, Eligibility::CopyOnHold)?
+                {
+                    self.insert_copy(&parent, &CopyTerms::default(), &new, &by)?;
+                }
             }
 
             let Some(next) = records(self, &named(self, copy.as_str(), None)?)?.pop() else {

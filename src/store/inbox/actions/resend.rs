@@ -15,26 +15,31 @@
 
 use rusqlite::{OptionalExtension, Result};
 
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::for_sending;
 use crate::store::db::Lossy;
-use crate::store::inbox::record::age;
 use crate::store::inbox::record::event_group::{self, Lineage};
 use crate::store::inbox::record::relation::{self, Relation, Role, copy_id};
+use crate::store::inbox::record::{age, list_keys};
+use crate::store::inbox::rules::holds::{Context, Subject};
 use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::rules::objection::Objection;
-use crate::store::inbox::rules::resend::{Eligibility, Proof, eligibility};
-use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, records};
+use crate::store::inbox::rules::resend::{NewCopy, Proof, eligibility};
+use crate::store::inbox::{
+    Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, named, records,
+};
 
 /// How `resend` copies one message.
 #[derive(Clone, Default)]
 pub(crate) struct CopyTerms {
     /// Set if the original's destination is no longer in the settings.
     pub(crate) destination: Option<String>,
-    /// See `age.rs`.
-    pub(crate) inherits_age: bool,
+    /// A filter has selected the message. Its copy then inherits its age (`record/age.rs`), and does not
+    /// delay fresh messages.
+    pub(crate) is_in_bulk: bool,
     pub(crate) proof: Proof,
 }
 
@@ -53,7 +58,7 @@ fn delivered_after_all(original: &MessageId) -> String {
 }
 
 /// The hold for a copy that a restore may have lost, and that may therefore have been sent.
-pub(in crate::store::inbox) fn possibly_repeated() -> InitialStatus {
+fn possibly_repeated() -> InitialStatus {
     InitialStatus::Hold(
         ReasonCode::Adopted
             .with("this resent copy may already have been made and sent before a restore"),
@@ -68,34 +73,37 @@ impl Turn<'_> {
         id: i64,
         terms: &CopyTerms,
         by: &By,
-    ) -> rusqlite::Result<Eligibility> {
+        settings: Option<&Settings>,
+    ) -> rusqlite::Result<Result<NewCopy, Objection>> {
         let Some(record) = records(self, &[id])?.pop() else {
-            return Ok(Eligibility::Refused(Objection::Deleted));
+            return Ok(Err(Objection::Deleted));
         };
 
-        let eligibility = eligibility(self, &record, terms.proof)?;
-        let initial = match eligibility {
-            Eligibility::Copy => InitialStatus::Wait,
-            Eligibility::CopyOnHold => possibly_repeated(),
-            Eligibility::Refused(_) => return Ok(eligibility),
+        let context = Context {
+            is_in_bulk: terms.is_in_bulk,
+            ..self.context(settings)
+        };
+        let answer = NewCopy::of(context, &record, eligibility(self, &record, terms.proof)?)?;
+        let Ok(new) = &answer else {
+            return Ok(answer);
         };
 
-        let copy = self.insert_copy(&record, terms.destination.as_deref(), initial, by)?;
-        if terms.inherits_age {
+        let copy = self.insert_copy(&record, terms, new, by)?;
+        if terms.is_in_bulk {
             let age_from_ms = age::start_of_copy_ms(self, &record)?;
             self.establish(Fact::AgeFrom, copy.as_str(), &age_from_ms.to_string())?;
         } else {
             self.pass_list_hold(&record.message.dedup_key, copy.as_str())?;
         }
-        Ok(eligibility)
+        Ok(answer)
     }
 
     /// Inserts a copy of `parent` without checking its eligibility, and returns the copy's id.
-    pub(in crate::store::inbox) fn insert_copy(
+    pub(super) fn insert_copy(
         &self,
         parent: &Record,
-        destination: Option<&str>,
-        initial: InitialStatus,
+        terms: &CopyTerms,
+        new: &NewCopy,
         by: &By,
     ) -> rusqlite::Result<MessageId> {
         let original = &parent.message.message_id;
@@ -103,8 +111,15 @@ impl Turn<'_> {
             message_id: copy_id(original),
             created_at_ms: self.now_ms,
             not_before_ms: self.now_ms,
-            ..self.input(parent.id)?
+            ..parent.message.clone()
         };
+        // Behind a list, such a copy could miss its deadline, or keep its later ones waiting.
+        let is_pressing = message.priority == 0
+            || message.expires_at_ms.is_some()
+            || message.ordering_key.is_some();
+        if terms.is_in_bulk && !is_pressing {
+            message.priority = list_keys::PRIORITY;
+        }
         for key in relation::copy_keys(&parent.message.dedup_key) {
             if !has_key(self, &parent.source, &key)? {
                 message.dedup_key = key;
@@ -120,7 +135,7 @@ impl Turn<'_> {
         {
             message.recipient = number;
         }
-        if let Some(name) = destination {
+        if let Some(name) = &terms.destination {
             message.destination = DestinationName::new(name);
         }
 
@@ -128,25 +143,38 @@ impl Turn<'_> {
             role: Role::Copy,
             parent: parent.message.dedup_key.clone(),
         };
+        let initial = if new.may_repeat {
+            possibly_repeated()
+        } else {
+            InitialStatus::Wait
+        };
         let arrival = Arrival { message, initial };
         let copy = self.ingest_as(&parent.source, &arrival, None, Some(&relation))?;
 
         // A payload that is not neutral keeps its recipient's spelling, so only `phone` knows the
         // country.
-        if let Some(number) = self.former_number(parent.id)? {
+        if parent.region_of_phone(self.region).is_some() {
             self.execute(
                 "UPDATE inbox SET phone = ?2 WHERE message_id = ?1",
-                [copy.as_str(), &number],
+                (copy.as_str(), &parent.phone),
             )?;
         }
 
-        self.hold_copy(parent, &copy)?;
+        if !new.holds.is_empty() {
+            for holder in records(self, &named(self, copy.as_str(), None)?)? {
+                self.store_holds(&new.holds, &Subject::of(parent), &holder)?;
+            }
+        }
 
-        // The opt-outs of a former destination apply to the copy too, and so does the producer's
-        // choice.
-        for fact in [Fact::FailedOver, Fact::NamedDestination] {
-            for destination in fact.values(self, original.as_str())? {
-                self.establish(fact, copy.as_str(), &destination)?;
+        // The opt-outs of a former destination apply to the copy too, and so do the producer's
+        // choice and a person's decision on its region.
+        for fact in [
+            Fact::FailedOver,
+            Fact::NamedDestination,
+            Fact::HeldForRegion,
+        ] {
+            for value in fact.values(self, original.as_str())? {
+                self.establish(fact, copy.as_str(), &value)?;
             }
         }
 

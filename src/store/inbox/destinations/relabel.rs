@@ -4,7 +4,7 @@
 use crate::config::Settings;
 use crate::policy::route;
 use crate::store::db::Lossy;
-use crate::store::inbox::rules::mocks;
+use crate::store::inbox::rules::holds::mocks;
 use crate::store::inbox::rules::names::{Configured, KEY, Names, stored};
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 

@@ -69,7 +69,6 @@ impl Turn<'_> {
 
 /// The state of the event webhook, as the agent last recorded it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct EventWebhookStatus {
     /// Events that the receiver has not acknowledged.
     pub pending: i64,

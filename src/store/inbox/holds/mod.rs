@@ -1,69 +1,22 @@
-//! Puts messages on hold. [`Holds`] defines the stored form, and the table beside it says of each hold
-//! who sets it, whether a bulk release lifts it, and whether it alerts. Each file here is one rule by
-//! which the agent holds a message.
-//!
-//! # Adding a hold
-//!
-//! 1. Add a reason code, as `src/model/reason/mod.rs` says, and its row in that table.
-//! 2. Write the rule in a file here, and call it at the earliest step that can know, so that a person
-//!    has time to decide. `src/engine/dispatcher/gates.rs` says when that must be the claim.
-//! 3. A stop follows its message. Decide what the rule does with a bulk release, a resend,
-//!    `settle --not-sent`, a correction, a list's update, a failover, and `adopt` after a dead disk.
-//!    `tests/messages/walk/` tries each of them, and fails until the hold has its row there.
-//!
-//! The rules meet a message at these points, beside the gates:
-//!
-//! | A message | Calls |
-//! |---|---|
-//! | Arrives from a producer, also during `adopt` | [`Turn::admit`] |
-//! | Is made as a copy | [`Turn::hold_copy`] |
-//! | Returns to the queue, also by a lookup | [`Turn::hold_on_return`] |
-//! | Is queued by a person, and a gate would hold it | [`Turn::hold_ahead_of_gates`] |
+//! Puts messages on hold. [`Holds`] defines the stored form, and `rules/holds/` says which holds a
+//! message gets.
 
-pub(crate) mod corrected_number;
-pub(crate) mod day_passed;
-pub(super) mod mocks;
-mod other_lists;
-mod other_region;
-pub(super) mod other_sources;
-pub(crate) mod whole_list;
+mod corrected_number;
+mod mocks;
+mod whole_list;
 
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, OptionalExtension, params};
 
-use self::other_sources::Twins;
 use super::record::doubt::Cause;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
-use crate::model::message::MessageId;
-use crate::model::reason::{Holds, ReasonCode};
+use crate::model::reason::{Holds, Occasion, Reason, ReasonCode};
 use crate::model::revision::Edit;
-use crate::store::inbox::{Fact, Record, Turn, named, records};
-
-/// The reasons with which [`Turn::hold_copy`] would hold a copy of `parent`, for a dry run.
-pub(crate) fn of_copy(
-    inbox: &Connection,
-    parent: &Record,
-    settings: &Settings,
-) -> rusqlite::Result<Vec<String>> {
-    let mut reasons = Fact::Contradicted.values(inbox, parent.message.message_id.as_str())?;
-    reasons.extend(mocks::of_copy(inbox, parent)?);
-    reasons.extend(other_sources::of_copy(inbox, parent)?);
-    reasons.extend(other_region::of_copy(inbox, parent, settings.agent.region)?);
-    Ok(reasons)
-}
-
-impl Holds<'_> {
-    /// The status of a waiting message with these reasons.
-    pub(crate) fn status(&self) -> Status {
-        if self.iter().any(|reason| reason.code.is_hold()) {
-            Status::Held
-        } else if self.is_empty() {
-            Status::Pending
-        } else {
-            Status::Parked
-        }
-    }
-}
+use crate::store::db::Lossy;
+use crate::store::inbox::rules::holds::day_passed::missed_time;
+use crate::store::inbox::rules::holds::other_sources::Twins;
+use crate::store::inbox::rules::holds::{Context, Subject, due};
+use crate::store::inbox::{Fact, Record, Turn, records};
 
 /// How many messages are HELD.
 pub(crate) fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
@@ -108,6 +61,110 @@ pub(crate) fn held_for(
 }
 
 impl Turn<'_> {
+    /// What the rules know in this turn, for a message that no filter has selected.
+    pub(crate) fn context<'a>(&'a self, settings: Option<&'a Settings>) -> Context<'a> {
+        Context {
+            inbox: self,
+            sources: self.sources,
+            now_ms: self.now_ms,
+            region: self.region,
+            settings,
+            is_in_bulk: false,
+        }
+    }
+
+    /// Gives a waiting message the holds that are due. Returns whether any was.
+    pub(crate) fn hold_as_due(
+        &self,
+        subject: &Subject<'_>,
+        occasion: Occasion,
+        settings: Option<&Settings>,
+    ) -> rusqlite::Result<bool> {
+        let holds = due(self.context(settings), subject, occasion)?;
+        if holds.is_empty() {
+            return Ok(false);
+        }
+
+        let before = subject.record(self)?;
+        self.store_holds(&holds, subject, &before)?;
+        // A later ingest of the same row would get the same holds, so they are no change.
+        if occasion != Occasion::Ingest {
+            self.revise_if_holds_changed(&before)?;
+        }
+        Ok(true)
+    }
+
+    /// Stores what [`due`] has said of `subject` with `holder`, which is that message or its copy.
+    pub(in crate::store::inbox) fn store_holds(
+        &self,
+        holds: &[String],
+        subject: &Subject<'_>,
+        holder: &Record,
+    ) -> rusqlite::Result<()> {
+        for hold in holds {
+            self.add_holds(holder.id, &Holds::parse(Some(hold)))?;
+
+            // A released message meets the rules again, and must then pass.
+            match Reason::parse(hold).code {
+                ReasonCode::NumberCorrected => self.retract(Fact::NumberCorrected, subject.id())?,
+                ReasonCode::RowInvalid | ReasonCode::RefusedInList => {
+                    self.retract(Fact::Contradicted, subject.id())?
+                }
+                ReasonCode::OtherRegion => {
+                    self.establish(Fact::HeldForRegion, holder.message.message_id.as_str(), "")?
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Records what a release has decided, so that the gates do not hold the message for it.
+    pub(in crate::store::inbox) fn let_pass(
+        &self,
+        context: Context<'_>,
+        subject: &Subject<'_>,
+        due: &[String],
+    ) -> rusqlite::Result<()> {
+        self.pass_list_hold(&subject.message.dedup_key, subject.id())?;
+        if subject.record(self)?.holds().has(ReasonCode::OtherRegion) {
+            self.establish(Fact::HeldForRegion, subject.id(), "")?;
+        }
+
+        let is_held_for_day = due
+            .iter()
+            .any(|hold| Reason::parse(hold).code == ReasonCode::DayPassed);
+        if !is_held_for_day && let Some(due_ms) = missed_time(context, subject, Occasion::Release)?
+        {
+            self.establish(Fact::DayAccepted, subject.id(), &due_ms.to_string())?;
+        }
+        Ok(())
+    }
+
+    /// Holds the waiting twins of a message that `adopt` has recovered from its outbox. They may have been
+    /// adopted first, although they came later.
+    pub(in crate::store::inbox) fn hold_twins_of(
+        &self,
+        recovered: &Record,
+    ) -> rusqlite::Result<()> {
+        if matches!(
+            recovered.status,
+            Status::Failed | Status::Cancelled | Status::Expired | Status::Skipped
+        ) {
+            return Ok(());
+        }
+
+        for twin in self.sources.in_others(self, recovered)? {
+            if twin.status.is_waiting()
+                && !twin.is_held_conflict()
+                && let Some(reason) = self.sources.reason_to_hold(self, &twin, Twins::Later)?
+            {
+                self.add_holds(twin.id, &Holds::parse(Some(&reason)))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Puts these messages on hold, if they still wait. Their other holds stay.
     pub fn hold(&self, ids: &[i64], reason: &str) -> rusqlite::Result<()> {
         let holds = Holds::parse(Some(reason));
@@ -125,60 +182,18 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Gives a new copy the holds that its parent would have if it still waited.
-    pub(in crate::store::inbox) fn hold_copy(
-        &self,
-        parent: &Record,
-        copy: &MessageId,
-    ) -> rusqlite::Result<()> {
-        for record in records(self, &named(self, copy.as_str(), None)?)? {
-            self.hold_if_tried_at_mock(parent, record.id)?;
-            self.hold_if_contradicted(record.id, &parent.message)?;
-            self.hold_if_twin(&record, Twins::All)?;
-        }
-        self.hold_copy_if_read_as_korean(parent, copy)
-    }
+    /// Like [`Turn::hold`] for one message, but neither records doubt nor raises the revision.
+    pub(crate) fn add_holds(&self, id: i64, more: &Holds<'_>) -> rusqlite::Result<()> {
+        let Some((status, reason)) = self.if_waiting(id)? else {
+            return Ok(());
+        };
 
-    /// Holds a message that has just become PENDING for what it could not be held for as it was
-    /// `before`.
-    pub(in crate::store::inbox) fn hold_on_return(&self, before: &Record) -> rusqlite::Result<()> {
-        let id = before.id;
-        if before.is_held_conflict() {
-            self.hold_if_twin(before, Twins::All)?;
-        }
-        if before.status == Status::Error {
-            self.add_holds(id, &before.dormant_holds())?;
-            self.apply_late_correction(id, &before.message.message_id)?;
-            self.hold_if_contradicted(id, &before.message)?;
-            self.hold_if_tried_at_mock(before, id)?;
-            self.hold_if_twin(before, Twins::Later)?;
+        let before = Holds::of(status, reason.as_deref());
+        let holds = before.clone().with(more);
+        if holds != before {
+            self.move_on(id, status, Status::Held, Some(&holds.to_string()))?;
         }
         Ok(())
-    }
-
-    /// Applies the gates' rules to a message that a person has just queued, so that the response can
-    /// name a hold. `before` is the message as it was.
-    pub(crate) fn hold_ahead_of_gates(
-        &self,
-        before: &Record,
-        is_in_bulk: bool,
-        settings: &Settings,
-    ) -> rusqlite::Result<()> {
-        let id = before.id;
-        let message = &before.outgoing();
-        let is_settled = before.status == Status::Error;
-        if is_settled {
-            self.hold_with_its_list(id, message)?;
-            self.hold_if_read_as_korean(id, message, settings)?;
-        }
-
-        // Whoever settles a message, or lifts a restore's hold from many, has not read its text.
-        let is_restored = before.holds().iter().any(|hold| hold.code.implies_doubt());
-        if is_settled || is_restored && is_in_bulk {
-            self.hold_if_day_has_passed(id, message, settings).map(drop)
-        } else {
-            self.accept_passed_day(id, message, settings)
-        }
     }
 
     /// Raises the revision if a waiting message has other holds than in `before`. Those that follow
@@ -187,38 +202,26 @@ impl Turn<'_> {
         &self,
         before: &Record,
     ) -> rusqlite::Result<()> {
-        let real_holds = |record: &Record| {
-            let holds = record.holds();
-            holds.only(|code| !code.implies_doubt()).to_string()
-        };
-
-        let Some(now) = records(self, &[before.id])?.pop() else {
+        let Some((status, reason)) = self.if_waiting(before.id)? else {
             return Ok(());
         };
-        if !now.status.is_waiting() || real_holds(&now) == real_holds(before) {
+        let is_real = |code: ReasonCode| !code.implies_doubt();
+        let old = before.holds().only(is_real);
+        let new = Holds::of(status, reason.as_deref()).only(is_real);
+        if new == old {
             return Ok(());
         }
 
-        let has_manual_hold = |record: &Record| record.holds().has(ReasonCode::Hold);
-        if has_manual_hold(before) && !has_manual_hold(&now) {
-            self.end_stops(&now.message.dedup_key)?;
+        if old.has(ReasonCode::Hold) && !new.has(ReasonCode::Hold) {
+            self.end_stops(&before.message.dedup_key)?;
         }
-        self.revise(now.id, Edit::Holds)
+        self.revise(before.id, Edit::Holds)
     }
 
-    /// Like [`Turn::hold`] for one message, but neither records doubt nor raises the revision.
-    pub(crate) fn add_holds(&self, id: i64, more: &Holds<'_>) -> rusqlite::Result<()> {
-        let Some(record) = records(self, &[id])?.pop() else {
-            return Ok(());
-        };
-        if !record.status.is_waiting() {
-            return Ok(());
-        }
-
-        let holds = record.holds().with(more);
-        if holds != record.holds() {
-            self.move_on(id, record.status, Status::Held, Some(&holds.to_string()))?;
-        }
-        Ok(())
+    /// The status and the reason of a message that waits.
+    fn if_waiting(&self, id: i64) -> rusqlite::Result<Option<(Status, Option<String>)>> {
+        self.prepare_cached("SELECT status, reason FROM inbox WHERE id = ?1 AND status IN ('PENDING', 'HELD', 'PARKED')")?
+            .query_row([id], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
+            .optional()
     }
 }

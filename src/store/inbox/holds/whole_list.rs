@@ -1,19 +1,10 @@
-//! The hold of a whole list, which is stored in `meta` for as long as it lasts.
-//!
-//! The messages that wait when it begins get the operator's `HOLD`. Any other message of the list
-//! *inherits* it as `LIST_HOLD`: a new or changed row at once, and at the latest when it is claimed.
-//! Neither counts as a stop of its customer. Only a person's release, or a resend by ID, lets a
-//! message pass.
-//!
-//! A `HOLD` beside `LIST_HOLD` is the message's own. So a message that was held before its list, and
-//! with the same note, inherits at once too. So does one that is released, and held again.
+//! Begins and ends the hold of a whole list. `rules/holds/whole_list.rs` explains it.
 
 use rusqlite::Result;
 
-use crate::model::message::Message;
 use crate::model::reason::{Holds, markers};
-use crate::store::inbox::rules::list_hold::{INHERITED, ListHold};
-use crate::store::inbox::{By, Fact, Meta, Record, Turn, records, set_meta};
+use crate::store::inbox::rules::holds::whole_list::{INHERITED, ListHold};
+use crate::store::inbox::{By, Fact, Meta, Record, Turn, set_meta};
 
 impl Turn<'_> {
     /// Keeps these messages' holds apart from the one that their list is about to get.
@@ -22,13 +13,12 @@ impl Turn<'_> {
     }
 
     /// Keeps an operator's new hold apart from the list's, if the message had been released from that.
-    pub(in crate::store::inbox) fn keep_repeated_hold(&self, id: i64) -> Result<()> {
-        if let Some(record) = records(self, &[id])?.pop()
-            && let Some(list) = ListHold::of(self, &record.message.dedup_key)?
-            && list.is_among(&record.holds())
+    pub(crate) fn keep_repeated_hold(&self, record: &Record, holds: &Holds<'_>) -> Result<()> {
+        if let Some(list) = ListHold::of(self, &record.message.dedup_key)?
+            && list.is_among(holds)
             && list.was_passed_by(self, &record.message)?
         {
-            self.keep_own_holds(&[id])?;
+            self.keep_own_holds(&[record.id])?;
         }
         Ok(())
     }
@@ -48,6 +38,20 @@ impl Turn<'_> {
         self.audit(by, list, None, None)
     }
 
+    /// Ends the passes of a list that is on hold. A released message that is in flight could otherwise
+    /// go with its retry.
+    pub(crate) fn renew_list_hold(&self, list: &str) -> Result<()> {
+        let Some(mut hold) = ListHold::of(self, list)? else {
+            return Ok(());
+        };
+        hold.since_ms = self.now_ms.max(hold.since_ms + 1);
+        set_meta(
+            self,
+            Meta::ListHold.of(list),
+            &serde_json::json!(hold).to_string(),
+        )
+    }
+
     /// The key stays, so that a restore can tell an ended hold from an unknown one.
     pub(crate) fn end_list_hold(&self, list: &str, by: &By) -> Result<()> {
         set_meta(self, Meta::ListHold.of(list), "")?;
@@ -58,17 +62,6 @@ impl Turn<'_> {
     pub(in crate::store::inbox) fn own_holds<'a>(&self, record: &'a Record) -> Result<Holds<'a>> {
         let list = ListHold::of(self, &record.message.dedup_key)?;
         Ok(ListHold::others(list.as_ref(), record.holds()))
-    }
-
-    /// Gives a new or changed message the hold of its list, if that has one.
-    pub(in crate::store::inbox) fn inherit_list_hold(&self, id: i64, key: &str) -> Result<()> {
-        if let Some(list) = ListHold::of(self, key)?
-            && let Some(record) = records(self, &[id])?.pop()
-            && !list.is_among(&record.holds())
-        {
-            self.hold(&[id], INHERITED)?;
-        }
-        Ok(())
     }
 
     /// Records that a person sends this message, although its list may be on hold.
@@ -83,19 +76,5 @@ impl Turn<'_> {
             }
             None => Ok(()),
         }
-    }
-
-    /// Holds a queued message whose list is on hold, unless a person has let it pass. Returns
-    /// whether it did.
-    pub(crate) fn hold_with_its_list(&self, id: i64, message: &Message) -> Result<bool> {
-        let Some(list) = ListHold::of(self, &message.dedup_key)? else {
-            return Ok(false);
-        };
-        if list.was_passed_by(self, message)? {
-            return Ok(false);
-        }
-
-        self.hold(&[id], INHERITED)?;
-        Ok(true)
     }
 }

@@ -10,6 +10,10 @@ pub(crate) mod update;
 
 use super::Turn;
 use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::Occasion;
+use crate::store::inbox::OWN;
+use crate::store::inbox::rules::holds::Subject;
 
 impl Turn<'_> {
     /// Holds a row that was just ingested, if its customer's earlier message was stopped, if its list
@@ -17,13 +21,14 @@ impl Turn<'_> {
     pub(super) fn apply_list_holds(
         &self,
         id: i64,
-        dedup_key: &str,
+        message: &Message,
         status: Status,
     ) -> rusqlite::Result<()> {
+        let dedup_key = &message.dedup_key;
         if self.starts_held(dedup_key)? {
             self.hold_again(dedup_key)?;
         }
-        self.inherit_list_hold(id, dedup_key)?;
+        self.hold_as_due(&Subject::unread(OWN, message), Occasion::Upload, None)?;
 
         if status.is_waiting() && self.hold_if_period_is_missing(id)? {
             // The lost upload may have had another secret or appointment, or have been made by a

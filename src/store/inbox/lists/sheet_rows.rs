@@ -14,7 +14,6 @@ use crate::store::inbox::{OWN, Turn};
 
 /// The row of a list from which a message was made.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct SheetRow {
     /// As the spreadsheet numbers it. Null if the latest update no longer had the row.
     pub number: Option<u32>,

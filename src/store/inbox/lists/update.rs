@@ -15,12 +15,13 @@ use crate::base::clock;
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason::{self, Holds, ReasonCode};
+use crate::model::reason::{self, Holds, Occasion, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::doubt::{restore, trace};
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::record::removal::Removal;
+use crate::store::inbox::rules::holds::Subject;
 use crate::store::inbox::sources::OWN;
 use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key,
@@ -119,7 +120,7 @@ impl Turn<'_> {
             }
         }
 
-        self.inherit_list_hold(id, &new.dedup_key)?;
+        self.hold_as_due(&Subject::unread(OWN, message), Occasion::Upload, None)?;
         self.set_content(id, new.class.as_str(), &new.payload, new.expires_at_ms)?;
         // After a failover, the claim renders it for the other destination.
         if message.destination == new.destination {

@@ -23,11 +23,12 @@ use crate::model::content::Rendered;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message, MessageId};
-use crate::model::reason::{self, Holds, ReasonCode, damage};
+use crate::model::reason::{self, Holds, Occasion, ReasonCode, damage};
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::list_keys;
 use crate::store::inbox::record::lookup::{Known, known_key};
 use crate::store::inbox::record::relation::{Relation, Role, conflict_id, conflict_key};
+use crate::store::inbox::rules::holds::Subject;
 use crate::store::inbox::{Turn, inspection, predates_adoption};
 
 /// A message to ingest.
@@ -121,8 +122,11 @@ impl Turn<'_> {
 
         match (stored, relation.map(|relation| relation.role)) {
             (Stored::New, None) => {
-                self.hold_if_in_other_source(source, &arrival.message.dedup_key, &id)?;
-                self.hold_if_for_mock(source, &arrival.message, &id)?;
+                let message = Message {
+                    message_id: id.clone(),
+                    ..arrival.message.clone()
+                };
+                self.hold_as_due(&Subject::unread(source, &message), Occasion::Ingest, None)?;
             }
             (Stored::Conflict, _) | (Stored::New, Some(Role::SharedConflict)) if !keeps_first => {
                 self.hold_for_corrected_number(&id)?;
@@ -317,7 +321,7 @@ impl Turn<'_> {
         }
 
         if relation.is_none() && list_keys::is_row(source, &message.dedup_key) {
-            self.apply_list_holds(id, &message.dedup_key, status)?;
+            self.apply_list_holds(id, message, status)?;
         }
         Ok(true)
     }

@@ -5,9 +5,10 @@ use rusqlite::params;
 
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Occasion, ReasonCode};
 use crate::store::db::Lossy;
 use crate::store::inbox::record::behind::Behind::Requests;
+use crate::store::inbox::rules::holds::{Context, Subject, due};
 use crate::store::inbox::rules::objection::{Grounds, objection};
 use crate::store::inbox::{By, Did, Record, Turn, records};
 
@@ -30,34 +31,82 @@ pub struct Move {
     pub destination: Option<String>,
 }
 
+impl Move {
+    /// The occasion for the rules of holds, if `to` is PENDING.
+    pub(crate) fn occasion(&self) -> Occasion {
+        match self.from {
+            Status::Error => Occasion::Return,
+            _ => Occasion::Release,
+        }
+    }
+}
+
 impl Turn<'_> {
     /// Applies a move. False if the status is no longer `from`, or the message must not be sent.
     pub fn change(&self, change: &Move, by: &By) -> rusqlite::Result<bool> {
-        let Move { id, from, to, .. } = change;
-        let before = records(self, &[*id])?.pop();
+        let Some(before) = records(self, &[change.id])?.pop() else {
+            return Ok(false);
+        };
+        Ok(self
+            .change_record(&before, change, by, self.context(None))?
+            .is_some())
+    }
 
-        if *to == Status::Pending {
-            // Refuse if a stored report or the history contradicts the caller's belief that the
-            // message was not sent.
-            if self.apply_reports(*id)? || objection(self, *id, Grounds::Person)?.is_some() {
-                return Ok(false);
+    /// Like [`Turn::change`], for a record that was just read in this turn. Returns the holds that the
+    /// message has got instead of being queued, or `None` if the move is refused.
+    pub(crate) fn change_record(
+        &self,
+        before: &Record,
+        change: &Move,
+        by: &By,
+        context: Context<'_>,
+    ) -> rusqlite::Result<Option<Vec<String>>> {
+        let Move { id, from, to, .. } = *change;
+        if to != Status::Pending {
+            let is_moved = self.move_and_audit(change, by)?;
+            if is_moved {
+                self.revise_if_holds_changed(before)?;
             }
-
-            // A requeued message gets all its attempts and its queue position back.
-            let found = self
-                .prepare_cached(
-"UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0 WHERE id = ?1 AND status = ?2",
-                )?
-                .execute(params![id, from, change.destination])?;
-            if found == 0 {
-                return Ok(false);
-            }
-            self.schedule_release(change, by)?;
+            return Ok(is_moved.then(Vec::new));
         }
 
-        if (from != to || change.reason.is_some())
-            && !self.move_on(*id, *from, *to, change.reason.as_deref())?
+        // Refuse if a stored report or the history contradicts the caller's belief that the message was
+        // not sent.
+        if self.apply_reports(id)?
+            || objection(self, id, Grounds::Person)?.is_some()
+            || before.status != from
         {
+            return Ok(None);
+        }
+        let subject = Subject::of(before);
+        let holds = due(context, &subject, change.occasion())?;
+
+        // A requeued message gets all its attempts and its queue position back.
+        if before.attempts > 0 || change.destination.is_some() {
+            self.prepare_cached("UPDATE inbox SET destination = coalesce(?2, destination), attempts = 0 WHERE id = ?1")?
+                .execute(params![id, change.destination])?;
+        }
+        self.schedule_release(change, by)?;
+        if !self.move_and_audit(change, by)? {
+            return Ok(None);
+        }
+
+        self.store_holds(&holds, &subject, before)?;
+        if change.occasion() == Occasion::Release {
+            self.let_pass(context, &subject, &holds)?;
+        }
+        if from != to {
+            self.overrule_doubt(id, &change.message_id, by)?;
+            self.cancel_superseded_copies(before, by)?;
+        }
+        self.revise_if_holds_changed(before)?;
+        Ok(Some(holds))
+    }
+
+    fn move_and_audit(&self, change: &Move, by: &By) -> rusqlite::Result<bool> {
+        let Move { id, from, to, .. } = *change;
+        let reason = change.reason.as_deref();
+        if (from != to || reason.is_some()) && !self.move_on(id, from, to, reason)? {
             return Ok(false);
         }
 
@@ -67,26 +116,6 @@ impl Turn<'_> {
             Some(from.as_str()),
             Some(to.as_str()),
         )?;
-
-        if *to == Status::Held && by.did == Did::Hold.as_str() {
-            self.keep_repeated_hold(*id)?;
-        }
-        if *to == Status::Pending && from != to {
-            self.overrule_doubt(*id, &change.message_id, by)?;
-            if let Some(record) = &before {
-                self.hold_on_return(record)?;
-                if by.did == Did::Release.as_str() {
-                    self.pass_list_hold(&record.message.dedup_key, change.message_id.as_str())?;
-                }
-            }
-            for record in &records(self, &[*id])? {
-                self.cancel_superseded_copies(record, by)?;
-            }
-        }
-        if let Some(record) = &before {
-            self.revise_if_holds_changed(record)?;
-        }
-
         Ok(true)
     }
 

@@ -71,7 +71,11 @@ impl Turn<'_> {
             self.reschedule_to_now(release, by)?;
         }
 
-        let reset = format!("UPDATE inbox SET {} WHERE id = ?1", reset_due("?2"));
+        // The assignment also reads as a test of whether there is anything to write.
+        let reset = format!(
+            "UPDATE inbox SET {0} WHERE id = ?1 AND NOT {0}",
+            reset_due("?2")
+        );
         self.prepare_cached(&reset)?
             .execute([release.id, self.now_ms])?;
         Ok(())

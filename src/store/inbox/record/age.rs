@@ -41,5 +41,8 @@ pub(in crate::store::inbox) fn start_of_row_ms(
 
 /// What [`start_ms`] would be for a copy that a filter makes of this message.
 pub(crate) fn start_of_copy_ms(inbox: &Connection, parent: &Record) -> Result<i64> {
+    if !parent.is_copy() {
+        return Ok(parent.age_from_ms);
+    }
     Ok(Lineage::of(inbox, parent)?.first().age_from_ms)
 }

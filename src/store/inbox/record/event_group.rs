@@ -15,7 +15,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::record::event_group;
-use crate::store::inbox::{Fact, Record, is_retained, known_key, named, records};
+use crate::store::inbox::{Fact, Record, is_retained, known_key, records};
 
 /// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in
 /// stored reports, and at the vendor.
@@ -182,15 +182,15 @@ pub(crate) fn is_resent(inbox: &Connection, id: &str) -> rusqlite::Result<bool> 
     inbox.prepare_cached(&sql)?.exists([id])
 }
 
-/// The copy that `resend` has made of this message.
-pub(crate) fn copy_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<Record>> {
-    let id = copy_id(&record.message.message_id);
-    Ok(records(inbox, &named(inbox, id.as_str(), Some(&record.source))?)?.pop())
-}
-
 /// The event's key conflicts that are newer than this message or, if it is a copy, newer than the
 /// message that it was first copied from.
 pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::Result<Vec<Record>> {
+    if record.relation.is_none()
+        && !may_have_derived(inbox, &record.source, &record.message.dedup_key)?
+    {
+        return Ok(Vec::new());
+    }
+
     let lineage = Lineage::of(inbox, record)?;
     let versions = members_where(inbox, &record.source, lineage.event_key(), |role| {
         role != Role::Copy
@@ -222,8 +222,6 @@ pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Re
 pub(crate) struct Lineage {
     /// The oldest comes first, and the message itself last.
     records: Vec<Record>,
-    /// The other message ids that these messages had before a restore.
-    former_ids: Vec<MessageId>,
 }
 
 impl Lineage {
@@ -239,15 +237,16 @@ impl Lineage {
             lineage.splice(..0, records(inbox, &[parent.id])?);
         }
 
-        let mut former_ids = Vec::new();
-        for record in &lineage {
-            former_ids.extend(doubt::former_ids(inbox, &record.message.message_id)?);
-        }
+        Ok(Self { records: lineage })
+    }
 
-        Ok(Self {
-            records: lineage,
-            former_ids,
-        })
+    /// The other message ids that these messages had before a restore.
+    fn former_ids(&self, inbox: &Connection) -> rusqlite::Result<Vec<MessageId>> {
+        let mut ids = Vec::new();
+        for record in &self.records {
+            ids.extend(doubt::former_ids(inbox, &record.message.message_id)?);
+        }
+        Ok(ids)
     }
 
     /// The key of the original or key conflict that was copied first.
@@ -277,11 +276,12 @@ impl Lineage {
     }
 
     /// The earliest time at which this text can have been inserted, under any of its ids.
-    pub(crate) fn created_at_ms(&self) -> i64 {
-        self.former_ids
+    pub(crate) fn created_at_ms(&self, inbox: &Connection) -> rusqlite::Result<i64> {
+        Ok(self
+            .former_ids(inbox)?
             .iter()
             .filter_map(doubt::generated_at_ms)
-            .fold(self.records[0].message.created_at_ms, i64::min)
+            .fold(self.records[0].message.created_at_ms, i64::min))
     }
 
     /// The oldest that is retained.
@@ -300,7 +300,7 @@ impl Lineage {
     }
 
     /// The other ids under which a vendor may have this text.
-    pub(crate) fn related_ids(&self) -> Vec<MessageId> {
+    pub(crate) fn related_ids(&self, inbox: &Connection) -> rusqlite::Result<Vec<MessageId>> {
         let parents = self
             .records
             .iter()
@@ -308,11 +308,11 @@ impl Lineage {
             .skip(1)
             .map(|record| record.message.message_id.clone());
 
-        self.copy_ids()
-            .take(LOST_COPIES_AT_VENDOR)
+        let copies = self.copy_ids().take(LOST_COPIES_AT_VENDOR);
+        Ok(copies
             .chain(parents)
-            .chain(self.former_ids.iter().cloned())
-            .collect()
+            .chain(self.former_ids(inbox)?)
+            .collect())
     }
 
     /// How many generations of copies of this message are known to exist, because a stored report

@@ -8,6 +8,9 @@ use crate::store::inbox::{Meta, OWN};
 /// range.
 pub(crate) const PREFIX: &str = Meta::Batch.as_str();
 
+/// The lowest priority, so that a list never delays other messages.
+pub(crate) const PRIORITY: u8 = 9;
+
 const ROW_ID_PREFIX: &str = "ow-l";
 
 /// The id of a list's row in `outbox.db`: the digits of its key. A row that is uploaded again after

@@ -10,6 +10,8 @@ pub(crate) mod relation;
 pub(crate) mod removal;
 pub(crate) mod rendered;
 
+use std::sync::LazyLock;
+
 use rusqlite::{Connection, OptionalExtension, Row};
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +25,7 @@ use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Holds, Reason, ReasonCode};
 use crate::model::reports::Delivery;
 use crate::policy::consent;
-use crate::store::db::{Lossy, NamedRow, from_row};
+use crate::store::db::{ColumnNames, Lossy, from_row};
 use crate::store::inbox::{MESSAGE, message};
 
 /// A row of `inbox`.
@@ -121,12 +123,15 @@ impl Record {
 
 /// The messages with these ids, in the same order. Omits deleted ones.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
-    let mut statement = inbox.prepare_cached(&format!(
+    static SELECT: LazyLock<String> = LazyLock::new(|| {
+        format!(
         "SELECT {MESSAGE}, phone, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
                 vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {RENDERED},
                 {CAUSE} AS doubt, role, parent,
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
-    ))?;
+)
+    });
+    let mut statement = inbox.prepare_cached(&SELECT)?;
 
     let mut found = Vec::with_capacity(ids.len());
     for id in ids {
@@ -140,11 +145,9 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
     Ok(found)
 }
 
-pub(in crate::store::inbox) fn record(
-    inbox: &Connection,
-    row: &Row<'_>,
-) -> rusqlite::Result<Record> {
-    let row = &NamedRow::new(row)?;
+fn record(inbox: &Connection, row: &Row<'_>) -> rusqlite::Result<Record> {
+    static COLUMNS: ColumnNames = ColumnNames::new();
+    let row = &COLUMNS.apply_to(row);
     let role = row
         .lossy::<Option<String>>("role")?
         .as_deref()
@@ -289,10 +292,7 @@ pub(in crate::store::inbox) const REQUESTED_MS: &str = "(SELECT max(ms) FROM (
 impl Record {
     /// Why a HELD or PARKED message waits. Empty for any other.
     pub(crate) fn holds(&self) -> Holds<'_> {
-        match self.status {
-            Status::Held | Status::Parked => Holds::parse(self.reason.as_deref()),
-            _ => Holds::parse(None),
-        }
+        Holds::of(self.status, self.reason.as_deref())
     }
 
     /// For a message in ERROR that was reassigned from another agent: the holds that it had there.

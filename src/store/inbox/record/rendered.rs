@@ -54,8 +54,7 @@ impl Record {
 
         if is_rendered {
             let region = content::region(&self.outgoing().payload).unwrap_or(Region::KOREA);
-            let number = read_in(region)?;
-            if read_in(current) == Some(number) {
+            if region == current || read_in(current) == Some(read_in(region)?) {
                 return None;
             }
             return Some(region);

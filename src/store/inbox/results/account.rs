@@ -33,7 +33,6 @@ pub(crate) struct Cursors {
 
 /// The balance that the vendor last reported.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct AccountBalance {
     /// The funds left.
     pub amount: f64,

@@ -37,7 +37,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::mocks;
+use super::holds::mocks;
 use crate::config::{DestinationSettings, Settings};
 use crate::model::condition::Scope;
 use crate::model::fingerprint;

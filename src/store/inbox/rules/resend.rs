@@ -2,10 +2,11 @@
 
 use rusqlite::Connection;
 
+use super::holds::{Context, Subject, due};
 use super::objection::{Grounds, Objection};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{self, ReasonCode};
+use crate::model::reason::{self, Occasion, ReasonCode};
 use crate::policy::route;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::rules::names::Names;
@@ -32,6 +33,30 @@ pub(crate) enum Eligibility {
 impl Eligibility {
     pub(crate) fn allows_copy(&self) -> bool {
         matches!(self, Self::Copy | Self::CopyOnHold)
+    }
+}
+
+/// What the copy of a message starts with. The write stores this, and a dry run prints it.
+pub(crate) struct NewCopy {
+    /// See [`Eligibility::CopyOnHold`].
+    pub(crate) may_repeat: bool,
+    /// Its other holds.
+    pub(crate) holds: Vec<String>,
+}
+
+impl NewCopy {
+    pub(crate) fn of(
+        context: Context<'_>,
+        parent: &Record,
+        eligibility: Eligibility,
+    ) -> rusqlite::Result<Result<Self, Objection>> {
+        let may_repeat = match eligibility {
+            Eligibility::Copy => false,
+            Eligibility::CopyOnHold => true,
+            Eligibility::Refused(objection) => return Ok(Err(objection)),
+        };
+        let holds = due(context, &Subject::of(parent), Occasion::Resend)?;
+        Ok(Ok(Self { may_repeat, holds }))
     }
 }
 

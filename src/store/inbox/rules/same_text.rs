@@ -53,6 +53,10 @@ impl SameTexts {
         failed: &Record,
         settings: &Settings,
     ) -> Result<Option<MessageId>> {
+        if is_alone(inbox, failed)? {
+            return Ok(None);
+        }
+
         let lineage = Lineage::of(inbox, failed)?;
         let queued_ms = lineage.first().taken_at_ms;
 
@@ -76,11 +80,21 @@ impl SameTexts {
     }
 
     /// Notes that the resend copies this message.
-    pub(crate) fn note_copy(&mut self, original: &Record, settings: &Settings) {
+    pub(crate) fn note_copy(
+        &mut self,
+        inbox: &Connection,
+        original: &Record,
+        settings: &Settings,
+    ) -> Result<()> {
+        if is_alone(inbox, original)? {
+            return Ok(());
+        }
+
         for text in texts(original, settings) {
             let id = original.message.message_id.clone();
             self.copied.insert(text, id);
         }
+        Ok(())
     }
 
     fn read(
@@ -112,6 +126,12 @@ impl SameTexts {
         }
         Ok(())
     }
+}
+
+/// Whether no other message has this one's number, so that no text needs to be rendered.
+fn is_alone(inbox: &Connection, record: &Record) -> Result<bool> {
+    let mut select = inbox.prepare_cached("SELECT 1 FROM inbox WHERE phone = ?1 AND id <> ?2")?;
+    Ok(!select.exists((&record.phone, record.id))?)
 }
 
 fn texts(record: &Record, settings: &Settings) -> Vec<Text> {

@@ -45,9 +45,11 @@ pub(crate) struct Seen {
     last_entry: i64,
     /// What the confirmed action has written so far, if it takes several turns.
     own: Vec<Entries>,
-    /// The last status change. Commands and the forms of earlier releases do not send it.
+    /// The last status change. Commands do not send it.
     #[serde(skip)]
     last_change: Option<i64>,
+    /// See `src/operations/messages/actions/stops.rs`.
+    pub(crate) last_stop: Option<i64>,
     /// See [`Self::strictly`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_strict: bool,
@@ -69,6 +71,7 @@ impl Seen {
             last_entry: last_entry(inbox)?,
             own: Vec::new(),
             last_change: Some(last_change(inbox)?),
+            last_stop: None,
             is_strict: false,
         })
     }
@@ -91,10 +94,14 @@ impl Seen {
         if let Some(change) = self.last_change {
             text += &format!("_{change}");
         }
+        if let Some(stop) = self.last_stop.filter(|stop| *stop > 0) {
+            text += &format!("s{stop}");
+        }
         text
     }
 
     pub(crate) fn decode(text: &str) -> Option<Self> {
+        let (text, last_stop) = text.split_once('s').unwrap_or((text, "0"));
         let (text, last_change) = match text.split_once('_') {
             Some((text, change)) => (text, Some(change.parse().ok()?)),
             None => (text, None),
@@ -111,6 +118,7 @@ impl Seen {
             last_entry,
             own: own.collect::<Option<_>>()?,
             last_change,
+            last_stop: Some(last_stop.parse().ok()?),
             is_strict: false,
         })
     }

@@ -23,7 +23,7 @@ use rusqlite::{Connection, Result};
 
 use super::causes::is_account_blamed;
 use super::handled::is_result_handled;
-use super::list_hold::ListHold;
+use super::holds::whole_list::ListHold;
 use super::resend::{Proof, forbidding_bulk_resend, has_invalid_number, is_advisable};
 use super::same_text::SameTexts;
 use super::{lost_fallback, printed, versions};

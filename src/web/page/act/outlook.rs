@@ -6,13 +6,12 @@ use std::collections::BTreeSet;
 use minijinja::{Value, context};
 
 use crate::model::lifecycle::Status;
-use crate::operations::Refusal;
 use crate::operations::destinations::obstacle::Obstacles;
-use crate::operations::messages::actions::apply::Changed;
-use crate::operations::messages::actions::departures::{Departure, Departures};
-use crate::operations::messages::actions::sendable::can_go;
+use crate::operations::messages::actions::departures::Departures;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_until};
 use crate::operations::messages::queries::queue::Summary;
+use crate::operations::{Fate, Refusal, Settle};
 use crate::store::inbox::Record;
 use crate::store::inbox::rules::versions::{OtherVersions, Standing};
 use crate::web::page::Visit;
@@ -62,27 +61,18 @@ impl Visit<'_> {
         sentences
     }
 
-    /// When a message or its copy goes if it is sent again now.
-    pub(super) fn if_sent_again(&self, record: &Record, rerouted_to: Option<&str>) -> Departures {
-        let mut departures = Departures::default();
-        let departure = Departure {
-            record,
-            at_once: true,
-            rerouted_to,
-        };
-        departures.note(&[departure], self.operator);
-        departures
+    /// The reasons for which the agent holds messages instead of queueing them, each once.
+    pub(in crate::web::page) fn describe_new_holds(&self, plan: &Changed) -> String {
+        let holds = plan.newly_held.iter().flat_map(|(_, holds)| holds);
+        let sentences = holds.map(|one| full_stop(&self.words.reason(Some(one.as_str()))));
+        Vec::from_iter(BTreeSet::from_iter(sentences)).join(" ")
     }
 
-    /// The reasons for which the agent holds resent copies, each once.
-    pub(in crate::web::page) fn describe_copy_holds<'r>(
-        &self,
-        reasons: impl IntoIterator<Item = &'r String>,
-    ) -> String {
-        let sentences = reasons
-            .into_iter()
-            .map(|one| full_stop(&self.words.reason(Some(one.as_str()))));
-        Vec::from_iter(BTreeSet::from_iter(sentences)).join(" ")
+    pub(super) fn warn_of_overtaken(&self, plan: &Changed) -> Option<&str> {
+        (plan.overtaken > 0).then(|| self.words.say(
+            "A message that was meant to follow this one has gone, or goes first. Sending this one again can replace newer information with older.",
+            "이 메시지보다 나중 순서의 메시지가 이미 발송되었거나 먼저 발송됩니다. 다시 보내면 최신 내용이 이전 내용으로 바뀔 수 있습니다.",
+        ))
     }
 
     /// The warning for an original that is sent beside other versions, and the links to those.
@@ -131,16 +121,31 @@ impl Visit<'_> {
             return Ok(context! { denial_notes => vec![note] });
         }
 
-        let mut departures = Departures::default();
-        if effect == NeverReceived::Sends && !one.opted_out {
-            let rerouted_to = can_go(&record, self.operator).unwrap_or_default();
-            departures = self.if_sent_again(&record, rerouted_to.as_deref());
+        let settle = Settle {
+            messages: vec![one.message_id.clone()],
+            source: None,
+            fate: Fate::NotSent,
+            note: None,
+            dry_run: true,
+        };
+        // The button itself explains a denial.
+        let plan = settle
+            .apply_to_one(self.operator, &self.login.who)
+            .unwrap_or_default();
+        let mut notes = self.describe_departures(&plan.departures);
+        if !plan.newly_held.is_empty() {
+            let held = self.words.say(
+                "It goes on hold instead of being sent.",
+                "발송되지 않고 확인 대기로 남습니다.",
+            );
+            notes.push(format!("{held} {}", self.describe_new_holds(&plan)));
         }
         Ok(context! {
             can_deny => true,
             denial_fails => effect != NeverReceived::Sends,
-            goes_later => departures.outside_hours > 0,
-            denial_notes => self.describe_departures(&departures),
+            goes_later => plan.departures.outside_hours + plan.still_held > 0,
+            denial_notes => notes,
+            overtaken => self.warn_of_overtaken(&plan),
         })
     }
 }

@@ -15,7 +15,7 @@ use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::{Action, Change, Filter, Kind, Queue, Refusal};
 use crate::store::inbox::lists::sheet_rows::SheetRow;
-use crate::store::inbox::rules::list_hold::ListHold;
+use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::inbox::rules::lost_fallback;
 use crate::web::page::words::full_stop;
 use crate::web::page::{Visit, redirect, url_encode};

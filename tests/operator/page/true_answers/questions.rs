@@ -249,6 +249,21 @@ fn a_summary_counts_only_the_advertisements_that_will_go() {
 }
 
 #[test]
+fn a_resend_says_that_its_list_is_on_hold() {
+    let page = shop();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let id = send(world, "batch:sale:1", "0400", "FAILED");
+    let question = format!("/resend?id={id}");
+    assert_lacks(&browser.get(&question), "list is on hold");
+
+    schedule(world, "batch:sale:2", "0002");
+    world.exits(0, &["hold", "--batch", "sale"]);
+    assert_has(&browser.get(&question), &["Its list is on hold"]);
+    let plan = world.exits(0, &["resend", &id, "--dry-run"]);
+    assert_has(&plan, &["its list is on hold"]);
+}
+
+#[test]
 fn a_resend_names_the_hold_that_its_copy_will_get() {
     let page = shop();
     let (world, browser) = (&page.world, page.log_in(&[]));
@@ -267,7 +282,13 @@ fn a_resend_names_the_hold_that_its_copy_will_get() {
         assert_lacks(&question, "One copy goes");
     }
     let plan = world.exits(0, &["resend", &id, "--dry-run"]);
-    assert_has(&plan, &["would put 1 copy on hold", "REFUSED_IN_LIST"]);
+    assert_has(
+        &plan,
+        &[
+            "would put 1 message on hold: the copy of",
+            "REFUSED_IN_LIST",
+        ],
+    );
     assert_has(&world.exits(0, &["resend", &id]), &["REFUSED_IN_LIST"]);
 
     let said = world.exits(1, &["release", "--all", "--yes"]);

@@ -2,9 +2,9 @@
 
 use crate::operations::messages::actions::lift::Lift;
 use crate::operations::messages::actions::tests::{
-    HELD, RESTORED, SENT, at_desk, every, named, release,
+    HELD, RESTORED, SENT, at_desk, every, named, release, resend, resend_all,
 };
-use crate::operations::{Action, ReleaseRestored, Replace};
+use crate::operations::{Action, Change, ReleaseRestored, Replace};
 use crate::store::tests::{put_in_doubt, select};
 
 const CANCELLED: &str = "status = 'CANCELLED', reason = 'WITHDRAWN: by the application'";
@@ -72,5 +72,69 @@ fn a_cancellation_after_the_selection_fails_only_an_action_that_named_the_messag
         desk.meanwhile_set("wanted", CANCELLED);
         assert_eq!(desk.ask(every(Action::Cancel)).left, 0);
         desk.refuses(named(Action::Cancel, "wanted"), "already cancelled");
+    });
+}
+
+#[test]
+fn a_bulk_release_keeps_a_doubtful_row_and_a_second_version() {
+    at_desk("", |desk| {
+        desk.add("row", &["status = 'HELD', reason = 'ROW_INVALID: moved'"]);
+        desk.add("waits", &[]);
+        desk.correct("waits#2", &[]);
+        desk.add("gone", &[SENT]);
+        desk.correct("gone#2", &[]);
+        desk.add_rejected("failed", &[]);
+        desk.correct("failed#2", &[]);
+        desk.add("plain", &[HELD]);
+
+        let done = desk.ask(every(Action::Release));
+        assert_eq!((done.changed, done.passed_over, done.left), (2, 2, 3));
+        assert_eq!(done.refused[0].message, "row");
+
+        let both = Change {
+            sends_both: true,
+            ..every(Action::Release)
+        };
+        assert_eq!(desk.ask(both).changed, 2);
+        assert_eq!(desk.all("HELD"), "row");
+        assert_eq!(desk.ask(release("row")).changed, 1);
+    });
+}
+
+#[test]
+fn a_dry_run_names_the_hold_that_a_release_then_sets() {
+    at_desk("", |desk| {
+        desk.add("a", &[HELD]);
+        desk.add_fact("a", "NUMBER_CORRECTED");
+
+        for dry_run in [true, false] {
+            let done = desk.ask(Change {
+                dry_run,
+                ..release("a")
+            });
+            assert_eq!((done.changed, done.still_held), (0, 1));
+            assert!(done.text.contains("a (NUMBER_CORRECTED)"), "{}", done.text);
+        }
+        assert_eq!(desk.ask(release("a")).changed, 1);
+    });
+}
+
+#[test]
+fn only_the_copies_of_a_bulk_resend_that_are_not_pressing_get_a_lists_priority() {
+    at_desk("", |desk| {
+        for (id, change) in [
+            ("named", "priority = 5"),
+            ("plain", "priority = 5"),
+            ("urgent", "priority = 0"),
+            ("ordered", "priority = 5, ordering_key = 'o'"),
+            ("timed", "priority = 5, expires_at_ms = 4102444800000"),
+        ] {
+            desk.add_rejected(id, &[change]);
+        }
+        desk.ask(resend("named"));
+        assert_eq!(desk.ask(resend_all()).result.changed, 4);
+
+        let sql = "SELECT parent FROM inbox WHERE role = 'COPY' AND priority = 9 AND urgency = 18";
+        assert_eq!(select(&desk.inbox, sql), "plain");
     });
 }

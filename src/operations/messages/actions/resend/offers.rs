@@ -9,10 +9,11 @@ use rusqlite::Connection;
 
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
+use crate::operations::Operator;
 use crate::operations::messages::actions::sendable::check_sendable;
 use crate::operations::opt_outs::verdict;
-use crate::operations::{Operator, Refusal};
 use crate::store::inbox::destinations::failover;
 use crate::store::inbox::record::event_group::{is_superseded, named_by};
 use crate::store::inbox::rules::resend::{Proof, eligibility, is_advisable};
@@ -127,14 +128,17 @@ pub(crate) fn is_possible_in_bulk(
 }
 
 /// Whether a later version of the message's key was released or is waiting, or has had another number.
-pub(crate) fn has_correction(record: &Record, operator: &Operator) -> Result<bool, Refusal> {
-    let reader = operator.read()?;
-    let waiting = Bulk::Resend.newer_version(&reader, record, &operator.settings)?;
+pub(super) fn has_correction(
+    inbox: &Connection,
+    record: &Record,
+    settings: &Settings,
+) -> rusqlite::Result<bool> {
+    let waiting = Bulk::Resend.newer_version(inbox, record, settings)?;
     let id = record.message.message_id.as_str();
 
     Ok(waiting.is_some()
-        || is_superseded(&reader, record)?
-        || Fact::NumberCorrected.is_true_of(&reader, id)?)
+        || is_superseded(inbox, record)?
+        || Fact::NumberCorrected.is_true_of(inbox, id)?)
 }
 
 /// Fails if a copy could not be sent, or might be a duplicate. Returns its new destination if it

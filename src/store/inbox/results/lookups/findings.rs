@@ -60,12 +60,12 @@ impl Turn<'_> {
         {
             let lineage = Lineage::of(self, &record)?;
             let earliest_ms = lineage
-                .created_at_ms()
+                .created_at_ms(self)?
                 .min(self.now_ms)
                 .saturating_sub(CLOCK_AHEAD_MAX_MS);
             return Ok(LookupQuery {
                 message,
-                related_ids: lineage.related_ids(),
+                related_ids: lineage.related_ids(self)?,
                 earliest_ms,
                 latest_ms: self.now_ms,
             });

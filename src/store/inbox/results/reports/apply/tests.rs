@@ -268,7 +268,13 @@ fn a_delivery_is_final_even_if_its_report_is_lost() -> Result<()> {
 fn only_a_delivery_cancels_the_waiting_copy() -> Result<()> {
     let turn = new_turn()?;
     let original = requested(&turn, message("a"), Status::Failed)?;
-    turn.resend(original, &CopyTerms::default(), &operator(Did::Resend))?;
+    turn.resend(
+        original,
+        &CopyTerms::default(),
+        &operator(Did::Resend),
+        None,
+    )?
+    .unwrap();
     let copy = turn.last_row()?;
 
     for (progress, expected) in [

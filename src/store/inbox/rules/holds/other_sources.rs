@@ -8,19 +8,20 @@ use std::cell::RefCell;
 
 use rusqlite::{Connection, Result};
 
+use super::{Context, Subject};
 use crate::model::fingerprint;
-use crate::model::lifecycle::Status;
-use crate::model::message::{Message, MessageId};
-use crate::model::reason::{Holds, ReasonCode};
+use crate::model::message::Message;
+use crate::model::reason::{Occasion, ReasonCode};
 use crate::store::db::Lossy;
 use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::record::lookup::SOURCES;
 use crate::store::inbox::rules::versions::Standing;
-use crate::store::inbox::{Record, Turn, has_key, known_key, named, records};
+use crate::store::inbox::{Record, has_key, known_key};
 
 /// The sources that have, or have had, a message in the inbox, including removed ones. They are read
 /// once, so that an inbox with one source needs no query for each message.
 #[derive(Debug, Default)]
-pub(in crate::store::inbox) struct SourcesWithMessages(RefCell<Option<Vec<String>>>);
+pub(crate) struct SourcesWithMessages(RefCell<Option<Vec<String>>>);
 
 impl SourcesWithMessages {
     /// Call this before a message of the source is stored.
@@ -36,7 +37,12 @@ impl SourcesWithMessages {
     fn others_with(&self, inbox: &Connection, own: &str, key: &str) -> Result<Vec<String>> {
         let mut names = self.0.borrow_mut();
         if names.is_none() {
-            *names = Some(read_sources(inbox)?);
+            let mut select = inbox.prepare_cached(SOURCES)?;
+            *names = Some(
+                select
+                    .query_map([], |row| row.lossy(0))?
+                    .collect::<Result<_>>()?,
+            );
         }
 
         let mut found = Vec::new();
@@ -50,7 +56,11 @@ impl SourcesWithMessages {
 
     /// The messages with this one's key in the other sources. The customer may have the event as a
     /// correction, or as a resent copy.
-    fn in_others(&self, inbox: &Connection, record: &Record) -> Result<Vec<Record>> {
+    pub(in crate::store::inbox) fn in_others(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+    ) -> Result<Vec<Record>> {
         let lineage = Lineage::of(inbox, record)?;
         let key = lineage.event_key();
 
@@ -61,7 +71,7 @@ impl SourcesWithMessages {
         Ok(found)
     }
 
-    fn reason_to_hold(
+    pub(in crate::store::inbox) fn reason_to_hold(
         &self,
         inbox: &Connection,
         record: &Record,
@@ -80,73 +90,32 @@ impl SourcesWithMessages {
     }
 }
 
-/// Jumps from source to source in the index of keys.
-fn read_sources(inbox: &Connection) -> Result<Vec<String>> {
-    inbox
-        .prepare(
-            "WITH RECURSIVE found (name) AS (
-               SELECT min(source) FROM inbox
-               UNION ALL SELECT (SELECT min(source) FROM inbox WHERE source > name) FROM found WHERE name IS NOT NULL)
-             SELECT name FROM found WHERE name IS NOT NULL",
-        )?
-        .query_map([], |row| row.lossy(0))?
-        .collect()
-}
-
 /// Which messages of the other sources count.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Twins {
+pub(in crate::store::inbox) enum Twins {
     All,
     /// Only those that were ingested after this one, which has already passed the earlier ones.
     Later,
 }
 
-impl Turn<'_> {
-    /// Holds the new message `id` if it has a twin. `key` is that of its event.
-    pub(in crate::store::inbox) fn hold_if_in_other_source(
-        &self,
-        source: &str,
-        key: &str,
-        id: &MessageId,
-    ) -> Result<()> {
-        if self.sources.others_with(self, source, key)?.is_empty() {
-            return Ok(());
-        }
-        match records(self, &named(self, id.as_str(), Some(source))?)?.pop() {
-            Some(new) => self.hold_if_twin(&new, Twins::All),
-            None => Ok(()),
-        }
+pub(super) fn due(
+    context: Context<'_>,
+    subject: &Subject<'_>,
+    occasion: Occasion,
+) -> Result<Option<String>> {
+    let Context { inbox, sources, .. } = context;
+    let key = &subject.message.dedup_key;
+    if occasion == Occasion::Ingest && sources.others_with(inbox, subject.source, key)?.is_empty() {
+        return Ok(None);
     }
 
-    /// Holds the waiting twins of a message that `adopt` has recovered from its outbox. They may have been
-    /// adopted first, although they came later.
-    pub(in crate::store::inbox) fn hold_twins_of(&self, recovered: &Record) -> Result<()> {
-        if matches!(
-            recovered.status,
-            Status::Failed | Status::Cancelled | Status::Expired | Status::Skipped
-        ) {
-            return Ok(());
-        }
-
-        for twin in self.sources.in_others(self, recovered)? {
-            if twin.status.is_waiting() && !twin.is_held_conflict() {
-                self.hold_if_twin(&twin, Twins::Later)?;
-            }
-        }
-        Ok(())
+    let record = subject.record(inbox)?;
+    match occasion {
+        // Only a correction has not met this rule yet.
+        Occasion::Release if !record.is_held_conflict() => Ok(None),
+        Occasion::Return => sources.reason_to_hold(inbox, &record, Twins::Later),
+        _ => sources.reason_to_hold(inbox, &record, Twins::All),
     }
-
-    pub(super) fn hold_if_twin(&self, record: &Record, twins: Twins) -> Result<()> {
-        match self.sources.reason_to_hold(self, record, twins)? {
-            Some(reason) => self.add_holds(record.id, &Holds::parse(Some(&reason))),
-            None => Ok(()),
-        }
-    }
-}
-
-/// The hold that a copy of this message would get.
-pub(super) fn of_copy(inbox: &Connection, parent: &Record) -> Result<Option<String>> {
-    SourcesWithMessages::default().reason_to_hold(inbox, parent, Twins::All)
 }
 
 /// Of two twins, one must be free to go. So a message does not count if it has this hold itself, or is

@@ -1,10 +1,19 @@
-//! The hold of a whole list. `holds/whole_list.rs` explains it.
+//! The hold of a whole list, which is stored in `meta` for as long as it lasts.
+//!
+//! The messages that wait when it begins get the operator's `HOLD`. Any other message of the list
+//! *inherits* it as `LIST_HOLD`: a new or changed row at once, and at the latest when it is claimed.
+//! Neither counts as a stop of its customer. Only a person's release, or a resend by ID, lets a
+//! message pass.
+//!
+//! A `HOLD` beside `LIST_HOLD` is the message's own. So a message that was held before its list, and
+//! with the same note, inherits at once too. So does one that is released, and held again.
 
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
+use super::Subject;
 use crate::model::message::Message;
-use crate::model::reason::{Holds, Reason, ReasonCode};
+use crate::model::reason::{Holds, Occasion, Reason, ReasonCode};
 use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{Fact, Meta, meta};
 
@@ -77,4 +86,21 @@ impl ListHold {
             _ => holds,
         }
     }
+}
+
+pub(super) fn due(
+    inbox: &Connection,
+    subject: &Subject<'_>,
+    occasion: Occasion,
+) -> Result<Option<String>> {
+    let Some(list) = ListHold::of(inbox, &subject.message.dedup_key)? else {
+        return Ok(None);
+    };
+
+    // Nobody has let a changed row pass.
+    let is_free = match occasion {
+        Occasion::Upload => list.is_among(&subject.record(inbox)?.holds()),
+        _ => list.was_passed_by(inbox, &subject.message)?,
+    };
+    Ok((!is_free).then(|| INHERITED.to_owned()))
 }

@@ -1,0 +1,112 @@
+//! Two operators act at once on a list that takes several turns. **What one of them stops goes to
+//! nobody, and no customer gets a text twice,** whichever command reaches the agent first.
+
+use std::thread::scope;
+
+use crate::support::{World, wait};
+
+const ROWS: i64 = 800;
+const SETTINGS: &str = r#"payload = 'neutral'
+body = '{"to": {{ recipient }}, "text": {{ text }}}'
+[limits]
+same_text = '10m'
+per_recipient = '20/d'"#;
+
+fn shop() -> World {
+    let world = World::with(SETTINGS);
+    world.set_time_of_day(10);
+    let rows = String::from_iter((0..ROWS).map(|n| format!("010-2000-{n:04}\n")));
+    world.write("members.csv", &format!("Phone\n{rows}"));
+    world
+}
+
+fn upload(world: &World, list: &str, exits: &[i32]) {
+    let file = world.path("members.csv").display().to_string();
+    let send = ["send", &file, "--batch", list, "--text=We move", "--yes"];
+    world.command(&send).exited_with_one_of(exits);
+}
+
+fn wait_for_quiet(world: &World) {
+    let unread = "SELECT count(*) FROM outbox WHERE status IN ('PENDING', 'PUBLISHING')";
+    wait("nothing is on its way", || {
+        world.ask("outbox", unread) == Some(0)
+            && world.count("PENDING") + world.count("SENDING") == 0
+    });
+}
+
+/// Leaves the list `move` with every row rejected.
+fn fail_list(world: &World) {
+    world.faults(&[&format!("first={ROWS},status=400")]);
+    upload(world, "move", &[0]);
+    wait("all have failed", || world.count("FAILED") == ROWS);
+    world.faults(&[]);
+}
+
+/// Runs `stop` as soon as `action` has queued its first messages.
+fn stop_midway(world: &World, action: &[&str], stop: &[&str]) {
+    scope(|scope| {
+        scope.spawn(|| world.exits(0, action));
+        wait("it has begun", || world.count("PENDING") > 0);
+        world.exits(0, stop);
+    });
+    assert_eq!(world.count("PENDING"), 0);
+}
+
+#[test]
+fn a_list_that_is_held_during_its_release_stays_on_hold() {
+    let world = shop();
+    let agent = world.start();
+    world.exits(0, &["pause"]);
+    upload(&world, "move", &[0]);
+    let hold = ["hold", "--batch=move"];
+    world.exits(0, &hold);
+
+    stop_midway(&world, &["release", "--batch=move", "--yes"], &hold);
+    agent.kill();
+    let _agent = world.start();
+    assert_eq!(world.count("HELD"), ROWS);
+
+    // The way back that `hold` has printed frees them all.
+    world.exits(0, &["release", "--batch=move", "--operator-hold=", "--yes"]);
+    assert_eq!(world.count("PENDING"), ROWS);
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_list_that_is_cancelled_during_its_resend_gets_no_further_copy() {
+    let world = shop();
+    let _agent = world.start();
+    fail_list(&world);
+    world.exits(0, &["pause"]);
+
+    stop_midway(
+        &world,
+        &["resend", "--batch=move", "--yes"],
+        &["cancel", "--batch=move", "--yes"],
+    );
+    world.exits(0, &["resume"]);
+    wait_for_quiet(&world);
+    assert_eq!(world.vendor.ledger().totals().accepted, 0);
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_resend_beside_an_upload_of_the_same_text_reaches_everybody_once() {
+    let world = shop();
+    let _agent = world.start();
+    fail_list(&world);
+
+    // The later command may be asked to try again.
+    let resend = ["resend", "--batch=move", "--yes"];
+    scope(|scope| {
+        scope.spawn(|| upload(&world, "again", &[0, 1, 65, 75]));
+        world.command(&resend).exited_with_one_of(&[0, 75]);
+    });
+    wait_for_quiet(&world);
+
+    let sql = "SELECT count(*), count(DISTINCT phone) FROM inbox WHERE status = 'SENT'";
+    let counts = world
+        .open("inbox")
+        .query_row(sql, [], |row| Ok((row.get(0)?, row.get(1)?)));
+    assert_eq!(counts, Ok((ROWS, ROWS)));
+}
