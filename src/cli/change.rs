@@ -13,10 +13,7 @@ use super::reach::Context;
 use super::{ids, names, way_back};
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::actions::outcome::Changed;
-use crate::operations::{
-    Action, Change, ChangeNewJob, ChangeOverLimit, Filter, Kind, Limit, Refusal, ReleaseRestored,
-    Replace,
-};
+use crate::operations::{Action, Change, Filter, Held, Kind, Limit, Refusal, Replace};
 
 /// A release asks about messages that have been due for this long.
 const OLD_DAYS: u32 = 7;
@@ -146,14 +143,13 @@ pub(super) fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusa
     };
     let confirm = Confirm::unless(args.yes);
 
-    if let Some(job) = args.job {
-        change_new_job(context, action, job, args.change, confirm)
-    } else if args.restored {
-        release_restored(context, args)
+    let restored = args.restored.then_some(Held::Restored {
+        scheduled: args.scheduled,
+    });
+    if let Some(held) = restored.or(held(args.job, args.over_limit)) {
+        change_held(context, action, held, args.change, confirm)
     } else if args.replace {
         replace(context, action, args.change, confirm)
-    } else if let Some(limit) = args.over_limit {
-        change_over_limit(context, action, limit, args.change, confirm)
     } else {
         let mut messages = args.change;
         messages.all |= args.operator_hold.is_some() && messages.messages.is_empty();
@@ -165,44 +161,65 @@ pub(super) fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusa
     }
 }
 
-fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
-    const WARNING: &str = "Sends, cancellations and opt-outs since the backup are unknown, unless the restore could read them.";
-    let request = ReleaseRestored {
-        scheduled: args.scheduled,
-        dry_run: args.change.dry_run,
-        note: args.change.note,
+/// The hold that `--job` or `--over-limit` selects.
+fn held(job: Option<String>, limit: Option<Limit>) -> Option<Held> {
+    job.map(Held::NewJob).or(limit.map(Held::OverLimit))
+}
+
+fn change_held(
+    context: &Context,
+    action: Action,
+    held: Held,
+    args: ChangeArgs,
+    confirm: Confirm,
+) -> Result<(), Refusal> {
+    let is_restored = matches!(held, Held::Restored { .. });
+    let request = Change {
+        action,
+        held: Some(held),
+        dry_run: args.dry_run,
+        note: args.note,
+        ..Change::default()
+    };
+    let plan = || {
+        context.ask(&Change {
+            dry_run: true,
+            ..request.clone()
+        })
     };
 
     let question = Question::begin(context)?;
-    if !request.dry_run {
-        let plan = context.ask(&ReleaseRestored {
-            dry_run: true,
-            ..request.clone()
-        })?;
-        if plan.changed + plan.still_held == 0 && !args.yes {
+    if is_restored && !request.dry_run {
+        let plan = plan()?;
+        if plan.changed + plan.still_held == 0 && confirm == Confirm::IfRisky {
             return ids::report(plan);
         }
+        confirm_restored(&question, &plan, confirm)?;
+    } else if confirm == Confirm::IfRisky && !request.dry_run {
+        confirm_release(&question, plan)?;
+    }
+    ids::report(question.run(request)?)
+}
 
-        if !args.yes {
-            question.limit_risk_to(&plan);
-        }
-        if !args.yes || plan.may_repeat > 0 {
-            let risk = if plan.may_repeat > 0 {
-                " A customer may get a duplicate or an unwanted message."
-            } else {
-                ""
-            };
-            // With --yes, the result follows at once.
-            let preview = if args.yes {
-                String::new()
-            } else {
-                format!("{} ", plan.text)
-            };
-            question.confirm(&format!("{preview}{WARNING}{risk}"), args.yes)?;
-        }
+fn confirm_restored(
+    question: &Question<'_>,
+    plan: &Changed,
+    confirm: Confirm,
+) -> Result<(), Refusal> {
+    let mut warning = "Sends, cancellations and opt-outs since the backup are unknown, unless the restore could read them.".to_owned();
+    if plan.may_repeat > 0 {
+        warning += " A customer may get a duplicate or an unwanted message.";
     }
 
-    ids::report(question.run(request)?)
+    match confirm {
+        Confirm::IfRisky => {
+            question.limit_risk_to(plan);
+            question.confirm(&format!("{} {warning}", plan.text), false)
+        }
+        // With --yes, the result follows at once.
+        Confirm::Never if plan.may_repeat > 0 => question.confirm(&warning, true),
+        Confirm::Never => Ok(()),
+    }
 }
 
 fn replace(
@@ -218,7 +235,7 @@ fn replace(
         names::confirm(context, &names, request.source.as_deref())?;
     }
 
-    let question = Question::begin(context)?;
+    let question = Question::about(context, &names)?;
     // Every bulk replacement is confirmed below.
     request.is_confirmed = confirm.is_given() || request.all.is_some();
     let ask = |change| question.run(Replace::new(change));
@@ -287,68 +304,12 @@ fn confirm_release(
 
 pub(super) fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
     let action = Action::Cancel;
-    if let Some(job) = args.job {
-        change_new_job(context, action, job, args.change, Confirm::Never)
-    } else if let Some(limit) = args.over_limit {
-        change_over_limit(context, action, limit, args.change, Confirm::Never)
+    if let Some(held) = held(args.job, args.over_limit) {
+        change_held(context, action, held, args.change, Confirm::Never)
     } else {
         let selected = select(context, action, args.change)?;
         change(context, &selected, Confirm::unless(args.yes))
     }
-}
-
-fn change_new_job(
-    context: &Context,
-    action: Action,
-    job: String,
-    args: ChangeArgs,
-    confirm: Confirm,
-) -> Result<(), Refusal> {
-    let request = ChangeNewJob {
-        job,
-        action,
-        dry_run: args.dry_run,
-        note: args.note,
-    };
-
-    let question = Question::begin(context)?;
-    if confirm == Confirm::IfRisky && !args.dry_run {
-        confirm_release(&question, || {
-            context.ask(&ChangeNewJob {
-                dry_run: true,
-                ..request.clone()
-            })
-        })?;
-    }
-
-    ids::report(question.run(request)?)
-}
-
-fn change_over_limit(
-    context: &Context,
-    action: Action,
-    limit: Limit,
-    args: ChangeArgs,
-    confirm: Confirm,
-) -> Result<(), Refusal> {
-    let request = ChangeOverLimit {
-        limit,
-        action,
-        dry_run: args.dry_run,
-        note: args.note,
-    };
-
-    let question = Question::begin(context)?;
-    if confirm == Confirm::IfRisky && !args.dry_run {
-        confirm_release(&question, || {
-            context.ask(&ChangeOverLimit {
-                dry_run: true,
-                ..request.clone()
-            })
-        })?;
-    }
-
-    ids::report(question.run(request)?)
 }
 
 /// The messages that a command's arguments select.
@@ -418,8 +379,12 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
         names::confirm(context, &selected.names, request.source.as_deref())?;
     }
 
-    let question = Question::begin(context)?;
     let is_release = matches!(request.action, Action::Release | Action::ReleaseNow);
+    let question = if is_release {
+        Question::about(context, &selected.names)?
+    } else {
+        Question::begin(context)?
+    };
     // Nothing would be asked about a narrowed cancellation, so no plan delays it.
     if is_bulk && may_ask && (is_release || !filter::narrows(&selected.selection)) {
         let plan = selected.ask(&question, Vec::new(), true)?;

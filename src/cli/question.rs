@@ -16,7 +16,8 @@ pub(super) struct Question<'a> {
     context: &'a Context,
     /// `None` without a terminal.
     seen: Option<Seen>,
-    was_asked: Cell<bool>,
+    /// A person was asked, or the action can take several requests.
+    is_bound: Cell<bool>,
     unverified_max: Cell<Option<u32>>,
 }
 
@@ -34,6 +35,18 @@ impl<'a> Question<'a> {
         })
     }
 
+    /// [`Self::begin`], for an action that sends these messages. Those from standard input can take several
+    /// requests, and the later ones must not undo a hold that came after the first began.
+    pub(super) fn about(context: &'a Context, names: &[String]) -> Result<Self, Refusal> {
+        if names != ["-"] {
+            return Self::begin(context);
+        }
+
+        let question = Self::since(context, context.ask(&BeginQuestion {})?.only_stops());
+        question.is_bound.set(true);
+        Ok(question)
+    }
+
     /// For a plan that came with its own `seen`.
     pub(super) fn since(context: &'a Context, seen: Seen) -> Self {
         Self {
@@ -47,33 +60,33 @@ impl<'a> Question<'a> {
         Self {
             context,
             seen: None,
-            was_asked: Cell::new(false),
+            is_bound: Cell::new(false),
             unverified_max: Cell::new(None),
         }
     }
 
     /// See [`input::confirm`].
     pub(super) fn confirm(&self, warning: &str, yes: bool) -> Result<(), Refusal> {
-        self.was_asked.set(!yes);
+        self.is_bound.update(|is_bound| is_bound || !yes);
         input::confirm(warning, yes)
     }
 
     /// See [`input::reads_yes`].
     pub(super) fn reads_yes(&self) -> Result<bool, Refusal> {
-        self.was_asked.set(true);
+        self.is_bound.set(true);
         input::reads_yes()
     }
 
     /// On a terminal, keeps a release from risking more duplicates than its plan warns of.
     pub(super) fn limit_risk_to(&self, plan: &Changed) {
-        let limit = (plan.may_repeat > 0).then_some(plan.unverified);
+        let limit = (plan.may_repeat > 0 && stdin().is_terminal()).then_some(plan.unverified);
         self.unverified_max.set(limit);
     }
 
     /// Runs a request. After a prompt, it applies only to what the person has seen.
     pub(super) fn run<R: Request>(&self, request: R) -> Result<R::Answer, Refusal> {
         let unverified_max = self.unverified_max.get();
-        let is_bound = self.was_asked.get() || unverified_max.is_some();
+        let is_bound = self.is_bound.get() || unverified_max.is_some();
 
         match &self.seen {
             Some(seen) if is_bound => self.context.ask(&Confirmed {

@@ -90,12 +90,12 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         names::confirm(context, &args.messages, request.source.as_deref())?;
     }
 
+    let question = Question::about(context, &args.messages)?;
     ids::apply(args.messages, |messages| {
         let mut request = Resend {
             messages,
             ..request.clone()
         };
-        let question = Question::begin(context)?;
         if may_ask {
             confirm(&question, &mut request)?;
         }

@@ -53,9 +53,7 @@ pub(crate) use self::maintenance::reload::Reload;
 pub use self::messages::actions::change::{Action, Change};
 use self::messages::actions::confirmation::Confirmation;
 pub(crate) use self::messages::actions::handled::MarkHandled;
-pub(crate) use self::messages::actions::held::{
-    ChangeNewJob, ChangeOverLimit, Limit, ReleaseRestored,
-};
+pub(crate) use self::messages::actions::held::{Held, Limit};
 pub(crate) use self::messages::actions::replace::Replace;
 pub(crate) use self::messages::actions::reschedule::Reschedule;
 pub(crate) use self::messages::actions::resend::Resend;

@@ -18,12 +18,12 @@ use crate::operations::messages::queries::look::LookAtNames;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{
-    AddOptOuts, AddSource, Change, ChangeNewJob, ChangeOverLimit, Check, CreateLogin, Enqueue,
-    ExportMessages, ExportNumbers, FollowSource, GetStatus, ImportKeys, ImportOptOuts, Kind,
-    Ledger, ListLogins, ListOptOuts, ListSources, MarkHandled, Metrics, Migrate, MigrationScript,
-    NoteUnused, Operator, Pause, Probe, Purge, Queue, ReadEvents, Reassign, Refusal,
-    ReleaseRestored, Reload, RemoveOptOuts, RemoveSource, Replace, Request, Reschedule, Resend,
-    Resume, RevokeLogins, Settle, SettleFromList, Show, SwitchAllServers, TryAlerts, WhyStopped,
+    AddOptOuts, AddSource, Change, Check, CreateLogin, Enqueue, ExportMessages, ExportNumbers,
+    FollowSource, GetStatus, ImportKeys, ImportOptOuts, Kind, Ledger, ListLogins, ListOptOuts,
+    ListSources, MarkHandled, Metrics, Migrate, MigrationScript, NoteUnused, Operator, Pause,
+    Probe, Purge, Queue, ReadEvents, Reassign, Refusal, Reload, RemoveOptOuts, RemoveSource,
+    Replace, Request, Reschedule, Resend, Resume, RevokeLogins, Settle, SettleFromList, Show,
+    SwitchAllServers, TryAlerts, WhyStopped,
 };
 use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdopt};
 use crate::usage::MonthlyReport;
@@ -50,7 +50,7 @@ macro_rules! requests {
 requests! {
     BeginContact FollowContact
     GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSource RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
+    Enqueue ListSources AddSource RemoveSource Adopt AdoptMoved Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents
     Migrate MigrationScript PreviewEnqueue FindInOtherSources ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers FollowSource
@@ -58,7 +58,7 @@ requests! {
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload
     PreviewList SendList ListBatches ShowBatch
     MarkHandled NoteUnused Replace WhyStopped LookAtNames
-    EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ChangeNewJob ForgetRefusals
+    EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ForgetRefusals
 }
 
 impl Operator {

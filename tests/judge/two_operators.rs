@@ -1,6 +1,8 @@
 //! Two operators act at once on a list that takes several turns. **What one of them stops goes to
 //! nobody, and no customer gets a text twice,** whichever command reaches the agent first.
 
+use std::io::Write;
+use std::process::Stdio;
 use std::thread::scope;
 
 use crate::support::{World, wait};
@@ -109,4 +111,26 @@ fn a_resend_beside_an_upload_of_the_same_text_reaches_everybody_once() {
         .open("inbox")
         .query_row(sql, [], |row| Ok((row.get(0)?, row.get(1)?)));
     assert_eq!(counts, Ok((ROWS, ROWS)));
+}
+
+#[test]
+fn ids_from_a_pipe_do_not_undo_a_hold_that_came_after_the_command_began() {
+    let world = shop();
+    let _agent = world.start();
+    world.exits(0, &["pause"]);
+    let ids = ["stopped", "other"].map(|key| world.insert(key));
+    wait("both wait", || world.count("PENDING") == 2);
+    world.exits(0, &["hold", "--all"]);
+
+    let mut release = world.program(&["release", "-"]);
+    let mut release = release.stdin(Stdio::piped()).spawn().unwrap();
+    let mut pipe = release.stdin.take().unwrap();
+    // This is more than a pipe holds, so the command has begun to read.
+    pipe.write_all(&[b'\n'; 200_000]).unwrap();
+    world.exits(0, &["hold", "--all", "--key=stopped"]);
+    pipe.write_all(ids.join("\n").as_bytes()).unwrap();
+    drop(pipe);
+
+    assert_eq!(release.wait().unwrap().code(), Some(1));
+    assert_eq!(ids.map(|id| world.status(&id)), ["HELD", "PENDING"]);
 }

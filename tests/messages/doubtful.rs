@@ -212,6 +212,10 @@ fn a_correction_that_both_sources_have_made_goes_once() {
         wait("it is held", || world.count("HELD") == held);
     }
 
+    let plan = world.exits(0, &["release", "--all", "--replace", "--dry-run"]);
+    assert!(plan.contains("2 messages would be released"), "{plan}");
+    assert!(plan.contains("(OTHER_SOURCE)"), "{plan}");
+
     let said = world.exits(0, &["release", "--all", "--replace", "--yes"]);
     assert!(said.contains("2 messages are released"), "{said}");
     assert!(said.contains("(OTHER_SOURCE)"), "{said}");

@@ -286,6 +286,7 @@ fn an_action_changes_what_it_fits_and_nothing_else() {
             operator_hold: None,
             is_confirmed: false,
             sends_both: false,
+            held: None,
         };
         let tried = world.ask(change(action, true));
         assert_eq!(
@@ -341,6 +342,7 @@ fn all_that_match_are_changed_in_batches() {
             operator_hold: None,
             is_confirmed: false,
             sends_both: true,
+            held: None,
         })
     };
     assert_eq!(all(Action::Cancel, json!({"kind": "OTHER"})).changed, 0);
@@ -390,6 +392,7 @@ fn what_may_reach_a_customer_twice_is_counted_before_it_goes() {
             all,
             dry_run: true,
             sends_both: true,
+            held: None,
             ..Change::default()
         });
         assert_eq!(

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::route::Handler;
 use super::{Call, Route};
 use crate::operations::messages::actions::outcome::Changed;
-use crate::operations::{Action, ChangeOverLimit, Limit, Refusal};
+use crate::operations::{Action, Change, Held, Limit, Refusal};
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -45,10 +45,11 @@ fn route(endpoint: &'static str, operation_id: &'static str, handler: Handler) -
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
     let Body { dry_run, note } = call.fields()?;
-    call.reply(&ChangeOverLimit {
-        limit: Limit::parse(&call.subject())?,
+    call.reply(&Change {
+        held: Some(Held::OverLimit(Limit::parse(&call.subject())?)),
         action,
         dry_run,
         note,
+        ..Change::default()
     })
 }

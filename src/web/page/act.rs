@@ -4,27 +4,22 @@
 mod outlook;
 
 use minijinja::context;
-use minijinja::value::Serde;
 use onceward_wire::Answer;
 
-use super::all_servers::Switch;
 use super::words::full_stop;
-use super::{Privacy, Visit, redirect};
-use crate::model::condition::Scope;
+use super::{Privacy, Visit};
 use crate::model::lifecycle::Status;
 use crate::model::reason::markers;
 use crate::operations::messages::actions::cancel::upload_again;
 use crate::operations::messages::actions::denial::Denial;
+use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::messages::actions::resend::Resent;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 use crate::operations::{
-    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Replace, Resend, Resume, Settle,
-    Show,
+    Action, Change, Fate, Filter, Kind, Queue, Refusal, Replace, Request, Resend, Settle, Show,
 };
-use crate::store::inbox::Load;
-use crate::store::inbox::rules::seen::Seen;
 
 const OTHERS_SHOWN: u32 = 10;
 
@@ -55,7 +50,6 @@ impl Visit<'_> {
         let words = self.words;
         let path = self.head.path();
         let one = &story.message;
-        let record = self.named_record()?;
 
         let mut reason = one
             .reason
@@ -91,14 +85,12 @@ impl Visit<'_> {
         } else {
             None
         };
-        let beside = match &record {
-            Some(record) if sends && plan.has_other_versions && conflict.is_none() => {
-                Some(self.versions_beside(record)?)
-            }
+        let beside = match conflict {
+            None if sends && plan.has_other_versions => Some(self.versions_beside(&plan)?),
             _ => None,
         };
         let still_waiting = if path == "/cancel" {
-            self.version_still_waiting(one)?
+            self.version_still_waiting(one, plan.freed_originals > 0)?
         } else {
             None
         };
@@ -141,9 +133,7 @@ impl Visit<'_> {
                     dry_run: true,
                     ..self.replacement(id)?
                 };
-                return Ok(Replace::new(change)
-                    .apply_to_one(self.operator, who)?
-                    .into());
+                return Ok(self.on_one(&Replace::new(change))?.into());
             }
             "/resend" => {
                 let resend = Resend {
@@ -163,7 +153,17 @@ impl Visit<'_> {
             dry_run: true,
             ..Change::default()
         };
-        Ok(change.apply_to_one(self.operator, who)?.into())
+        Ok(self.on_one(&change)?.into())
+    }
+
+    /// Runs an action that names one message.
+    pub(super) fn on_one(
+        &self,
+        request: &impl Request<Answer = Changed>,
+    ) -> Result<Changed, Denial> {
+        request
+            .answer(self.operator, &self.login.who)?
+            .or_denial(self.operator)
     }
 
     /// The URL and label of the customer's other waiting reminders. A customer who cancels by phone
@@ -202,86 +202,6 @@ impl Visit<'_> {
         Ok(others.collect())
     }
 
-    pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {
-        let one = self.field("to");
-        let known = self.operator.settings.destinations.iter();
-        let known = known.filter(|known| one.is_none_or(|one| one == known.name));
-        let longest = known
-            .map(|known| known.timeout.as_secs())
-            .max()
-            .unwrap_or(0);
-        let load = self.load(one);
-
-        let values = context! { one, longest, sending => load.sending, waits => count(load) };
-        Ok(self.render("stop.html", values))
-    }
-
-    pub(super) fn ask_to_start(&self) -> Result<Answer, Refusal> {
-        let one = self.field("to");
-        let all = &self.overview;
-
-        // Resuming everything does not resume a destination that has its own pause.
-        let stopped = all
-            .destinations
-            .iter()
-            .filter(|known| one.is_none() && known.is_stopped_alone());
-        let Load {
-            mut waiting,
-            mut later,
-            ..
-        } = *self.load(one);
-        let mut stay = Vec::new();
-        for known in stopped {
-            waiting = waiting.saturating_sub(known.load.waiting);
-            later = later.saturating_sub(known.load.later);
-            stay.push((&known.name, count(&known.load)));
-        }
-
-        let then = one.and_then(|_| self.words.all_stopped(all)).map(full_stop);
-        let everywhere = self
-            .operator
-            .is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
-
-        let values = context! { one, everywhere, waiting, later, then, stay => Serde(stay) };
-        Ok(self.render("start.html", values))
-    }
-
-    /// The load of one destination, or else the total.
-    fn load(&self, name: Option<&str>) -> &Load {
-        let all = &self.overview;
-        let destination =
-            name.and_then(|name| all.destinations.iter().find(|one| one.name == name));
-        destination.map_or(&all.total, |one| &one.load)
-    }
-
-    pub(super) fn stop(&self) -> Result<Answer, Refusal> {
-        if self.means_all_servers() {
-            return self.switch_all_servers(Switch::Stop);
-        }
-
-        let destination = self.field("to").map(Into::into);
-        let note = self.field("note").map(Into::into);
-        self.run(&Pause { destination, note })?;
-        Ok(redirect("/"))
-    }
-
-    pub(super) fn start(&self) -> Result<Answer, Refusal> {
-        // An old form must not undo a newer stop, whose reason the home page shows.
-        if let Some(seen) = self.field("seen").and_then(Seen::decode)
-            && seen.has_missed_pause(&*self.operator.read()?)?
-        {
-            return Ok(redirect("/"));
-        }
-
-        if self.means_all_servers() {
-            return self.switch_all_servers(Switch::Start);
-        }
-
-        let destination = self.field("to").map(Into::into);
-        self.run(&Resume { destination })?;
-        Ok(redirect("/"))
-    }
-
     pub(super) fn change(&self, action: Action) -> Result<Answer, Refusal> {
         let Some(id) = self.field("id") else {
             return self.change_all(action);
@@ -293,14 +213,14 @@ impl Visit<'_> {
             is_confirmed: true,
             ..Change::default()
         };
-        let outcome = change.apply_to_one(self.operator, &self.login.who);
+        let outcome = self.on_one(&change);
         self.go_to(outcome, &self.message_url(id))
     }
 
     pub(super) fn replace(&self) -> Result<Answer, Refusal> {
         let id = self.field("id").unwrap_or_default();
         let replace = Replace::new(self.replacement(id)?);
-        let outcome = replace.apply_to_one(self.operator, &self.login.who);
+        let outcome = self.on_one(&replace);
         self.go_to(outcome, &self.message_url(id))
     }
 
@@ -374,8 +294,4 @@ impl Visit<'_> {
         });
         story.is_ok_and(|story| story.message.status == Status::Error && !story.message.opted_out)
     }
-}
-
-fn count(load: &Load) -> u32 {
-    load.waiting + load.later
 }

@@ -185,6 +185,7 @@ impl Visit<'_> {
     pub(super) fn version_still_waiting(
         &self,
         message: &Summary,
+        frees_original: bool,
     ) -> Result<Option<Value>, Refusal> {
         if !is_conflict(message) {
             return Ok(None);
@@ -199,7 +200,7 @@ impl Visit<'_> {
                 "The original will still go, without the correction.",
                 "원본은 고치기 전 내용 그대로 발송됩니다.",
             ),
-            (Some((_, id)), _) if self.frees_original(message)? => (
+            (Some((_, id)), _) if frees_original => (
                 id,
                 "The original will then go, to the uncorrected number.",
                 "원본이 고치기 전 번호로 발송됩니다.",
@@ -306,7 +307,7 @@ impl Visit<'_> {
     fn loss_warning(&self, lost: &Record) -> Result<&'static str, Refusal> {
         let reader = self.operator.read()?;
         let id = lost.message.message_id.as_str();
-        let is_left_to_button = eligibility(&reader, lost, Proof::WithoutFallback)?.allows_copy()
+        let is_left_to_button = eligibility(&reader, lost, Proof::WithoutFallback)?.is_ok()
             && !has_matched_cancellation(&reader, id)?
             && !is_result_handled(&reader, id, lost.status, lost.delivery())?
             && forbidding_bulk_resend(&reader, lost, &self.operator.settings)?.is_none();

@@ -122,7 +122,6 @@ impl Visit<'_> {
 
     fn ask_if_one_is_handled(&self, id: &str) -> Result<Answer, Refusal> {
         let words = self.words;
-        let who = &self.login.who;
         let show = Show {
             message: id.to_owned(),
             ..Show::default()
@@ -141,7 +140,7 @@ impl Visit<'_> {
                 dry_run: true,
                 ..MarkHandled::default()
             };
-            return self.go_to(plan.apply_to_one(self.operator, who), &self.message_url(id));
+            return self.go_to(self.on_one(&plan), &self.message_url(id));
         };
 
         let values = context! {
@@ -158,7 +157,6 @@ impl Visit<'_> {
     }
 
     pub(super) fn mark_handled(&self) -> Result<Answer, Refusal> {
-        let who = &self.login.who;
         let note = self.field("note").map(Into::into);
 
         if let Some(id) = self.field("id") {
@@ -173,7 +171,7 @@ impl Visit<'_> {
                 note,
                 ..MarkHandled::default()
             };
-            let outcome = request.apply_to_one(self.operator, who);
+            let outcome = self.on_one(&request);
             return self.go_to(outcome, &self.after_handling(id));
         }
 

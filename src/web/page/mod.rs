@@ -41,6 +41,7 @@ mod names;
 mod offers;
 mod office;
 mod other_site;
+mod pause;
 mod problems;
 mod reasons;
 mod refusals;

@@ -4,8 +4,9 @@ use super::Visit;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::actions::change::way_to_send;
-use crate::operations::messages::actions::lift::{OperatorHold, is_kept_in_bulk};
+use crate::operations::messages::actions::lift::{Lift, OperatorHold, is_kept_in_bulk};
 use crate::operations::messages::actions::resend::offers::{is_possible, is_possible_in_bulk};
+use crate::operations::messages::actions::versions::{VersionRule, Versions};
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Action, Filter, Refusal};
 use crate::store::inbox::rules::lost_fallback;
@@ -63,8 +64,12 @@ impl Visit<'_> {
         if selection.states.is_empty() {
             selection.states = Action::Release.states().to_vec();
         }
+        let reader = self.operator.read()?;
+        let versions = Versions::new(VersionRule::Newest(Lift::InBulk));
         self.any(&selection, |record| {
-            way_to_send(record, self.operator) == Some(Action::Release) && !is_kept_in_bulk(record)
+            way_to_send(record, self.operator) == Some(Action::Release)
+                && !is_kept_in_bulk(record)
+                && versions.allow(&reader, record, &self.operator.settings) == Ok(true)
         })
     }
 

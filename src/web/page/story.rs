@@ -63,7 +63,7 @@ impl Visit<'_> {
         };
 
         let still_waiting = if one.status == Status::Cancelled && story.successor.is_none() {
-            self.version_still_waiting(one)?
+            self.version_still_waiting(one, false)?
         } else {
             None
         };

@@ -238,3 +238,28 @@ fn a_terminal_is_asked_before_both_versions_go() {
     assert_eq!(on_terminal(world, both, "y").code, 0);
     assert_eq!(world.count("HELD"), 0);
 }
+
+#[test]
+#[ignore = "needs script"]
+fn a_terminal_is_asked_before_a_resend_passes_its_lists_hold() {
+    let branch = Branch::quiet("K");
+    let world = &branch.world;
+    world.faults(&["first=2,status=400"]);
+    world.write("list.csv", "Phone\n010-2000-0001\n010-2000-0002\n");
+    branch.run("onceward send list.csv --batch flu --text Hello --yes");
+    wait("both have failed", || world.count("FAILED") == 2);
+    let failed = world.rows(
+        "inbox",
+        "SELECT message_id FROM inbox WHERE status = 'FAILED'",
+    );
+    let (first, second) = failed.split_once('\n').unwrap();
+
+    assert_eq!(
+        on_terminal(world, &format!("onceward resend {first}"), "n").code,
+        0
+    );
+    branch.run("onceward hold --batch flu");
+    let declined = on_terminal(world, &format!("onceward resend {second}"), "n");
+    assert_has(&declined.text(), &["its list is on hold", "[y/N]"]);
+    assert_eq!(declined.code, 1);
+}

@@ -36,6 +36,8 @@ struct Row {
     set_up: fn(&mut Shop),
     /// Runs before the backup, and before the waiting messages arrive.
     earlier: fn(&mut Shop),
+    /// Adds the waiting messages.
+    waiting: fn(&mut Shop),
     /// Runs while those messages wait for their time.
     cause: fn(&mut Shop),
     sent_by: &'static [Way],
@@ -45,6 +47,7 @@ const ROW: Row = Row {
     code: "",
     set_up: |_| {},
     earlier: |_| {},
+    waiting: |shop| shop.add_waiting(),
     cause: |_| {},
     sent_by: &[],
 };
@@ -65,8 +68,9 @@ const ROWS: &[Row] = &[
     },
     Row {
         code: "MAY_BE_SENT",
-        cause: |shop| shop.plant("MAY_BE_SENT"),
-        sent_by: IF_ONLY_STORED,
+        waiting: Shop::add_table_with_waiting_rows,
+        // The list is no part of that table.
+        sent_by: &[Resend, Settle, ListUpdate, BulkRelease],
         ..ROW
     },
     Row {
@@ -79,21 +83,9 @@ const ROWS: &[Row] = &[
     },
     Row {
         code: "NEW_JOB",
-        cause: |shop| shop.plant("NEW_JOB"),
-        sent_by: IF_ONLY_STORED,
-        ..ROW
-    },
-    Row {
-        code: "ROW_INVALID",
-        cause: |shop| shop.plant("ROW_INVALID"),
-        // A valid row is what this hold waits for.
-        sent_by: &[Resend, Settle, Correction, ListUpdate, Adopt],
-        ..ROW
-    },
-    Row {
-        code: "REFUSED_IN_LIST",
-        cause: |shop| shop.plant("REFUSED_IN_LIST"),
-        sent_by: &[Resend, Settle, Correction, Adopt],
+        earlier: Shop::use_a_job,
+        // The list is not from the job, and the job's messages are lost with the disk.
+        sent_by: &[Resend, Settle, Correction, ListUpdate, BulkRelease],
         ..ROW
     },
     Row {
@@ -191,7 +183,7 @@ fn walk(row: &Row) {
     shop.add_failures();
     (row.earlier)(&mut shop);
     shop.back_up("backup");
-    shop.add_waiting();
+    (row.waiting)(&mut shop);
     (row.cause)(&mut shop);
     shop.let_them_fall_due();
     let holds = shop.holds_of("waiting");
@@ -211,6 +203,9 @@ fn walk(row: &Row) {
         let is_meant = row.sent_by.contains(&way);
         assert_eq!(shop.has_sent(key), is_meant, "{} and {way:?}", row.code);
     }
+
+    act(&shop, &["hold", "--all", "--note", "last"]);
+    act(&shop, &["cancel", "--all", "--yes"]);
 }
 
 /// Returns how the key of the message that it has tried to send begins.
@@ -267,11 +262,14 @@ fn try_to_send(shop: &mut Shop, way: Way) -> &'static str {
     }
 }
 
-/// Runs an action after its dry run, and returns that. Both must name the same holds.
+/// Runs an action after its dry run, and returns that. Both must give the same number of messages, and
+/// name the same holds.
 fn act(shop: &Shop, command: &[&str]) -> String {
     let plan = shop.attempt(&[command, &["--dry-run"]].concat());
     let result = shop.attempt(command);
-    assert_eq!(named_holds(&plan), named_holds(&result), "{plan}\n{result}");
+
+    let facts = |said: &str| (said.split(' ').next().map(str::to_owned), named_holds(said));
+    assert_eq!(facts(&plan), facts(&result), "{plan}\n{result}");
     plan
 }
 
@@ -280,6 +278,7 @@ fn named_holds(output: &str) -> Vec<&'static str> {
     let codes = ROWS
         .iter()
         .map(|row| row.code)
+        .chain(list::CODES)
         .filter(|code| *code != "ADOPTED");
     codes.filter(|code| output.contains(code)).collect()
 }
@@ -292,7 +291,7 @@ fn only_the_listed_ways_send_a_held_message_or_its_successor() {
 #[test]
 fn every_hold_has_a_row_here_and_in_the_manual() {
     let holds = BTreeSet::from_iter(onceward::internal::model::hold_codes());
-    let walked = ROWS.iter().map(|row| row.code).chain([list::CODE]);
+    let walked = ROWS.iter().map(|row| row.code).chain(list::CODES);
     assert_eq!(BTreeSet::from_iter(walked), holds);
 
     let page = std::fs::read_to_string(manual::path("docs/reference/reason-codes.md")).unwrap();

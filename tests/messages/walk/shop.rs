@@ -1,5 +1,6 @@
 //! The world of one hold: a followed table, a list, and a route with a fallback.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use onceward_sandbox::{Options, Sandbox};
@@ -28,6 +29,8 @@ pub struct Shop {
     mock: Option<(Agent, String)>,
     pub world: World,
     table: Connection,
+    /// What the job prints, if the messages come from one instead of the table.
+    lines: Option<RefCell<String>>,
     _fallback: Sandbox,
 }
 
@@ -49,6 +52,7 @@ impl Shop {
             mock: None,
             world,
             table,
+            lines: None,
             _fallback: fallback,
         };
         shop.sql(include_str!("../../../schema.follow.sql"));
@@ -96,11 +100,60 @@ impl Shop {
 
     /// Adds a row to the followed table, which is due in `in_ms`. A key's first one has the id `id-KEY`.
     pub fn log(&self, key: &str, to: &str, text: &str, in_ms: i64) {
+        self.ingest(|| match &self.lines {
+            Some(lines) => self.print(&mut lines.borrow_mut(), key, to, text, in_ms),
+            None => self.append(key, to, text, in_ms),
+        });
+    }
+
+    pub fn use_a_job(&mut self) {
+        self.lines = Some(RefCell::default());
+    }
+
+    fn print(&self, lines: &mut String, key: &str, to: &str, text: &str, in_ms: i64) {
+        let due_ms = self.world.now_ms() + in_ms;
+        let line = json!({"dedup_key": key, "kind": "K", "recipient": to, "payload": {"text": text}, "not_before_ms": due_ms});
+        *lines += &format!("{line}\n");
+        self.world.write("lines", lines);
+
+        let file = self.world.path("lines").display().to_string();
+        let job = [
+            "enqueue",
+            "--job=visits",
+            "--overdue=30d",
+            "--",
+            "cat",
+            &file,
+        ];
+        self.world.command(&job).exited_with_one_of(&[0, 65]);
+    }
+
+    /// Adds the source again, after its table has got the waiting rows.
+    pub fn add_table_with_waiting_rows(&mut self) {
+        self.run(&["source", "remove", "shop"]);
+        for key in WAITING {
+            self.append(key, &number(key), TEXT, 3_600_000);
+        }
+
+        let path = self.world.path("shop.db").display().to_string();
+        self.run(&[
+            "source",
+            "add",
+            "shop",
+            &path,
+            "--follow",
+            "--existing=hold",
+        ]);
+        wait("they are held", || self.world.count("HELD") == 2);
+        self.add_list();
+    }
+
+    fn append(&self, key: &str, to: &str, text: &str, in_ms: i64) {
         let sql = "INSERT INTO onceward_log (message_id, dedup_key, kind, recipient, payload, created_at_ms, not_before_ms)
                    SELECT 'id-' || ?1 || iif(count(*), count(*), ''), ?1, 'K', ?2, ?3, ?4, ?4 + ?5 FROM onceward_log WHERE dedup_key = ?1";
         let payload = json!({"text": text}).to_string();
         let values = (key, to, payload, self.world.now_ms(), in_ms);
-        self.ingest(|| assert_eq!(self.table.execute(sql, values), Ok(1)));
+        assert_eq!(self.table.execute(sql, values), Ok(1));
     }
 
     /// Adds a message with the id `twin-KEY` to `outbox.db`.
@@ -140,6 +193,10 @@ impl Shop {
         for key in WAITING {
             self.log(key, &number(key), TEXT, 3_600_000);
         }
+        self.add_list();
+    }
+
+    fn add_list(&self) {
         self.ingest(|| self.upload(&[&number("list")], "eight", &["--at", "1h"]));
     }
 
@@ -207,15 +264,6 @@ impl Shop {
 
         let sql = "SELECT destination = 'second' OR reason GLOB 'LIMIT_TOTAL:*' FROM inbox WHERE dedup_key = 'probe'";
         assert_eq!(self.world.rows("inbox", sql), "1");
-    }
-
-    /// Stores a hold whose real cause needs another kind of source.
-    pub fn plant(&mut self, code: &str) {
-        self.agent.take().unwrap().stop();
-        let sql =
-            "UPDATE inbox SET status = 'HELD', reason = ?1 || ': planted' WHERE status = 'PENDING'";
-        self.world.open("inbox").execute(sql, [code]).unwrap();
-        self.agent = Some(self.world.start());
     }
 
     /// Sets a limit, and sends each number the walk's text under another key.

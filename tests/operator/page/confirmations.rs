@@ -362,6 +362,35 @@ fn each_way_to_send_again_warns_once_a_later_message_has_gone() {
 }
 
 #[test]
+fn cancel_all_stops_a_release_also_for_what_it_has_not_reached() {
+    let page = Page::with(|world| drop(world.exits(0, &["pause"])));
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let fill = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1001)
+        INSERT INTO outbox (message_id, dedup_key, kind, recipient, payload) SELECT 'm' || i, i, 'K', '01020000001', '{}' FROM n";
+    world.open("outbox").execute(fill, []).unwrap();
+    wait("all wait", || world.count("PENDING") == 1_001);
+    world.exits(0, &["hold", "--all"]);
+
+    // A step cancels a thousand, so one of these two is left.
+    let paths = ["/release?id=m1", "/release?id=m1001"];
+    let questions = paths.map(|path| browser.get(path));
+    confirm(
+        &browser,
+        "/cancel?show=HELD",
+        &browser.get("/cancel?show=HELD"),
+    );
+    for (path, question) in paths.iter().zip(&questions) {
+        confirm(&browser, path, question);
+    }
+    assert_eq!((world.count("HELD"), world.count("PENDING")), (1, 0));
+
+    for path in paths {
+        confirm(&browser, path, &browser.get(path));
+    }
+    assert_eq!(world.count("PENDING"), 1);
+}
+
+#[test]
 fn send_all_does_not_free_the_original_of_a_corrected_number() {
     let page = Page::with(|world| drop(world.exits(0, &["pause"])));
     let (world, browser) = (&page.world, page.log_in(&[]));

@@ -47,6 +47,7 @@ fn a_conflict_shows_its_original_and_says_that_both_go_out() {
     });
     warns("The original has been sent");
     assert!(!browser.get("/").contains("/release"));
+    assert!(!browser.get("/list?show=HELD").contains("/release?show"));
     assert!(
         browser
             .get("/release?show=HELD")

@@ -34,8 +34,7 @@ use crate::policy::Policy;
 use crate::store::db::pool::Reader;
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::list_keys;
-use crate::store::inbox::rules::holds::other_sources::SourcesWithMessages;
-use crate::store::inbox::rules::holds::{self, Context, Subject};
+use crate::store::inbox::rules::holds::{self, Context};
 use crate::store::inbox::rules::versions::{OtherVersions, cancelled_original};
 use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 
@@ -215,7 +214,7 @@ impl Changes<'_> {
                 VersionRule::Replace => {
                     planned.replaces = versions.note_replacement(inbox, record)?
                 }
-                _ => versions.note_others(inbox, record)?,
+                _ => versions.note_others(inbox, record, done)?,
             }
         }
 
@@ -238,14 +237,18 @@ impl Changes<'_> {
     /// The outcomes that [`Self::write`] would have, unless a message changes first.
     fn predict(&self, plans: &[Planned]) -> Result<Vec<Outcome>, Refusal> {
         let inbox = self.operator.snapshot()?;
-        let sources = SourcesWithMessages::default();
         let is_in_bulk = self.versions.is_for_selection();
-        let context = Context::of_dry_run(&inbox, &sources, &self.operator.settings, is_in_bulk);
+        let context = Context::of_dry_run(
+            &inbox,
+            &self.versions.sources,
+            &self.operator.settings,
+            is_in_bulk,
+        );
 
         let mut outcomes = Vec::new();
         for Planned { record, change, .. } in plans {
             let holds = match change.to {
-                Status::Pending => holds::due(context, &Subject::of(record), change.occasion())?,
+                Status::Pending => holds::predict(context, record, change.occasion())?,
                 _ => Vec::new(),
             };
             let ends_retries = record.doubt == Some(Cause::Retry) && change.to == Status::Held;

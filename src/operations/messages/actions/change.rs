@@ -9,9 +9,10 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::correction::Caution;
-use super::denial::{Denial, objected, unfitting, unreadable};
+use super::denial::{objected, unfitting, unreadable};
 use super::earlier_holds;
 use super::edit_check::EditCheck;
+use super::held::Held;
 use super::lift::{Lift, OperatorHold, is_kept_in_bulk};
 use super::outcome::Changed;
 use super::run::Run;
@@ -31,33 +32,27 @@ use crate::store::inbox::{Did, Move, Record};
 
 /// Holds, releases or cancels messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(default, deny_unknown_fields)]
 pub struct Change {
     /// The action to apply.
     pub action: Action,
     /// Ids or keys.
-    #[serde(default)]
     pub messages: Vec<String>,
     /// Instead of `messages`: all matching messages that the action applies to.
-    #[serde(default)]
     pub all: Option<Filter>,
+    /// Instead of `messages`: all that have this hold. A release lifts only that.
+    pub held: Option<Held>,
     /// The source, if several outboxes have the key.
-    #[serde(default)]
     pub source: Option<String>,
     /// Only report what would change.
-    #[serde(default)]
     pub dry_run: bool,
     /// The reason, recorded in the audit log.
-    #[serde(default)]
     pub note: Option<String>,
     /// For a release: lifts only this hold.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operator_hold: Option<OperatorHold>,
     /// For a release: a person has agreed that the correction of an advertisement may be a notice.
-    #[serde(default)]
     pub is_confirmed: bool,
     /// For a bulk release: also sends corrections beside their other versions.
-    #[serde(default)]
     pub sends_both: bool,
 }
 
@@ -82,6 +77,10 @@ impl Request for Change {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        if let Some(held) = &self.held {
+            return held.apply(self, operator, who);
+        }
+
         let lift = match &self.operator_hold {
             Some(_) if self.stops() => {
                 let text = "only a release can lift an operator's hold";
@@ -138,11 +137,6 @@ impl Change {
             }
         }
         Ok(run.finish())
-    }
-
-    /// Applies the action for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
-        self.run(operator, who, Lift::All)?.or_denial(operator)
     }
 
     /// Whether the action keeps messages from being sent.

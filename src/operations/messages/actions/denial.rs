@@ -28,7 +28,7 @@ impl From<Refusal> for Denial {
 
 impl Changed {
     /// For the page, which names one message: fails if the action has refused it.
-    pub(super) fn or_denial(self, operator: &Operator) -> Result<Self, Denial> {
+    pub(crate) fn or_denial(self, operator: &Operator) -> Result<Self, Denial> {
         let Some(refused) = self.refused.first() else {
             return Ok(self);
         };

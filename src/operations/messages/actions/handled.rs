@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::apply::BATCH;
-use super::denial::Denial;
 use super::outcome::{Changed, Outcome};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
@@ -43,17 +42,6 @@ impl Request for MarkHandled {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        self.run(operator, who)
-    }
-}
-
-impl MarkHandled {
-    /// Runs the request for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
-        self.run(operator, who)?.or_denial(operator).map(drop)
-    }
-
-    fn run(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         let open = self.open_problems(operator)?;
         let mut changed = Changed::default();
         let by = By::new(who, Did::Handled, self.note.clone());
@@ -126,7 +114,9 @@ impl MarkHandled {
         }
         Ok(changed)
     }
+}
 
+impl MarkHandled {
     /// A command's filter leaves out a loss that is only inferred, as a script's `resend` does. The
     /// mark would also hide the later result. The page names the problem that a person has seen.
     fn skips(&self, record: &Record, open: &Problems) -> bool {

@@ -10,7 +10,7 @@ use super::outcome::Changed;
 use super::run::Run;
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
-use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::rules::skips::Bulk;
 use crate::store::inbox::{self, Record, jobs};
 
@@ -18,7 +18,7 @@ use crate::store::inbox::{self, Record, jobs};
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, clap::ValueEnum, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[value(rename_all = "snake_case")]
-pub(crate) enum Limit {
+pub enum Limit {
     SameText,
     PerRecipient,
     Total,
@@ -42,141 +42,101 @@ impl Limit {
     }
 }
 
-/// A [`Change`] of every message that a limit holds now. Those that a runaway job adds meanwhile
-/// stay on hold.
+/// Selects the messages that have one hold now. Those that get it meanwhile, as from a runaway job,
+/// keep it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ChangeOverLimit {
-    pub(crate) limit: Limit,
-    pub(crate) action: Action,
-    #[serde(default)]
-    pub(crate) dry_run: bool,
-    pub(crate) note: Option<String>,
+#[serde(rename_all = "snake_case")]
+pub enum Held {
+    /// By this limit.
+    OverLimit(Limit),
+    /// By this job, because it was new.
+    NewJob(String),
+    /// By `adopt`.
+    Restored {
+        /// Only those that are not yet due.
+        scheduled: bool,
+    },
 }
 
-impl Request for ChangeOverLimit {
-    const NAME: &'static str = "change_over_limit";
-    const ACTS: bool = true;
-    type Answer = Changed;
-
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        let change = Change {
-            action: self.action,
-            dry_run: self.dry_run,
-            note: self.note.clone(),
-            ..Change::default()
-        };
-        change_held(&change, self.limit.reason_code(), |_| true, operator, who)
-    }
-}
-
-/// A [`Change`] of the messages that a job has held because it was new.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ChangeNewJob {
-    pub(crate) job: String,
-    pub(crate) action: Action,
-    pub(crate) dry_run: bool,
-    pub(crate) note: Option<String>,
-}
-
-impl Request for ChangeNewJob {
-    const NAME: &'static str = "change_new_job";
-    const ACTS: bool = true;
-    type Answer = Changed;
-
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        let held = jobs::held_by(&*operator.read()?, &self.job)?;
-        let remark = self.explain(&*operator.read()?, held.is_empty())?;
-
-        let change = Change {
-            action: self.action,
-            dry_run: self.dry_run,
-            note: self.note.clone(),
-            ..Change::default()
-        };
-        let is_meant = |record: &Record| held.contains(&record.id);
-        let mut changed = change_held(&change, ReasonCode::NewJob, is_meant, operator, who)?;
-        changed.text += &remark;
-        Ok(changed)
-    }
-}
-
-impl ChangeNewJob {
-    /// What the command leaves alone, although somebody may expect otherwise. Fails if it cannot
-    /// know what is meant.
-    fn explain(&self, inbox: &Connection, finds_none: bool) -> Result<String, Refusal> {
-        const FIND_THEM: &str =
-            "Find them with `onceward queue --state HELD`, and cancel them by their keys";
-
-        let job = jobs::named(inbox, &self.job)?;
-        let is_cancel = self.action == Action::Cancel;
-        let has_untraced = is_cancel && jobs::held_without_job(inbox)? > 0;
-        // A rebuilt inbox knows no job until it has run, and then takes it for a new one.
-        let may_be_rebuilt = match &job {
-            Some(job) => job.is_new && job.command == jobs::ENQUEUE,
-            None => jobs::all(inbox)?.is_empty(),
-        };
-
-        if finds_none && has_untraced && may_be_rebuilt {
-            let text = format!(
-                "some job messages are on hold after a restore, and it is unclear whether they are from this job's first run. Nothing was cancelled. {FIND_THEM}"
-            );
-            return Err(Refusal::new(Kind::Conflict, text));
-        }
-
-        Ok(match job {
-            None if finds_none => return Err(unknown_job(&self.job)),
-            Some(job) if job.command == jobs::SEND => {
-                " This job keeps a list, whose first run is not held. Use --batch with the list's name instead.".into()
+impl Held {
+    pub(super) fn apply(
+        &self,
+        change: &Change,
+        operator: &Operator,
+        who: &str,
+    ) -> Result<Changed, Refusal> {
+        match self {
+            Self::OverLimit(limit) => {
+                change_held(change, limit.reason_code(), |_| true, operator, who)
             }
-            Some(job) if job.command == jobs::SUPPRESS => " This job adds opt-outs, and has no messages.".into(),
-            _ if has_untraced => format!(" Other job messages stay on hold because of a restore. {FIND_THEM} if you meant those too."),
-            Some(job) if finds_none && job.is_new => " The job has no held messages yet. Its first messages will be held.".into(),
-            _ => String::new(),
-        })
+            Self::NewJob(job) => {
+                let held = jobs::held_by(&*operator.read()?, job)?;
+                let remark = explain(&*operator.read()?, job, change.action, held.is_empty())?;
+
+                let is_meant = |record: &Record| held.contains(&record.id);
+                let mut changed = change_held(change, ReasonCode::NewJob, is_meant, operator, who)?;
+                changed.text += &remark;
+                Ok(changed)
+            }
+            Self::Restored { scheduled } => {
+                if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
+                    return Err(Refusal::new(
+                        Kind::Conflict,
+                        format!("{why}. Run `onceward adopt` first"),
+                    ));
+                }
+                let now = clock::now();
+                if *scheduled && !now.trusted {
+                    return Err(Refusal::try_again(format!(
+                        "the clock is not synchronised, so the agent cannot tell which messages are not yet due. {}",
+                        clock::when_to_try_again()
+                    )));
+                }
+
+                let is_meant = |record: &Record| !scheduled || is_scheduled(record, now.ms);
+                change_held(change, ReasonCode::Adopted, is_meant, operator, who)
+            }
+        }
     }
 }
 
-/// Lifts the hold that `adopt` has put on waiting messages.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ReleaseRestored {
-    /// Only those that are not yet due.
-    pub(crate) scheduled: bool,
-    pub(crate) dry_run: bool,
-    pub(crate) note: Option<String>,
-}
+/// What a change of a job's first run leaves alone, although somebody may expect otherwise. Fails if it cannot
+/// know what is meant.
+fn explain(
+    inbox: &Connection,
+    name: &str,
+    action: Action,
+    finds_none: bool,
+) -> Result<String, Refusal> {
+    const FIND_THEM: &str =
+        "Find them with `onceward queue --state HELD`, and cancel them by their keys";
 
-impl Request for ReleaseRestored {
-    const NAME: &'static str = "release_restored";
-    const ACTS: bool = true;
-    type Answer = Changed;
+    let job = jobs::named(inbox, name)?;
+    let is_cancel = action == Action::Cancel;
+    let has_untraced = is_cancel && jobs::held_without_job(inbox)? > 0;
+    // A rebuilt inbox knows no job until it has run, and then takes it for a new one.
+    let may_be_rebuilt = match &job {
+        Some(job) => job.is_new && job.command == jobs::ENQUEUE,
+        None => jobs::all(inbox)?.is_empty(),
+    };
 
-    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            return Err(Refusal::new(
-                Kind::Conflict,
-                format!("{why}. Run `onceward adopt` first"),
-            ));
-        }
-        let now = clock::now();
-        if self.scheduled && !now.trusted {
-            return Err(Refusal::try_again(format!(
-                "the clock is not synchronised, so the agent cannot tell which messages are not yet due. {}",
-                clock::when_to_try_again()
-            )));
-        }
-
-        let change = Change {
-            action: Action::Release,
-            dry_run: self.dry_run,
-            note: self.note.clone(),
-            ..Change::default()
-        };
-        let is_meant = |record: &Record| !self.scheduled || is_scheduled(record, now.ms);
-        change_held(&change, ReasonCode::Adopted, is_meant, operator, who)
+    if finds_none && has_untraced && may_be_rebuilt {
+        let text = format!(
+            "some job messages are on hold after a restore, and it is unclear whether they are from this job's first run. Nothing was cancelled. {FIND_THEM}"
+        );
+        return Err(Refusal::new(Kind::Conflict, text));
     }
+
+    Ok(match job {
+        None if finds_none => return Err(unknown_job(name)),
+        Some(job) if job.command == jobs::SEND => {
+            " This job keeps a list, whose first run is not held. Use --batch with the list's name instead.".into()
+        }
+        Some(job) if job.command == jobs::SUPPRESS => " This job adds opt-outs, and has no messages.".into(),
+        _ if has_untraced => format!(" Other job messages stay on hold because of a restore. {FIND_THEM} if you meant those too."),
+        Some(job) if finds_none && job.is_new => " The job has no held messages yet. Its first messages will be held.".into(),
+        _ => String::new(),
+    })
 }
 
 /// Whether the application has asked for a later time, and no operator has brought that forward.
@@ -185,7 +145,6 @@ pub(crate) fn is_scheduled(record: &Record, now_ms: i64) -> bool {
         && record.due_ms > now_ms
 }
 
-/// Applies a change to the messages that have this hold now. Those that get it meanwhile keep it.
 fn change_held(
     change: &Change,
     code: ReasonCode,
@@ -196,8 +155,7 @@ fn change_held(
     let mut run = Run::new(change, operator, who, Lift::Only(code));
     let mut ids = Vec::new();
     let mut after = 0;
-    let reader = operator.read()?;
-    let snapshot = reader.unchecked_transaction()?;
+    let snapshot = operator.snapshot()?;
     while let Some(records) = inbox::held_for(&snapshot, code, &mut after)? {
         for record in records.iter().filter(|record| is_meant(record)) {
             ids.push(record.message.message_id.to_string());

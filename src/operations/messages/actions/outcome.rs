@@ -15,6 +15,7 @@ use crate::base::text::remark::Remark;
 use crate::model::reason::Reason;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
+use crate::store::inbox::Record;
 
 /// How many unchanged messages a response lists.
 pub(super) const REFUSED_MAX: usize = 100;
@@ -82,6 +83,9 @@ pub struct Changed {
     /// Whether a released message has another version that waits, or may have been sent. `text`
     /// names those.
     pub has_other_versions: bool,
+    /// Those versions, for the last of the first few such messages.
+    #[serde(skip)]
+    pub(crate) other_versions: Vec<Record>,
     /// How many of `left` stay on hold because another version of their key goes, or may have
     /// arrived.
     pub passed_over: u32,

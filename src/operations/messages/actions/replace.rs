@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::for_each_match;
 use super::change::{Action, Change};
-use super::denial::{Denial, unverified};
+use super::denial::unverified;
 use super::outcome::{Changed, Outcome};
 use super::run::Run;
 use super::vendor_check::VendorCheck;
@@ -51,24 +51,6 @@ impl Request for Replace {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        self.run(operator, who).map(Run::finish)
-    }
-}
-
-/// A source and a key.
-type Event = (String, String);
-
-impl Replace {
-    pub(crate) fn new(change: Change) -> Self {
-        Self { change }
-    }
-
-    /// Runs the request for the page, which names one message.
-    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<Changed, Denial> {
-        self.run(operator, who)?.finish().or_denial(operator)
-    }
-
-    fn run<'a>(&'a self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
         let change = &self.change;
         if !matches!(change.action, Action::Release | Action::ReleaseNow) {
             return Err(Refusal::new(
@@ -97,7 +79,16 @@ impl Replace {
             }
         };
         run.named(&ids, None)?;
-        Ok(run)
+        Ok(run.finish())
+    }
+}
+
+/// A source and a key.
+type Event = (String, String);
+
+impl Replace {
+    pub(crate) fn new(change: Change) -> Self {
+        Self { change }
     }
 
     /// The ids of the named messages. Of two with one key, neither is taken, because nothing says

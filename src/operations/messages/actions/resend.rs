@@ -24,6 +24,7 @@ use super::vendor_check::VendorCheck;
 use crate::base::clock;
 use crate::base::text::remark::Remark;
 use crate::model::lifecycle::Status;
+use crate::model::reason::Occasion;
 use crate::operations::upload_lock::SENDING_IN_BULK;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
@@ -34,9 +35,9 @@ use crate::store::inbox::record::age;
 use crate::store::inbox::record::event_group::is_superseded;
 use crate::store::inbox::record::relation::copy_id;
 use crate::store::inbox::rules::handled::is_result_handled;
-use crate::store::inbox::rules::holds::Context;
 use crate::store::inbox::rules::holds::other_sources::SourcesWithMessages;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
+use crate::store::inbox::rules::holds::{self, Context};
 use crate::store::inbox::rules::objection::Objection;
 use crate::store::inbox::rules::resend::{Eligibility, NewCopy, Proof, eligibility, is_advisable};
 use crate::store::inbox::rules::same_text::SameTexts;
@@ -84,6 +85,7 @@ impl Request for Resend {
                 operator.last_known_stop()
             },
             texts: SameTexts::default(),
+            sources: SourcesWithMessages::default(),
             copied: Vec::new(),
             resent: Resent::default(),
         };
@@ -132,6 +134,7 @@ struct Run<'a> {
     /// It yields to the stops after this one. See `stops.rs`.
     last_stop: i64,
     texts: SameTexts,
+    sources: SourcesWithMessages,
     /// The rows of the messages that are copied.
     copied: Vec<i64>,
     resent: Resent,
@@ -254,8 +257,6 @@ impl Run<'_> {
         let stopped_rows = operator
             .stops_since(self.last_stop)
             .among(&inbox, records.iter())?;
-        let sources = SourcesWithMessages::default();
-        let context = Context::of_dry_run(&inbox, &sources, &operator.settings, is_in_bulk);
 
         let mut planned = Vec::new();
         for record in records {
@@ -267,8 +268,16 @@ impl Run<'_> {
 
             match plan {
                 Plan::Leave(outcome) => self.count(&inbox, &record, outcome)?,
-                Plan::Copy(terms, eligibility) if self.request.dry_run => {
-                    let answer = NewCopy::of(context, &record, eligibility)?;
+                Plan::Copy(terms, mut answer) if self.request.dry_run => {
+                    if let Ok(copy) = &mut answer {
+                        let context = Context::of_dry_run(
+                            &inbox,
+                            &self.sources,
+                            &operator.settings,
+                            is_in_bulk,
+                        );
+                        copy.holds = holds::predict(context, &record, Occasion::Resend)?;
+                    }
                     let outcome = self.outcome(&inbox, &record, &terms, answer)?;
                     self.count(&inbox, &record, outcome)?;
                 }
@@ -296,7 +305,7 @@ impl Run<'_> {
     fn write(
         &self,
         planned: Arc<Vec<(Record, CopyTerms)>>,
-    ) -> Result<Vec<Option<Result<NewCopy, Objection>>>, Refusal> {
+    ) -> Result<Vec<Option<Eligibility>>, Refusal> {
         let records = planned.iter().map(|(record, _)| record);
         let rows = records.clone().map(|record| record.id).collect();
         let stops = self.operator.stops_since(self.last_stop);
@@ -333,7 +342,7 @@ impl Run<'_> {
             Proof::Complete
         };
         let mut eligible = eligibility(inbox, record, least_proof)?;
-        if let Eligibility::Refused(objection) = eligible {
+        if let Err(objection) = eligible {
             // The advice to answer a question would lead nowhere, if the filter skips it anyway.
             if objection == Objection::FallbackUnreported
                 && (record.delivery.is_none() || has_matched_cancellation(inbox, id)?)
@@ -423,7 +432,7 @@ impl Run<'_> {
         inbox: &Connection,
         record: &Record,
         terms: &CopyTerms,
-        answer: Result<NewCopy, Objection>,
+        answer: Eligibility,
     ) -> Result<Resending, Refusal> {
         match answer {
             Ok(copy) => Ok(Resending::Queued(copy, terms.destination.clone())),

@@ -16,9 +16,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use rusqlite::Connection;
 
 use crate::base::clock;
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
-use crate::model::recipient::Region;
 use crate::operations::{Filter, Operator, Refusal};
+use crate::policy::route;
 use crate::store::inbox::Record;
 use crate::store::inbox::rules::seen::Seen;
 
@@ -45,10 +46,7 @@ pub(crate) enum Stop {
 
 impl Stop {
     pub(crate) fn matching(filter: &Filter) -> Self {
-        let mut filter = Filter {
-            as_of: None,
-            ..filter.clone()
-        };
+        let mut filter = filter.clone();
         // A message that is released, or its copy, would get that status.
         if filter.states.contains(&Status::Pending) {
             filter.states.clear();
@@ -61,7 +59,7 @@ impl Stop {
 pub(super) struct LaterStops<'a> {
     all: MutexGuard<'a, VecDeque<(i64, Stop)>>,
     since: i64,
-    region: Region,
+    settings: &'a Settings,
 }
 
 impl Operator {
@@ -97,7 +95,7 @@ impl Operator {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner),
             since,
-            region: self.settings.agent.region,
+            settings: &self.settings,
         }
     }
 
@@ -130,16 +128,7 @@ impl LaterStops<'_> {
         for stop in self.iter() {
             match stop {
                 Stop::Matches(filter) => {
-                    let rows = Vec::from_iter(records.clone().map(|record| record.id));
-                    // A copy would be new, however old its original is.
-                    let mut filter = filter.clone();
-                    if records
-                        .clone()
-                        .all(|one| matches!(one.status, Status::Failed | Status::Sent))
-                    {
-                        (filter.since_ms, filter.from_ms) = (None, None);
-                    }
-                    stopped.extend(filter.among(self.region, inbox, &rows)?);
+                    stopped.extend(self.matches(filter, inbox, records.clone())?)
                 }
                 Stop::Names(names) => {
                     let is_named = |Record { message, .. }: &&Record| {
@@ -151,6 +140,39 @@ impl LaterStops<'_> {
             }
         }
         Ok(stopped)
+    }
+
+    /// The rows of those messages that would match once they, or their copies, are queued.
+    fn matches<'r>(
+        &self,
+        filter: &Filter,
+        inbox: &Connection,
+        records: impl Iterator<Item = &'r Record> + Clone,
+    ) -> rusqlite::Result<Vec<i64>> {
+        let mut filter = filter.clone();
+        // A copy is new, however old its original is.
+        if records
+            .clone()
+            .all(|one| matches!(one.status, Status::Failed | Status::Sent))
+        {
+            (filter.since_ms, filter.from_ms) = (None, None);
+        }
+
+        // A message whose destination is gone takes that of its route.
+        let wanted = filter.destination.take();
+        let goes_there = |Record { message, .. }: &&Record| {
+            let own = message.destination.as_str();
+            let routed = match self.settings.destination(own) {
+                Some(_) => None,
+                None => route::destination(&self.settings.routes, &message.kind),
+            };
+            wanted
+                .as_deref()
+                .is_none_or(|wanted| wanted == own || Some(wanted) == routed)
+        };
+
+        let rows = Vec::from_iter(records.filter(goes_there).map(|record| record.id));
+        filter.among(self.settings.agent.region, inbox, &rows)
     }
 
     /// Whether a stop has selected exactly these messages, or all.

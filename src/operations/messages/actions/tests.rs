@@ -12,7 +12,7 @@ use super::outcome::Changed;
 use crate::base::clock;
 use crate::config::Settings;
 use crate::engine::tests::{Agent, Server};
-use crate::operations::{Action, Change, Fate, Filter, Operator, Request, Resend, Settle};
+use crate::operations::{Action, Change, Fate, Filter, Held, Operator, Request, Resend, Settle};
 use crate::store::inbox::Turn;
 use crate::store::tests::{add_message, put_in_doubt, run, select};
 
@@ -173,6 +173,14 @@ pub(super) fn every(action: Action) -> Change {
     Change {
         action,
         all: Some(Filter::default()),
+        ..Change::default()
+    }
+}
+
+pub(super) fn held_by(held: Held, action: Action) -> Change {
+    Change {
+        action,
+        held: Some(held),
         ..Change::default()
     }
 }

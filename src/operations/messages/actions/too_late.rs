@@ -96,7 +96,7 @@ impl TooLate {
 
         if !has_failed {
             self.open += 1;
-        } else if eligibility(inbox, record, Proof::WithoutFallback)?.allows_copy() {
+        } else if eligibility(inbox, record, Proof::WithoutFallback)?.is_ok() {
             self.failed += 1;
         }
         Ok(())

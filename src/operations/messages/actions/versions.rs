@@ -5,7 +5,7 @@
 //! Under `keep_first`, a bulk release sends no version if another is queued or may have arrived, or
 //! if the original is not in this agent's inbox.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 
 use rusqlite::{Connection, Result};
@@ -21,6 +21,7 @@ use crate::model::reason::Holds;
 use crate::operations::text::words;
 use crate::policy::route;
 use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::rules::holds::other_sources::SourcesWithMessages;
 use crate::store::inbox::rules::skips::Bulk;
 use crate::store::inbox::rules::versions::{self, OtherVersions, Standing};
 use crate::store::inbox::{Move, Record};
@@ -28,9 +29,10 @@ use crate::store::inbox::{Move, Record};
 /// How many messages get a warning, and how many versions each warning names.
 const NAMED_MAX: usize = 3;
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) enum VersionRule {
     /// Each message is released by itself.
+    #[default]
     Independent,
     /// Under `keep_first`, at most one version goes for each recipient: the newest of those that
     /// would have no hold left after this release.
@@ -41,6 +43,7 @@ pub(crate) enum VersionRule {
 
 /// Applies a [`VersionRule`]. It reads each event only once, so that a release of many versions
 /// takes linear time.
+#[derive(Default)]
 pub(crate) struct Versions {
     pub(super) rule: VersionRule,
     /// Set if the action skips messages by the rule in `skips.rs`.
@@ -51,10 +54,14 @@ pub(crate) struct Versions {
     pub(super) unverified: RefCell<HashSet<i64>>,
     /// The held key conflicts that were released so far.
     pub(super) released_corrections: RefCell<Vec<i64>>,
+    /// For a dry run, which must remember what it has released.
+    pub(super) sources: SourcesWithMessages,
     /// See `edited_rows.rs`.
     pub(super) edited: RefCell<Vec<String>>,
     /// By source and key: the messages that may go.
     chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
+    /// A correction stays on hold that another command could send.
+    has_kept_correction: Cell<bool>,
     warnings: RefCell<Vec<String>>,
     /// Each caution of the replacements, with the ids that it applies to.
     cautions: RefCell<Vec<(Caution, Vec<MessageId>)>>,
@@ -64,14 +71,7 @@ impl Versions {
     pub(crate) fn new(rule: VersionRule) -> Self {
         Self {
             rule,
-            bulk: None,
-            causes: RefCell::default(),
-            unverified: RefCell::default(),
-            released_corrections: RefCell::default(),
-            edited: RefCell::default(),
-            chosen: RefCell::default(),
-            warnings: RefCell::default(),
-            cautions: RefCell::default(),
+            ..Self::default()
         }
     }
 
@@ -82,7 +82,7 @@ impl Versions {
 
     /// Whether the rule lets this message go. False if a bulk release must leave it on hold, for
     /// the sake of another version.
-    pub(super) fn allow(
+    pub(crate) fn allow(
         &self,
         inbox: &Connection,
         record: &Record,
@@ -116,19 +116,34 @@ impl Versions {
             };
             chosen.insert(event.clone(), allowed);
         }
-        Ok(chosen[&event].contains(&record.id))
+        let is_allowed = chosen[&event].contains(&record.id);
+        self.has_kept_correction
+            .update(|has| has || !is_allowed && !keeps_first);
+        Ok(is_allowed)
     }
 
     /// Notes a warning about the other versions. Call this for each message that is released beside
     /// them.
-    pub(super) fn note_others(&self, inbox: &Connection, record: &Record) -> Result<()> {
+    pub(super) fn note_others(
+        &self,
+        inbox: &Connection,
+        record: &Record,
+        done: &mut Changed,
+    ) -> Result<()> {
         if Caution::ends_advertising(inbox, record)? {
             self.note_caution(Caution::NoLongerAdvertising, record);
         }
 
         let mut warnings = self.warnings.borrow_mut();
-        if warnings.len() <= NAMED_MAX {
-            warnings.extend(warning(inbox, record)?);
+        if warnings.len() <= NAMED_MAX && versions::may_have_others(inbox, record)? {
+            let others = OtherVersions::of(inbox, record)?;
+            warnings.extend(warning(record, &others));
+
+            let open = others
+                .all
+                .into_iter()
+                .filter(|(_, standing)| *standing != Standing::Failed);
+            done.other_versions = open.map(|(other, _)| other).collect();
         }
         Ok(())
     }
@@ -210,8 +225,11 @@ impl Versions {
         if changed.passed_over > 0 {
             let versions = words::count(changed.passed_over, "version stays", "versions stay");
             changed.text += &format!(
-                " {versions} on hold, because another version of the key waits or may have arrived. `onceward release --all --replace` sends corrections instead of unsent originals. If they are separate events, add --both instead, unless the route keeps the first."
+                " {versions} on hold, because another version of the key waits or may have arrived."
             );
+        }
+        if self.has_kept_correction.get() {
+            changed.text += " `onceward release --all --replace` sends corrections instead of their unsent originals. If they are separate events, use --both.";
         }
 
         let mut warnings = self.warnings.into_inner();
@@ -291,12 +309,7 @@ fn has_rival(inbox: &Connection, newest: &Record, versions: &[&Record]) -> Resul
 }
 
 /// For a plain release: which other versions wait or were sent. `None` if none does.
-fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
-    if !versions::may_have_others(inbox, record)? {
-        return Ok(None);
-    }
-    let others = OtherVersions::of(inbox, record)?;
-
+fn warning(record: &Record, others: &OtherVersions) -> Option<String> {
     let mut clauses = Vec::new();
     for (standing, words) in [
         (Standing::Sent, "was sent"),
@@ -315,7 +328,7 @@ fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
         clauses.insert(0, clause.into());
     }
     if clauses.is_empty() {
-        return Ok(None);
+        return None;
     }
 
     if clauses.len() > NAMED_MAX {
@@ -324,10 +337,10 @@ fn warning(inbox: &Connection, record: &Record) -> Result<Option<String>> {
     }
 
     let id = &record.message.message_id;
-    Ok(Some(format!(
+    Some(format!(
         "{id} does not replace the other versions of its key: {}.",
         clauses.join("; ")
-    )))
+    ))
 }
 
 #[cfg(test)]

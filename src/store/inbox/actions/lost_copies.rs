@@ -7,11 +7,12 @@
 use serde::{Deserialize, Serialize};
 
 use crate::model::lifecycle::Status;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Occasion, ReasonCode};
 use crate::store::inbox::actions::resend::CopyTerms;
 use crate::store::inbox::record::event_group::Lineage;
 use crate::store::inbox::record::relation::copy_id;
-use crate::store::inbox::rules::resend::{Eligibility, NewCopy};
+use crate::store::inbox::rules::holds::{Subject, due};
+use crate::store::inbox::rules::resend::NewCopy;
 use crate::store::inbox::{
     By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta, set_meta,
 };
@@ -86,10 +87,12 @@ impl Turn<'_> {
             }
             if !is_retained(self, copy.as_str())? {
                 let by = By::new("report", Did::Resend, None);
-                if let Ok(new) = NewCopy::of(self.context(None), &parent, Eligibility::CopyOnHold)?
-                {
-                    self.insert_copy(&parent, &CopyTerms::default(), &new, &by)?;
-                }
+                let holds = due(self.context(None), &Subject::of(&parent), Occasion::Resend)?;
+                let new = NewCopy {
+                    may_repeat: true,
+                    holds,
+                };
+                self.insert_copy(&parent, &CopyTerms::default(), &new, &by)?;
             }
 
             let Some(next) = records(self, &named(self, copy.as_str(), None)?)?.pop() else {

@@ -18,16 +18,16 @@ use rusqlite::{OptionalExtension, Result};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Occasion, ReasonCode};
 use crate::model::recipient::for_sending;
 use crate::store::db::Lossy;
 use crate::store::inbox::record::event_group::{self, Lineage};
 use crate::store::inbox::record::relation::{self, Relation, Role, copy_id};
 use crate::store::inbox::record::{age, list_keys};
-use crate::store::inbox::rules::holds::{Context, Subject};
+use crate::store::inbox::rules::holds::{Context, Subject, due};
 use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::rules::objection::Objection;
-use crate::store::inbox::rules::resend::{NewCopy, Proof, eligibility};
+use crate::store::inbox::rules::resend::{Eligibility, NewCopy, Proof, eligibility};
 use crate::store::inbox::{
     Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, named, records,
 };
@@ -74,7 +74,7 @@ impl Turn<'_> {
         terms: &CopyTerms,
         by: &By,
         settings: Option<&Settings>,
-    ) -> rusqlite::Result<Result<NewCopy, Objection>> {
+    ) -> rusqlite::Result<Eligibility> {
         let Some(record) = records(self, &[id])?.pop() else {
             return Ok(Err(Objection::Deleted));
         };
@@ -83,19 +83,20 @@ impl Turn<'_> {
             is_in_bulk: terms.is_in_bulk,
             ..self.context(settings)
         };
-        let answer = NewCopy::of(context, &record, eligibility(self, &record, terms.proof)?)?;
-        let Ok(new) = &answer else {
-            return Ok(answer);
+        let mut new = match eligibility(self, &record, terms.proof)? {
+            Ok(new) => new,
+            refused => return Ok(refused),
         };
+        new.holds = due(context, &Subject::of(&record), Occasion::Resend)?;
 
-        let copy = self.insert_copy(&record, terms, new, by)?;
+        let copy = self.insert_copy(&record, terms, &new, by)?;
         if terms.is_in_bulk {
             let age_from_ms = age::start_of_copy_ms(self, &record)?;
             self.establish(Fact::AgeFrom, copy.as_str(), &age_from_ms.to_string())?;
         } else {
             self.pass_list_hold(&record.message.dedup_key, copy.as_str())?;
         }
-        Ok(answer)
+        Ok(Ok(new))
     }
 
     /// Inserts a copy of `parent` without checking its eligibility, and returns the copy's id.

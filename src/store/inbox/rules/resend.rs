@@ -2,11 +2,10 @@
 
 use rusqlite::Connection;
 
-use super::holds::{Context, Subject, due};
 use super::objection::{Grounds, Objection};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{self, Occasion, ReasonCode};
+use crate::model::reason::{self, ReasonCode};
 use crate::policy::route;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::rules::names::Names;
@@ -22,43 +21,17 @@ pub(crate) enum Proof {
     WithoutFallback,
 }
 
-/// Whether `resend` may copy a message.
-pub(crate) enum Eligibility {
-    Copy,
-    /// A restore may have lost an earlier copy, so an operator must release this one.
-    CopyOnHold,
-    Refused(Objection),
-}
-
-impl Eligibility {
-    pub(crate) fn allows_copy(&self) -> bool {
-        matches!(self, Self::Copy | Self::CopyOnHold)
-    }
-}
-
 /// What the copy of a message starts with. The write stores this, and a dry run prints it.
+#[derive(Default)]
 pub(crate) struct NewCopy {
-    /// See [`Eligibility::CopyOnHold`].
+    /// A restore may have lost an earlier copy, so an operator must release this one.
     pub(crate) may_repeat: bool,
-    /// Its other holds.
+    /// Its other holds, once the caller has asked `holds::due`.
     pub(crate) holds: Vec<String>,
 }
 
-impl NewCopy {
-    pub(crate) fn of(
-        context: Context<'_>,
-        parent: &Record,
-        eligibility: Eligibility,
-    ) -> rusqlite::Result<Result<Self, Objection>> {
-        let may_repeat = match eligibility {
-            Eligibility::Copy => false,
-            Eligibility::CopyOnHold => true,
-            Eligibility::Refused(objection) => return Ok(Err(objection)),
-        };
-        let holds = due(context, &Subject::of(parent), Occasion::Resend)?;
-        Ok(Ok(Self { may_repeat, holds }))
-    }
-}
+/// Whether `resend` may copy a message.
+pub(crate) type Eligibility = Result<NewCopy, Objection>;
 
 pub(crate) fn eligibility(
     inbox: &Connection,
@@ -68,13 +41,14 @@ pub(crate) fn eligibility(
     match objection(inbox, record.id, Grounds::FinalFailure)? {
         None => {}
         Some(Objection::FallbackUnreported) if proof == Proof::WithoutFallback => {}
-        Some(objection) => return Ok(Eligibility::Refused(objection)),
+        Some(objection) => return Ok(Err(objection)),
     }
 
-    if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
-        return Ok(Eligibility::CopyOnHold);
-    }
-    Ok(Eligibility::Copy)
+    let may_repeat = predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some();
+    Ok(Ok(NewCopy {
+        may_repeat,
+        holds: Vec::new(),
+    }))
 }
 
 /// Whether to suggest a resend. It would be of no use to an invalid number, and would send the old
@@ -84,7 +58,7 @@ pub(crate) fn is_advisable(
     record: &Record,
     proof: Proof,
 ) -> rusqlite::Result<bool> {
-    if !eligibility(inbox, record, proof)?.allows_copy() || has_invalid_number(inbox, record)? {
+    if eligibility(inbox, record, proof)?.is_err() || has_invalid_number(inbox, record)? {
         return Ok(false);
     }
 

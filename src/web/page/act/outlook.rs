@@ -13,7 +13,6 @@ use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_unt
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::{Fate, Refusal, Settle};
 use crate::store::inbox::Record;
-use crate::store::inbox::rules::versions::{OtherVersions, Standing};
 use crate::web::page::Visit;
 use crate::web::page::words::{full_stop, say};
 
@@ -76,11 +75,10 @@ impl Visit<'_> {
     }
 
     /// The warning for an original that is sent beside other versions, and the links to those.
-    pub(super) fn versions_beside(&self, record: &Record) -> Result<Value, Refusal> {
-        let mut others = OtherVersions::of(&*self.operator.read()?, record)?.all;
-        others.retain(|(_, standing)| *standing != Standing::Failed);
+    pub(super) fn versions_beside(&self, plan: &Changed) -> Result<Value, Refusal> {
+        let others = &plan.other_versions;
 
-        let warning = if others.iter().any(|(other, _)| other.is_conflict()) {
+        let warning = if others.iter().any(Record::is_conflict) {
             self.words.say(
                 "This message has been corrected. It goes with the old number and text, and does not replace the correction.",
                 "고친 메시지가 따로 있습니다. 이 메시지는 고치기 전의 번호와 내용으로 발송되며, 고친 메시지는 그대로 남습니다.",
@@ -93,7 +91,7 @@ impl Visit<'_> {
         };
 
         let newest = others.iter().rev().take(super::OTHERS_SHOWN as usize);
-        let links = newest.map(|(other, _)| self.version_link(other));
+        let links = newest.map(|other| self.version_link(other));
         Ok(context! { warning, links => links.collect::<Result<Vec<_>, _>>()? })
     }
 

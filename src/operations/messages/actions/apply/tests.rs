@@ -2,9 +2,9 @@
 
 use crate::operations::messages::actions::lift::Lift;
 use crate::operations::messages::actions::tests::{
-    HELD, RESTORED, SENT, at_desk, every, named, release, resend, resend_all,
+    HELD, RESTORED, SENT, at_desk, every, held_by, named, release, resend, resend_all,
 };
-use crate::operations::{Action, Change, ReleaseRestored, Replace};
+use crate::operations::{Action, Change, Held, Replace};
 use crate::store::tests::{put_in_doubt, select};
 
 const CANCELLED: &str = "status = 'CANCELLED', reason = 'WITHDRAWN: by the application'";
@@ -57,11 +57,10 @@ fn a_cancellation_after_the_selection_fails_only_an_action_that_named_the_messag
         desk.add("before-the-write", &[RESTORED]);
         desk.add("wanted", &[RESTORED]);
         desk.meanwhile_set("before-the-write", CANCELLED);
-        let done = desk.ask(ReleaseRestored {
-            scheduled: false,
-            dry_run: false,
-            note: None,
-        });
+        let done = desk.ask(held_by(
+            Held::Restored { scheduled: false },
+            Action::Release,
+        ));
         assert_eq!((done.changed, done.left), (1, 0));
 
         desk.add("before-the-plan", &[CANCELLED]);

@@ -3,12 +3,10 @@
 use crate::base::clock::{self, Now};
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::actions::tests::{
-    ERROR, HELD, RESTORED, WIPED, at_desk, every, hours_old, named, never_received, release,
-    resend, serve, solapi, text_for,
+    ERROR, HELD, RESTORED, WIPED, at_desk, every, held_by, hours_old, named, never_received,
+    release, resend, serve, solapi, text_for,
 };
-use crate::operations::{
-    Action, Change, ChangeNewJob, Filter, MarkHandled, ReleaseRestored, Settle,
-};
+use crate::operations::{Action, Change, Filter, Held, MarkHandled, Settle};
 use crate::store::inbox::mark_as_copy;
 use crate::store::tests::{add_row, select};
 
@@ -84,11 +82,7 @@ fn a_bulk_release_leaves_the_holds_that_it_was_not_meant_for() {
         desk.add("both", &[HELD, "reason = 'ADOPTED: restored; HOLD: wait'"]);
         assert_eq!(desk.ask(every(Action::Release)).still_held, 1);
 
-        let restored = |scheduled| ReleaseRestored {
-            scheduled,
-            dry_run: false,
-            note: None,
-        };
+        let restored = |scheduled| held_by(Held::Restored { scheduled }, Action::Release);
         desk.add("due", &[RESTORED]);
         desk.add("corrected", &[RESTORED]);
         desk.correct("corrected#2", &[]);
@@ -206,12 +200,7 @@ fn a_cancellation_spares_a_correction_and_ends_the_resends_of_a_list() {
 #[test]
 fn a_selection_takes_only_the_messages_that_were_meant() {
     at_desk("", |desk| {
-        let of_job = |action| ChangeNewJob {
-            job: "ours".into(),
-            action,
-            dry_run: false,
-            note: None,
-        };
+        let of_job = |action| held_by(Held::NewJob("ours".into()), action);
         desk.add("ow-j1", &[RESTORED]);
         desk.refuses(of_job(Action::Cancel), "it is unclear");
 

@@ -84,7 +84,7 @@ pub(crate) fn why_impossible(
         return Ok(Some(why));
     }
 
-    let is_blocked = eligibility(inbox, record, Proof::WithoutFallback)?.allows_copy()
+    let is_blocked = eligibility(inbox, record, Proof::WithoutFallback)?.is_ok()
         && !opted_out(std::slice::from_ref(record), operator).is_empty();
     Ok(is_blocked.then(has_opted_out))
 }

@@ -108,6 +108,27 @@ fn a_second_hold_of_a_list_ends_what_a_release_has_let_pass() {
 }
 
 #[test]
+fn a_hold_of_a_destination_covers_the_messages_that_are_rerouted_to_it() {
+    let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://127.0.0.1:9/other'";
+    at_desk(other, |desk| {
+        desk.add("rerouted", &[HELD, "destination = 'gone'"]);
+        desk.add("elsewhere", &[HELD, "destination = 'other'"]);
+
+        let earlier = begin(desk);
+        let at_d = Filter {
+            destination: Some("d".into()),
+            ..Filter::default()
+        };
+        desk.ask(Change {
+            all: Some(at_d),
+            ..every(Action::Hold)
+        });
+        every(Action::Release).answer(&earlier, "test").unwrap();
+        assert_eq!(desk.all("PENDING"), "elsewhere");
+    });
+}
+
+#[test]
 fn a_dry_run_stops_nothing() {
     at_desk("", |desk| {
         desk.add("a", &[HELD]);

@@ -25,7 +25,7 @@ use self::other_sources::SourcesWithMessages;
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::message::Message;
-use crate::model::reason::{Occasion, Rule};
+use crate::model::reason::{Occasion, Reason, ReasonCode, Rule};
 use crate::model::recipient::Region;
 use crate::store::inbox::{Record, named, records};
 
@@ -123,6 +123,20 @@ pub(crate) fn due(
             Rule::OtherRegion => holds.extend(other_region::due(context, subject, occasion)?),
             Rule::DayPassed => holds.extend(day_passed::due(context, subject, occasion)?),
         }
+    }
+    Ok(holds)
+}
+
+/// [`due`], for a dry run. Its later messages then meet this one as if it had been queued.
+pub(crate) fn predict(
+    context: Context<'_>,
+    record: &Record,
+    occasion: Occasion,
+) -> Result<Vec<String>> {
+    let holds = due(context, &Subject::of(record), occasion)?;
+    let is_twin = |hold: &String| Reason::parse(hold).code == ReasonCode::OtherSource;
+    if !holds.iter().any(is_twin) {
+        context.sources.expected.borrow_mut().insert(record.id);
     }
     Ok(holds)
 }

@@ -5,6 +5,7 @@
 //! twice, or corrected in the wrong source. Such messages are *twins*.
 
 use std::cell::RefCell;
+use std::collections::HashSet;
 
 use rusqlite::{Connection, Result};
 
@@ -21,12 +22,16 @@ use crate::store::inbox::{Record, has_key, known_key};
 /// The sources that have, or have had, a message in the inbox, including removed ones. They are read
 /// once, so that an inbox with one source needs no query for each message.
 #[derive(Debug, Default)]
-pub(crate) struct SourcesWithMessages(RefCell<Option<Vec<String>>>);
+pub(crate) struct SourcesWithMessages {
+    names: RefCell<Option<Vec<String>>>,
+    /// The rows that a dry run has let go so far, themselves or as copies.
+    pub(super) expected: RefCell<HashSet<i64>>,
+}
 
 impl SourcesWithMessages {
     /// Call this before a message of the source is stored.
     pub(in crate::store::inbox) fn note(&self, source: &str) {
-        if let Some(names) = &mut *self.0.borrow_mut()
+        if let Some(names) = &mut *self.names.borrow_mut()
             && !names.iter().any(|name| name == source)
         {
             names.push(source.to_owned());
@@ -35,7 +40,7 @@ impl SourcesWithMessages {
 
     /// The sources other than `own` that have this key.
     fn others_with(&self, inbox: &Connection, own: &str, key: &str) -> Result<Vec<String>> {
-        let mut names = self.0.borrow_mut();
+        let mut names = self.names.borrow_mut();
         if names.is_none() {
             let mut select = inbox.prepare_cached(SOURCES)?;
             *names = Some(
@@ -79,7 +84,11 @@ impl SourcesWithMessages {
     ) -> Result<Option<String>> {
         for twin in self.in_others(inbox, record)? {
             let counts = twins == Twins::All || twin.id > record.id;
-            if counts && is_same(inbox, &twin, record)? && may_reach_customer(inbox, &twin)? {
+            let is_expected = self.expected.borrow().contains(&twin.id);
+            if counts
+                && is_same(inbox, &twin, record)?
+                && (is_expected || may_reach_customer(inbox, &twin)?)
+            {
                 return Ok(Some(ReasonCode::OtherSource.with(format_args!(
                     "{} of the source {} has the same key and number, so the customer may get both",
                     twin.message.message_id, twin.source
