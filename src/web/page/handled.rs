@@ -175,11 +175,10 @@ impl Visit<'_> {
             return self.go_to(outcome, &self.after_handling(id));
         }
 
-        let number = |name| self.field(name).and_then(|value| value.parse().ok());
         let (Some(kind), Some(as_of), Some(until_ms)) = (
             self.problem_to_handle(),
-            number("as_of"),
-            number("until_ms"),
+            self.number("as_of"),
+            self.number("until_ms"),
         ) else {
             return Err(self.unconfirmed());
         };

@@ -44,7 +44,7 @@ impl Visit<'_> {
 
     /// The heading and hint for an empty search. A typo must not read as "this customer was not
     /// notified".
-    pub(super) fn missing(&self, q: &str, matched: Option<Match>, days: u64) -> (&str, String) {
+    pub(super) fn missing(&self, q: &str, matched: Match, days: u64) -> (&str, String) {
         let words = &self.words;
         let is_number = self.is_number(q);
         let is_valid =
@@ -67,7 +67,7 @@ impl Visit<'_> {
                 "Only the list {batch} was searched.",
                 "{batch} 명단에서만 찾았습니다."
             )
-        } else if is_number && matched == Some(Match::LastDigits) {
+        } else if is_number && matched == Match::LastDigits {
             say!(
                 words,
                 "No message to a number that ends like this is on record for the last {days} days. Erased messages are not searched.",

@@ -1,5 +1,7 @@
 //! A request of a logged-in user: its fields, its rights, and the frame around each screen.
 
+use std::str::FromStr;
+
 use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::{Answer, Head};
@@ -76,6 +78,10 @@ impl<'a> Visit<'a> {
     pub(super) fn field(&self, name: &str) -> Option<&str> {
         let (_, value) = self.fields.iter().find(|(known, _)| known == name)?;
         Some(value.trim()).filter(|value| !value.is_empty())
+    }
+
+    pub(super) fn number<T: FromStr>(&self, name: &str) -> Option<T> {
+        self.field(name)?.parse().ok()
     }
 
     /// The lines of a field that takes a list, however often it is given.

@@ -169,10 +169,7 @@ impl Visit<'_> {
     }
 
     fn progress(&self, batch: &str) -> Result<Answer, Refusal> {
-        let first: u32 = self
-            .field("after")
-            .and_then(|after| after.parse().ok())
-            .unwrap_or(0);
+        let first: u32 = self.number("after").unwrap_or(0);
         let end = first.saturating_add(ROWS_PER_PAGE);
         let show = ShowBatch {
             name: batch.to_owned(),
@@ -319,7 +316,7 @@ impl Visit<'_> {
             _ => return Err(self.unconfirmed()),
         };
 
-        let as_of = self.field("as_of").and_then(|as_of| as_of.parse().ok());
+        let as_of = self.number("as_of");
         let filter = Filter {
             key: Some(BatchName::pattern(batch)?),
             as_of,

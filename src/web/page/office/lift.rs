@@ -53,8 +53,7 @@ impl Visit<'_> {
     }
 
     fn lifting(&self) -> Result<Option<Lifting>, Refusal> {
-        let number = |name| self.field(name).and_then(|value| value.parse().ok());
-        match number("opt_out").zip(number("since")) {
+        match self.number("opt_out").zip(self.number("since")) {
             Some((id, at_ms)) => Lifting::of(self.operator, id, at_ms),
             None => Ok(None),
         }

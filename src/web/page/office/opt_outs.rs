@@ -23,7 +23,7 @@ const OPTIONS: [&str; 5] = ["column", "where", "ignored", "class", "note"];
 impl Visit<'_> {
     pub(in crate::web::page) fn opt_outs(&self) -> Result<Answer, Refusal> {
         let number = self.field("number");
-        let after = self.field("after").and_then(|after| after.parse().ok());
+        let after = self.number("after");
         let request = ListOptOuts {
             recipient: number.map(Into::into),
             after,
