@@ -95,8 +95,7 @@ impl Server {
             record.reason.as_deref(),
         );
 
-        self.run(async |client| {
-            client.batch_execute(BEGIN).await?;
+        self.transaction(async |client| {
             let sql = "UPDATE onceward.outbox SET status = $3, reason = $4, updated_at_ms = $5
                         WHERE message_id = $1 AND claimed_by = $2 AND status = 'PUBLISHED'";
             let id = record.message.message_id.as_str();
@@ -114,7 +113,7 @@ impl Server {
                     ],
                 )
                 .await?;
-            client.batch_execute("COMMIT").await
+            Ok(())
         })
     }
 

@@ -7,8 +7,8 @@
 use serde::{Deserialize, Serialize};
 use tokio_postgres::types::Type;
 
+use super::Server;
 use super::encoding::Lacking;
-use super::{BEGIN, Server};
 use crate::store::db::DbError;
 use crate::store::inbox::jobs::Job;
 use crate::store::inbox::jobs::shared::{SharedJob, SharedJobs};
@@ -36,8 +36,7 @@ pub(super) fn publish_jobs(server: &mut Server, this: &str, jobs: &[Job]) -> Res
     let delete = "DELETE FROM onceward.pause_confirmation WHERE starts_with(agent, $1 || ' {')";
     let insert = "INSERT INTO onceward.pause_confirmation
                   SELECT $1 || ' ' || name, coalesce(onceward.now_ms() - age_ms, 0) FROM unnest($2, $3) AS job (name, age_ms)";
-    server.run(async |client| {
-        client.batch_execute(BEGIN).await?;
+    server.transaction(async |client| {
         let lacking = Lacking::among(client, names.iter().map(String::as_str)).await?;
         let names = Vec::from_iter(names.iter().map(|name| lacking.escape_in(name)));
         let ages = Vec::from_iter(jobs.iter().map(age_ms));
@@ -53,7 +52,7 @@ pub(super) fn publish_jobs(server: &mut Server, this: &str, jobs: &[Job]) -> Res
                 ],
             )
             .await?;
-        client.batch_execute("COMMIT").await.map(|()| true)
+        Ok(true)
     })
 }
 

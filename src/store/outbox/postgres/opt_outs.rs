@@ -24,8 +24,7 @@ impl Server {
         opt_in: bool,
     ) -> Result<i64, DbError> {
         let region = self.region;
-        self.run(async |client| {
-            client.batch_execute(BEGIN).await?;
+        self.transaction(async |client| {
             let recipients = spellings(client, recipients, region).await?;
             let note = storable(client, [note]).await?.remove(0);
 
@@ -43,9 +42,7 @@ impl Server {
                     ],
                 )
                 .await?;
-            let now_ms = client.query_typed_one("SELECT onceward.now_ms()", &[]).await?.get(0);
-            client.batch_execute("COMMIT").await?;
-            Ok(now_ms)
+            Ok(client.query_typed_one("SELECT onceward.now_ms()", &[]).await?.get(0))
         })
     }
 }
@@ -56,10 +53,8 @@ pub(super) fn count_unpublishable(
     recipients: &[&str],
 ) -> Result<usize, DbError> {
     let region = server.region;
-    server.run(async |client| {
-        client.batch_execute(BEGIN).await?;
+    server.transaction(async |client| {
         let found = spellings(client, recipients, region).await?;
-        client.batch_execute("COMMIT").await?;
         Ok(found.iter().filter(|one| one.is_none()).count())
     })
 }

@@ -282,8 +282,7 @@ impl Server {
     /// Runs a trial transaction, and returns warnings about PostgreSQL settings that can lose
     /// commits.
     pub fn check(&mut self) -> Result<Vec<&'static str>, DbError> {
-        self.run(async |client| {
-            client.batch_execute(BEGIN).await?;
+        self.transaction(async |client| {
             let row = client
                 .query_typed_one(
                     "SELECT current_setting('fsync') = 'off' AS is_unsynced, current_setting('synchronous_standby_names') = ''
@@ -291,7 +290,6 @@ impl Server {
                     &[],
                 )
                 .await?;
-            client.batch_execute("COMMIT").await?;
 
             let warnings = [
                 ("is_unsynced", "fsync is off: a power failure can corrupt the database and cause duplicate messages"),

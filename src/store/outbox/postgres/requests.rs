@@ -64,8 +64,7 @@ impl RequestTable for PostgresOutbox {
             .collect();
         let agent = &self.agent;
 
-        self.server.run(async |client| {
-            client.batch_execute(BEGIN).await?;
+        self.server.transaction(async |client| {
             // A request stays unanswered while an application locks its message's row, or if that
             // row was reassigned.
             let key = as_bytes(&["dedup_key"]);
@@ -84,7 +83,6 @@ impl RequestTable for PostgresOutbox {
 
             revise(client, &revisions).await?;
             write_answers(client, &answers).await?;
-            client.batch_execute("COMMIT").await?;
             Ok(answers.len())
         })
     }
@@ -94,7 +92,8 @@ impl RequestTable for PostgresOutbox {
                         SELECT id FROM onceward.outbox_request
                          WHERE id IN (SELECT id FROM onceward.outbox_request ORDER BY id LIMIT 500) AND answered_at_ms < $1
                            FOR UPDATE SKIP LOCKED)";
-        Ok(self.has_request_table()? && self.server.commit(delete, (&before_ms, Type::INT8))? > 0)
+        Ok(self.has_request_table()?
+            && self.server.commit(delete, &[(&before_ms, Type::INT8)])? > 0)
     }
 }
 
@@ -227,16 +226,6 @@ impl Server {
             &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)],
         )?;
         Ok(rows.iter().map(read).collect())
-    }
-
-    /// Runs one statement in a durable transaction, and returns the number of affected rows.
-    fn commit(&mut self, sql: &str, parameter: Parameter<'_>) -> Result<u64, DbError> {
-        self.run(async |client| {
-            client.batch_execute(BEGIN).await?;
-            let count = client.execute_typed(sql, &[parameter]).await?;
-            client.batch_execute("COMMIT").await?;
-            Ok(count)
-        })
     }
 }
 

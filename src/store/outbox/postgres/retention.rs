@@ -2,7 +2,7 @@
 
 use tokio_postgres::types::Type;
 
-use super::{BEGIN, PostgresOutbox};
+use super::PostgresOutbox;
 use crate::base::clock;
 use crate::store::db::DbError;
 
@@ -16,8 +16,7 @@ impl PostgresOutbox {
     ) -> Result<bool, DbError> {
         let after = self.retention_cursor;
         let keys_ms = clock::ms(self.key_retention);
-        let (next, deleted_keys) = self.server.run(async |client| {
-            client.batch_execute(BEGIN).await?;
+        let (next, deleted_keys) = self.server.transaction(async |client| {
             // A row's age also depends on `claimed_at_ms`, which the database's clock sets. An
             // agent with a wrong clock therefore cannot make a recently claimed row look old.
             let page = client
@@ -54,7 +53,6 @@ impl PostgresOutbox {
                     &[(&keys_ms, Type::INT8)],
                 )
                 .await?;
-            client.batch_execute("COMMIT").await?;
             Ok((page.try_get::<_, Option<i64>>("next")?, deleted_keys))
         })?;
 

@@ -7,7 +7,7 @@
 
 use tokio_postgres::types::Type;
 
-use super::{BEGIN, PostgresOutbox, Server};
+use super::{PostgresOutbox, Server};
 use crate::base::text::shell;
 use crate::store::db::DbError;
 
@@ -71,15 +71,9 @@ impl PostgresOutbox {
     /// together would wait for each other.
     fn mark_registration(&mut self) -> Result<(), DbError> {
         let (agent, version) = (&self.agent, self.version());
-        self.server.run(async |client| {
-            client.batch_execute(BEGIN).await?;
-            client
-                .execute_typed(
-                    "UPDATE onceward.agent SET version = $2 WHERE id = $1 AND version <> $2",
-                    &[(agent, Type::TEXT), (&version, Type::TEXT)],
-                )
-                .await?;
-            client.batch_execute("COMMIT").await
-        })
+        let sql = "UPDATE onceward.agent SET version = $2 WHERE id = $1 AND version <> $2";
+        self.server
+            .commit(sql, &[(agent, Type::TEXT), (&version, Type::TEXT)])
+            .map(drop)
     }
 }

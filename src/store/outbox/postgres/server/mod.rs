@@ -110,6 +110,28 @@ impl Server {
         self.run(async |client| statement(client, sql, values).await)
     }
 
+    /// Runs `work` between [`super::BEGIN`] and the commit.
+    pub(super) fn transaction<T>(
+        &mut self,
+        work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
+    ) -> Result<T, DbError> {
+        self.run(async |client| {
+            client.batch_execute(super::BEGIN).await?;
+            let done = work(client).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(done)
+        })
+    }
+
+    /// Runs one statement in a [`Self::transaction`]. Returns the number of changed rows.
+    pub(super) fn commit(
+        &mut self,
+        sql: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+    ) -> Result<u64, DbError> {
+        self.transaction(async |client| client.execute_typed(sql, values).await)
+    }
+
     /// Runs `work`. An error closes the connection, which rolls back any open transaction.
     ///
     /// Unless it reads only the system catalogs, `work` must start with [`super::BEGIN`], which
