@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::model::fingerprint::random;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::StoredLogin;
 use crate::store::inbox::logins;
-use crate::store::inbox::{self, Login, StoredLogin};
 
 const LINK_LIFETIME_MS: i64 = 10 * 60_000;
 /// The default lifetime of a browser session.
@@ -119,13 +119,11 @@ impl Request for CreateLogin {
 
         let code = self.new_code()?;
         let link = digest_of(&code);
-        let login = Login {
-            who: self.audit_name(who)?,
-            may_act: !self.read_only,
-        };
+        let name = self.audit_name(who)?;
+        let may_act = !self.read_only;
         let send_lists = self.send_lists;
         operator.write(move |turn| {
-            turn.add_login_link(&link, &login, turn.now_ms + LINK_LIFETIME_MS)?;
+            turn.add_login_link(&link, &name, may_act, turn.now_ms + LINK_LIFETIME_MS)?;
             if send_lists {
                 turn.allow_sending_lists(&link)?;
             }
@@ -183,12 +181,6 @@ impl Operator {
     pub(crate) fn session(&self, cookie: &str) -> Result<Option<StoredLogin>, Refusal> {
         let found = logins::find_login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?;
         Ok(found.filter(|login| !login.is_link))
-    }
-
-    /// The login that this session cookie belongs to.
-    pub fn login(&self, cookie: &str) -> Result<Option<Login>, Refusal> {
-        let reader = self.read()?;
-        Ok(inbox::login(&reader, &digest_of(cookie), clock::wall_ms())?)
     }
 }
 

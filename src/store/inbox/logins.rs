@@ -6,15 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::store::inbox::Turn;
 
-/// A user of the page.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Login {
-    /// The name in the audit log.
-    pub who: String,
-    /// False for a read-only login.
-    pub may_act: bool,
-}
-
 const ID_LENGTH: usize = 8;
 
 /// A link or a browser session, without its secret.
@@ -36,15 +27,14 @@ pub(crate) struct StoredLogin {
 
 impl StoredLogin {
     fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
-        let is_migrated = row.as_ref().column_index("id").is_ok();
-        let id: Option<String> = if is_migrated { row.get("id")? } else { None };
+        let id: Option<String> = row.get("id")?;
         let digest: String = row.get("digest")?;
         Ok(Self {
             id: id.unwrap_or_else(|| login_id(&digest)),
             who: row.get("who")?,
             is_link: row.get("is_link")?,
             may_act: row.get("may_act")?,
-            may_send_lists: is_migrated && row.get("may_send_lists")?,
+            may_send_lists: row.get("may_send_lists")?,
             expires_at_ms: row.get("until_ms")?,
         })
     }
@@ -72,13 +62,14 @@ impl Turn<'_> {
     pub fn add_login_link(
         &self,
         digest: &str,
-        login: &Login,
+        who: &str,
+        may_act: bool,
         until_ms: i64,
     ) -> rusqlite::Result<()> {
         self.execute("DELETE FROM page_login WHERE until_ms < ?1", [self.now_ms])?;
         self.execute(
             "INSERT INTO page_login (digest, is_link, who, may_act, until_ms) VALUES (?1, 1, ?2, ?3, ?4)",
-            params![digest, login.who, login.may_act, until_ms],
+            params![digest, who, may_act, until_ms],
         )
         .map(drop)
     }
@@ -97,19 +88,6 @@ impl Turn<'_> {
         )?;
         Ok(opened == 1)
     }
-}
-
-/// The unexpired session with the digest `browser`.
-pub(crate) fn login(
-    inbox: &Connection,
-    browser: &str,
-    now_ms: i64,
-) -> rusqlite::Result<Option<Login>> {
-    let session = find_login(inbox, browser, now_ms)?.filter(|login| !login.is_link);
-    Ok(session.map(|login| Login {
-        who: login.who,
-        may_act: login.may_act,
-    }))
 }
 
 pub(crate) fn find_login(

@@ -70,8 +70,7 @@ pub(crate) use self::identity::{
 };
 pub use self::identity::{agent_id, path, set_agent_id};
 pub(crate) use self::identity::{needs_adopt, new_agent_id};
-pub(crate) use self::logins::Login;
-pub(crate) use self::logins::{StoredLogin, login};
+pub(crate) use self::logins::StoredLogin;
 pub(crate) use self::meta_keys::Meta;
 use self::meta_keys::{meta, remove_meta, set_meta};
 pub(crate) use self::privacy::remnants::Erasure;

@@ -101,7 +101,7 @@ pub(super) fn form<'a>(head: &Head, body: &'a [u8]) -> Vec<(Cow<'a, str>, Cow<'a
 
 /// Whether a signed-in user is posting a form that can hold a file.
 pub(in crate::web) fn is_upload(operator: &Operator, head: &Head) -> bool {
-    let is_signed_in = |cookie| matches!(operator.login(cookie), Ok(Some(_)));
+    let is_signed_in = |cookie| matches!(operator.session(cookie), Ok(Some(_)));
     takes(head)
         && boundary(head).is_some()
         && login::session_cookie(operator, head).is_some_and(is_signed_in)
