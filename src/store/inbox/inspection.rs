@@ -12,6 +12,7 @@ use crate::base::clock::{self, DAY_MS};
 use crate::model::problem::Problem;
 use crate::model::recipient::{self, Region};
 use crate::store::db::Lossy;
+use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::{Meta, meta, remove_meta, set_meta};
 
 /// The interval of the heartbeat. `v_agent` calls an agent SILENT after 150 seconds without one.
@@ -60,7 +61,7 @@ pub(crate) fn stored_problems(inbox: &Connection) -> rusqlite::Result<Vec<Stored
 
 /// The time of the last heartbeat, UTC milliseconds.
 pub(crate) fn last_seen_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(meta(inbox, Meta::Seen)?.and_then(|text| text.parse().ok()))
+    meta_number(inbox, Meta::Seen)
 }
 
 /// Records that the agent is not running. A copy of a running agent's file needs this too.

@@ -5,6 +5,8 @@ use std::fmt::Display;
 
 use rusqlite::types::Assign;
 use rusqlite::{Connection, OptionalExtension, Result, ToSql};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::store::db::Lossy;
 
@@ -197,6 +199,22 @@ pub(super) fn meta(inbox: &Connection, key: impl Into<Key>) -> Result<Option<Str
 
 pub(super) fn meta_number(inbox: &Connection, key: impl Into<Key>) -> Result<Option<i64>> {
     Ok(meta(inbox, key)?.and_then(|text| text.parse().ok()))
+}
+
+/// A value that is stored as JSON. `None` also if it is unreadable.
+pub(super) fn meta_json<T: DeserializeOwned>(
+    inbox: &Connection,
+    key: impl Into<Key>,
+) -> Result<Option<T>> {
+    Ok(meta(inbox, key)?.and_then(|json| serde_json::from_str(&json).ok()))
+}
+
+pub(super) fn set_meta_json(
+    inbox: &Connection,
+    key: impl Into<Key>,
+    value: &impl Serialize,
+) -> Result<()> {
+    set_meta(inbox, key, &serde_json::json!(value).to_string())
 }
 
 pub(super) fn set_meta(inbox: &Connection, key: impl Into<Key>, value: &str) -> Result<()> {

@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 use crate::model::content::Rendered;
 use crate::model::message::{DestinationName, MessageId};
 use crate::store::db::NamedRow;
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
 use crate::store::inbox::queue::due::{read_waiting, waiting_columns};
 use crate::store::inbox::rules::objection::{Grounds, objection};
-use crate::store::inbox::{By, Did, Fact, Meta, Turn, Waiting, meta, queue_heads, set_meta};
+use crate::store::inbox::{By, Did, Fact, Meta, Turn, Waiting, queue_heads};
 
 /// A failover in progress, for `status` and alerts.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -26,9 +27,7 @@ impl ActiveFailover {
     /// The failovers that the agent last recorded as active. They may be out of date while the
     /// agent is stopped.
     pub(crate) fn read_all(inbox: &Connection) -> rusqlite::Result<BTreeSet<Self>> {
-        Ok(meta(inbox, Meta::Failovers)?
-            .and_then(|json| serde_json::from_str(&json).ok())
-            .unwrap_or_default())
+        Ok(meta_json(inbox, Meta::Failovers)?.unwrap_or_default())
     }
 
     pub(crate) fn headline(&self) -> String {
@@ -72,8 +71,7 @@ impl Turn<'_> {
             return Ok(());
         }
 
-        let json = serde_json::json!(active).to_string();
-        set_meta(self, Meta::Failovers, &json)
+        set_meta_json(self, Meta::Failovers, active)
     }
 
     /// Whether a message has failed over from `destination` to a different vendor account.

@@ -8,6 +8,7 @@ use crate::base::clock;
 use crate::config::{Route, Settings};
 use crate::model::message::MessageId;
 use crate::store::inbox::identity::missing::MissingPeriod;
+use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::record::doubt::{former_ids, generated_at_ms};
 use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{
@@ -40,9 +41,7 @@ pub(crate) fn note_backup_rows(inbox: &Connection, last_row: i64) -> rusqlite::R
 }
 
 pub(crate) fn backup_rows(inbox: &Connection) -> rusqlite::Result<i64> {
-    Ok(meta(inbox, BACKUP_ROWS)?
-        .and_then(|row| row.parse().ok())
-        .unwrap_or(0))
+    Ok(meta_number(inbox, BACKUP_ROWS)?.unwrap_or(0))
 }
 
 /// Whether the same event can have had another id in a history that is lost.

@@ -6,7 +6,8 @@ use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
-use crate::store::inbox::{Fact, Meta, Turn, Witnessed, agent_id, meta, remove_meta, set_meta};
+use crate::store::inbox::meta_keys::{meta_number, set_meta_json};
+use crate::store::inbox::{Fact, Meta, Turn, Witnessed, meta, remove_meta};
 
 /// The advice for a period without `from_ms`.
 pub(crate) const UNKNOWN_START: &str = "The start of the missing period is not known. After a revert or a copy, it is the time when the machine's snapshot or the copy was made.";
@@ -31,7 +32,7 @@ impl MissingPeriod {
             return Ok(earlier);
         }
 
-        let from_ms = meta(inbox, Meta::CopiedAt)?.and_then(|ms| ms.parse().ok());
+        let from_ms = meta_number(inbox, Meta::CopiedAt)?;
         let latest = Self {
             from_ms,
             until_ms: now_ms,
@@ -61,10 +62,7 @@ impl MissingPeriod {
 }
 
 pub(crate) fn last_accounted_ms(inbox: &Connection) -> Result<Option<i64>> {
-    Ok(Fact::Accounted
-        .values(inbox, &agent_id(inbox)?)?
-        .last()
-        .and_then(|ms| ms.parse().ok()))
+    super::last_time_ms(inbox, Fact::Accounted)
 }
 
 /// Stores the time up to which a copied inbox has the history, unless one is stored already.
@@ -94,11 +92,7 @@ pub(in crate::store::inbox) fn note_copy_of_unknown_age(inbox: &Connection) -> R
 impl Turn<'_> {
     pub(crate) fn set_missing_period(&self, period: Option<MissingPeriod>) -> Result<()> {
         match period {
-            Some(period) => set_meta(
-                self,
-                Meta::MissingPeriod,
-                &serde_json::json!(period).to_string(),
-            ),
+            Some(period) => set_meta_json(self, Meta::MissingPeriod, &period),
             None => remove_meta(self, Meta::MissingPeriod).map(drop),
         }
     }

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::fingerprint::random;
 use crate::store::db;
+use crate::store::inbox::meta_keys::{meta_json, meta_number, set_meta_json};
 use crate::store::inbox::{Fact, Meta, Turn, meta, set_meta};
 
 /// The path of `inbox.db`.
@@ -65,7 +66,7 @@ pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result
 
 /// Whether an `adopt` has ever followed a loss of history, and up to which message.
 pub(crate) fn adopted_up_to(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(meta(inbox, Meta::AdoptedUpTo)?.and_then(|last| last.parse().ok()))
+    meta_number(inbox, Meta::AdoptedUpTo)
 }
 
 /// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`,
@@ -106,11 +107,11 @@ pub(crate) struct Witnessed {
 
 impl Witnessed {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, Meta::Witnessed)?.and_then(|json| serde_json::from_str(&json).ok()))
+        meta_json(inbox, Meta::Witnessed)
     }
 
     pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
-        set_meta(inbox, Meta::Witnessed, &serde_json::json!(self).to_string())
+        set_meta_json(inbox, Meta::Witnessed, self)
     }
 }
 
@@ -122,10 +123,13 @@ impl Turn<'_> {
 }
 
 pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(Fact::Adopted
-        .values(inbox, &agent_id(inbox)?)?
-        .last()
-        .and_then(|ms| ms.parse().ok()))
+    last_time_ms(inbox, Fact::Adopted)
+}
+
+/// The latest time that this agent has stored as the value of `fact`.
+fn last_time_ms(inbox: &Connection, fact: Fact) -> rusqlite::Result<Option<i64>> {
+    let times = fact.values(inbox, &agent_id(inbox)?)?;
+    Ok(times.last().and_then(|ms| ms.parse().ok()))
 }
 
 /// The time since which the inbox has every message that was sent from this source.

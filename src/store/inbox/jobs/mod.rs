@@ -16,7 +16,8 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::{Fact, Meta, Turn, agent_id, meta, remove_meta, set_meta};
+use crate::store::inbox::meta_keys::meta_json;
+use crate::store::inbox::{Fact, Meta, Turn, agent_id, remove_meta, set_meta};
 
 /// The values of `job.command`.
 pub(crate) const ENQUEUE: &str = "enqueue";
@@ -68,8 +69,7 @@ pub(crate) struct Setup {
 }
 
 pub(crate) fn setup(inbox: &Connection, name: &str) -> Result<Setup> {
-    let json = meta(inbox, Meta::JobSetup.of(name))?.unwrap_or_default();
-    Ok(serde_json::from_str(&json).unwrap_or_default())
+    Ok(meta_json(inbox, Meta::JobSetup.of(name))?.unwrap_or_default())
 }
 
 impl Job {

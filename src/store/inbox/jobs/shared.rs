@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Job, SUPPRESS};
 use crate::base::clock;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
+use crate::store::inbox::{Meta, Turn};
 
 /// A job of opt-outs, as a shared outbox knows it.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -39,8 +40,7 @@ impl SharedJobs {
     }
 
     pub(crate) fn stored(inbox: &Connection, source: &str) -> Result<Self> {
-        let json = meta(inbox, Meta::SharedJobs.of(source))?.unwrap_or_default();
-        Ok(serde_json::from_str(&json).unwrap_or_default())
+        Ok(meta_json(inbox, Meta::SharedJobs.of(source))?.unwrap_or_default())
     }
 }
 
@@ -70,7 +70,6 @@ impl Turn<'_> {
         for job in SharedJobs::stored(self, source)?.jobs {
             self.end_wait_for_job(&job.name)?;
         }
-        let json = serde_json::json!(new).to_string();
-        set_meta(self, Meta::SharedJobs.of(source), &json)
+        set_meta_json(self, Meta::SharedJobs.of(source), new)
     }
 }

@@ -6,7 +6,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
 use crate::model::mark::Identity;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::record::lookup::SOURCES;
 use crate::store::inbox::record::relation::list_row_key;
@@ -34,12 +34,7 @@ impl SheetRow {
 }
 
 pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
-    Ok(SheetRow {
-        number: row.lossy("number")?,
-        key_cell: row.lossy("key_cell")?,
-        name: row.lossy("name")?,
-        appointment: row.lossy("appointment")?,
-    })
+    from_row!(row => SheetRow { number, key_cell, name, appointment })
 }
 
 /// The row's digests. `None` if they are unreadable.

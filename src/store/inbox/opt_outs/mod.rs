@@ -21,7 +21,7 @@ use super::{By, Turn};
 use crate::model::message::{LogPosition, Message};
 use crate::model::recipient::Region;
 use crate::policy::consent::{self, OptOut};
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::{Did, Meta};
 
 /// Key in `meta`: the highest `opt_out.entry` ever deleted. If that number were reused,
@@ -165,12 +165,7 @@ impl Turn<'_> {
 pub(crate) fn cursor(inbox: &Connection) -> rusqlite::Result<Option<LogPosition>> {
     inbox
         .prepare_cached("SELECT seq, token FROM opt_out_cursor")?
-        .query_row([], |row| {
-            Ok(LogPosition {
-                seq: row.lossy("seq")?,
-                token: row.lossy("token")?,
-            })
-        })
+        .query_row([], |row| from_row!(row => LogPosition { seq, token }))
         .optional()
 }
 
@@ -265,12 +260,7 @@ pub(crate) fn page(
 }
 
 fn read_scope(row: &rusqlite::Row<'_>) -> rusqlite::Result<OptOut> {
-    Ok(OptOut {
-        destination: row.lossy("destination")?,
-        channel: row.lossy("channel")?,
-        class: row.lossy("class")?,
-        job: row.lossy("job")?,
-    })
+    from_row!(row => OptOut { destination, channel, class, job })
 }
 
 fn entry_and_keys(row: &rusqlite::Row<'_>) -> rusqlite::Result<(i64, Vec<String>)> {

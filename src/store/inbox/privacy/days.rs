@@ -5,16 +5,22 @@
 
 use std::time::Duration;
 
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, Result, Row};
 
 use crate::base::clock::{DAY_MS, ms};
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::store::inbox) struct Day {
     /// The last change before this day.
     pub(in crate::store::inbox) change: i64,
     pub(in crate::store::inbox) began_ms: i64,
+}
+
+impl Day {
+    pub(super) fn read(row: &Row<'_>) -> Result<Self> {
+        from_row!(row => Self { change, began_ms })
+    }
 }
 
 /// All counted days that are still stored, the oldest first.
@@ -24,12 +30,7 @@ impl Days {
     pub(in crate::store::inbox) fn read(inbox: &Connection) -> Result<Self> {
         let mut days: Vec<Day> = inbox
             .prepare_cached("SELECT change, began_ms FROM day")?
-            .query_map([], |row| {
-                Ok(Day {
-                    change: row.lossy(0)?,
-                    began_ms: row.lossy(1)?,
-                })
-            })?
+            .query_map([], Day::read)?
             .collect::<Result<_>>()?;
 
         days.sort();

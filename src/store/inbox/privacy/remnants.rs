@@ -4,6 +4,7 @@
 
 use rusqlite::Connection;
 
+use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::{Meta, Turn, meta, remove_meta, set_meta};
 
 /// How far wiping and the rebuilding of the database files have progressed, in change numbers.
@@ -19,12 +20,10 @@ pub(crate) struct Erasure {
 
 impl Erasure {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
-        let number =
-            |key| meta(inbox, key).map(|text| text.and_then(|text| text.parse().ok()).unwrap_or(0));
         Ok(Self {
             is_inherited: meta(inbox, Meta::EraseAtStart)?.is_some(),
-            wiped: number(Meta::EraseWiped)?,
-            rebuilt: number(Meta::EraseRebuilt)?,
+            wiped: meta_number(inbox, Meta::EraseWiped)?.unwrap_or(0),
+            rebuilt: meta_number(inbox, Meta::EraseRebuilt)?.unwrap_or(0),
         })
     }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
+use super::days::Day;
 use crate::base::clock::{DAY_MS, ms};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
@@ -30,12 +31,6 @@ pub(crate) struct Walk {
     day: Day,
     /// The change number that it has reached. `None` at its end.
     position: Option<i64>,
-}
-
-#[derive(Clone, Copy, Default, PartialEq)]
-struct Day {
-    change: i64,
-    began_ms: i64,
 }
 
 impl Walk {
@@ -114,12 +109,7 @@ impl Turn<'_> {
         self.prepare_cached(
             "SELECT change, began_ms FROM day ORDER BY change DESC, day DESC LIMIT 1 OFFSET ?1",
         )?
-        .query_row([days], |row| {
-            Ok(Day {
-                change: row.lossy(0)?,
-                began_ms: row.lossy(1)?,
-            })
-        })
+        .query_row([days], Day::read)
         .optional()
         .map(Option::unwrap_or_default)
     }

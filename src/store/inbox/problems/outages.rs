@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 
 use rusqlite::{Connection, Result, params};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::inspection::last_seen_ms;
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
 use crate::store::inbox::rules::causes::ACCOUNT_IS_BLAMED;
 use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::rules::views::troubled_messages;
-use crate::store::inbox::{Meta, Turn, meta, needs_adopt, remove_meta, set_meta};
+use crate::store::inbox::{Meta, Turn, needs_adopt, remove_meta};
 
 /// How long after an outage its summary is shown, and its waiting messages are tracked.
 const SUMMARY_LASTS_MS: i64 = 86_400_000;
@@ -62,13 +62,9 @@ impl Counts {
     }
 }
 
-fn read<T: DeserializeOwned>(inbox: &Connection, key: Meta) -> Result<Option<T>> {
-    Ok(meta(inbox, key)?.and_then(|json| serde_json::from_str(&json).ok()))
-}
-
 impl Outage {
     pub(crate) fn current(inbox: &Connection) -> Result<Option<Self>> {
-        read(inbox, Meta::Outage)
+        meta_json(inbox, Meta::Outage)
     }
 
     /// Counts what has become of the outage's messages. This reads every message that has ended
@@ -128,7 +124,7 @@ impl Outage {
 impl Summary {
     /// The summary of the last outage, or `None` if none has ended recently.
     pub(crate) fn recent(inbox: &Connection, now_ms: i64) -> Result<Option<Self>> {
-        Ok(read::<Self>(inbox, Meta::LastOutage)?
+        Ok(meta_json::<Self>(inbox, Meta::LastOutage)?
             .filter(|summary| (now_ms - summary.ended_ms()).abs() < SUMMARY_LASTS_MS))
     }
 
@@ -153,14 +149,13 @@ pub(crate) fn has_backlog(turn: &Turn<'_>) -> Result<bool> {
 impl Turn<'_> {
     pub(crate) fn store_outage(&self, outage: Option<&Outage>) -> Result<()> {
         match outage {
-            Some(outage) => set_meta(self, Meta::Outage, &serde_json::json!(outage).to_string()),
+            Some(outage) => set_meta_json(self, Meta::Outage, outage),
             None => remove_meta(self, Meta::Outage).map(drop),
         }
     }
 
     pub(crate) fn store_outage_summary(&self, summary: &Summary) -> Result<()> {
-        let json = serde_json::json!(summary).to_string();
-        set_meta(self, Meta::LastOutage, &json)
+        set_meta_json(self, Meta::LastOutage, summary)
     }
 
     /// At startup, before the first heartbeat: counts the time since the last one as an outage. A

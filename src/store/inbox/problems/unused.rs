@@ -14,8 +14,9 @@ use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 use crate::model::recipient::RecipientSearch;
 use crate::model::unused::{EMPTY_BODY, KEPT_MAX, UnusedInput};
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::record::list_keys::PREFIX;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, set_meta};
 
 pub(crate) const SHOWN_MS: i64 = 7 * 86_400_000;
 
@@ -59,8 +60,7 @@ pub(crate) fn newest(inbox: &Connection, now_ms: i64) -> Result<i64> {
 
 /// Zero while all entries are from a release before 0.12.0.
 fn last_new_id(inbox: &Connection) -> Result<i64> {
-    let stored = meta(inbox, Meta::LastNewUnused)?;
-    Ok(stored.and_then(|id| id.parse().ok()).unwrap_or(0))
+    Ok(meta_number(inbox, Meta::LastNewUnused)?.unwrap_or(0))
 }
 
 /// What an input has in common with its repeats: its key or else its origin, its field and its cause.

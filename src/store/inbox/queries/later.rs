@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use super::overview::Load;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 
 /// The longest wait for a kind or for the clock is an hour. Rows that are due after this are not read.
 const HELD_BACK_MAX_MS: i64 = 65 * 60_000;
@@ -53,12 +53,7 @@ impl Later {
                            FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING' AND destination = ?1 AND due_ms > ?2)",
             )?
             .query_row((destination, now_ms, held_until_ms), |row| {
-                Ok(Self {
-                    for_kind: row.lossy("for_kind")?,
-                    for_clock: row.lossy("for_clock")?,
-                    scheduled: row.lossy("scheduled")?,
-                    next_ms: row.lossy("next_ms")?,
-                })
+                from_row!(row => Self { for_kind, for_clock, scheduled, next_ms })
             })
     }
 

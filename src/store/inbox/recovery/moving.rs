@@ -12,7 +12,8 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::DbError;
-use crate::store::inbox::{Did, Inbox, Meta, Turn, agent_id, meta, remove_meta, set_meta};
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
+use crate::store::inbox::{Did, Inbox, Meta, Turn, agent_id, meta, remove_meta};
 
 /// Marks an inbox that no longer sends.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +31,7 @@ impl Retirement {
     }
 
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, Meta::Retired)?.and_then(|json| serde_json::from_str(&json).ok()))
+        meta_json(inbox, Meta::Retired)
     }
 
     pub(crate) fn remove(inbox: &Connection) -> rusqlite::Result<()> {
@@ -52,11 +53,11 @@ pub(crate) struct FinalMark {
 
 impl FinalMark {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, Meta::Final)?.and_then(|json| serde_json::from_str(&json).ok()))
+        meta_json(inbox, Meta::Final)
     }
 
     pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
-        set_meta(inbox, Meta::Final, &serde_json::json!(self).to_string())
+        set_meta_json(inbox, Meta::Final, self)
     }
 
     pub(crate) fn remove(inbox: &Connection) -> rusqlite::Result<()> {
@@ -83,8 +84,7 @@ impl Turn<'_> {
             agent: agent_id(self)?,
             turn: self.number(),
         };
-        let json = serde_json::json!(retirement).to_string();
-        set_meta(self, Meta::Retired, &json)?;
+        set_meta_json(self, Meta::Retired, &retirement)?;
         Ok(retirement)
     }
 

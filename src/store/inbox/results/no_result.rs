@@ -5,8 +5,9 @@ use rusqlite::{Connection, params};
 
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
+use crate::store::inbox::meta_keys::meta_json;
 use crate::store::inbox::rules::views;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, set_meta};
 
 const OVERDUE_MS: i64 = 86_400_000;
 /// How far back the scan reaches. Older messages would no longer count as a problem.
@@ -59,8 +60,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<()> {
         let earliest_ms = self.now_ms - SHOWN_MS;
         let latest_ms = self.now_ms - OVERDUE_MS;
-        let stored: Option<(i64, i64)> =
-            meta(self, CURSOR)?.and_then(|json| serde_json::from_str(&json).ok());
+        let stored: Option<(i64, i64)> = meta_json(self, CURSOR)?;
         // A cursor in the future was written under a wrong clock.
         let (time_ms, id) = stored
             .filter(|(time_ms, _)| (earliest_ms..=latest_ms).contains(time_ms))

@@ -4,8 +4,9 @@
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
 
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
 use crate::store::inbox::rules::names::Names;
-use crate::store::inbox::{By, Did, Meta, Turn, meta, set_meta};
+use crate::store::inbox::{By, Did, Meta, Turn};
 
 /// A `pause --all-servers` or `resume --all-servers`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -38,9 +39,7 @@ pub(in crate::store::inbox) enum LastPause {
 
 /// The last order for each destination that this agent has applied from a source.
 pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<PauseOrder>> {
-    Ok(meta(inbox, Meta::SharedPauses.of(source))?
-        .and_then(|json| serde_json::from_str(&json).ok())
-        .unwrap_or_default())
+    Ok(meta_json(inbox, Meta::SharedPauses.of(source))?.unwrap_or_default())
 }
 
 impl Turn<'_> {
@@ -87,8 +86,7 @@ impl Turn<'_> {
             known.push(order.clone());
         }
 
-        let json = serde_json::json!(known).to_string();
-        set_meta(self, Meta::SharedPauses.of(source), &json)
+        set_meta_json(self, Meta::SharedPauses.of(source), &known)
     }
 
     pub(in crate::store::inbox) fn note_pause(
@@ -96,15 +94,13 @@ impl Turn<'_> {
         destination: &str,
         pause: LastPause,
     ) -> rusqlite::Result<()> {
-        let json = serde_json::json!(pause).to_string();
-        set_meta(self, Meta::LastPause.of(destination), &json)
+        set_meta_json(self, Meta::LastPause.of(destination), &pause)
     }
 
     /// When the destination was last paused, by the shared database's clock. A resume order from
     /// before then must not end the pause.
     fn last_pause_ms(&self, destination: &str, clock_offset_ms: i64) -> rusqlite::Result<i64> {
-        let noted = meta(self, Meta::LastPause.of(destination))?
-            .and_then(|json| serde_json::from_str(&json).ok());
+        let noted = meta_json(self, Meta::LastPause.of(destination))?;
         let local_ms: i64 = match noted {
             Some(LastPause::Shared(at_ms)) => return Ok(at_ms),
             Some(LastPause::Local(at_ms)) => at_ms,

@@ -9,8 +9,9 @@ use crate::model::message::{DestinationName, MessageId};
 use crate::model::reports::VendorReport;
 use crate::policy::consent::OptOut;
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
 use crate::store::inbox::results::reports::KEEP_REPORT;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn};
 
 /// How long a shared outbox keeps a report.
 pub(crate) const RETENTION_MS: i64 = 30 * 86_400_000;
@@ -79,9 +80,7 @@ pub(crate) struct ReportCursor {
 }
 
 pub(crate) fn cursor(inbox: &Connection, source: &str) -> rusqlite::Result<ReportCursor> {
-    Ok(meta(inbox, Meta::SharedReports.of(source))?
-        .and_then(|json| serde_json::from_str(&json).ok())
-        .unwrap_or_default())
+    Ok(meta_json(inbox, Meta::SharedReports.of(source))?.unwrap_or_default())
 }
 
 /// Those of `reports` that another agent may need, in the form in which a shared outbox stores
@@ -161,8 +160,7 @@ impl Turn<'_> {
         source: &str,
         cursor: &ReportCursor,
     ) -> rusqlite::Result<()> {
-        let json = serde_json::json!(cursor).to_string();
-        set_meta(self, Meta::SharedReports.of(source), &json)
+        set_meta_json(self, Meta::SharedReports.of(source), cursor)
     }
 
     /// Makes this source's relay publish all recent reports again.

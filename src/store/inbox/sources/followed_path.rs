@@ -14,7 +14,8 @@ use rusqlite::{Connection, OptionalExtension, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::Lossy;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::meta_keys::set_meta_json;
+use crate::store::inbox::{Meta, Turn, meta};
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct FollowedPath {
@@ -82,7 +83,6 @@ fn was_deleted(path: &Path) -> bool {
 
 impl Turn<'_> {
     pub(crate) fn remember_link_target(&self, source: &str, path: &FollowedPath) -> Result<()> {
-        let json = serde_json::json!(path).to_string();
-        set_meta(self, Meta::LinkTarget.of(source), &json)
+        set_meta_json(self, Meta::LinkTarget.of(source), path)
     }
 }
