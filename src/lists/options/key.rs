@@ -15,6 +15,7 @@ use unicode_normalization::UnicodeNormalization;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::mark::{fold_key_cell, fold_words};
 use crate::operations::{Kind, Refusal};
+use crate::store::inbox::Filter;
 use crate::store::inbox::record::list_keys::PREFIX;
 
 const NAME_CHARS_MAX: usize = 60;
@@ -62,6 +63,14 @@ impl BatchName {
         let name = Self::parse(text)
             .map_err(|remark| Refusal::in_field(Kind::Usage, "batch", remark.text))?;
         Ok(format!("{}:*", name.key()))
+    }
+
+    /// Selects all messages of a batch.
+    pub(crate) fn filter(text: &str) -> Result<Filter, Refusal> {
+        Ok(Filter {
+            key: Some(Self::pattern(text)?),
+            ..Filter::default()
+        })
     }
 
     pub(crate) fn as_str(&self) -> &str {

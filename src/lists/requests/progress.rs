@@ -150,6 +150,12 @@ pub(crate) struct BatchRow {
 }
 
 impl ShowBatch {
+    pub(crate) fn of(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+        }
+    }
+
     pub(crate) fn find(&self, operator: &Operator) -> Result<BatchSummary, Refusal> {
         self.definition(operator).map(Into::into)
     }

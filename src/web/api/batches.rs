@@ -36,9 +36,7 @@ pub(super) fn routes() -> Vec<Route> {
         .summary("Get all lists, newest first")
         .returns::<Batches>(200, "All lists."),
         named("GET /v1/batches/{batch}", "getBatch", |call| {
-            call.reply(&ShowBatch {
-                name: call.subject(),
-            })
+            call.reply(&ShowBatch::of(&call.subject()))
         })
         .summary("Get the progress of a list")
         .returns::<Progress>(200, "The list's messages, counted by status."),
@@ -165,14 +163,8 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
     let Body { dry_run, note } = call.fields()?;
-    let show = ShowBatch {
-        name: call.subject(),
-    };
-    let batch = show.find(call.operator)?;
-    let filter = Filter {
-        key: Some(BatchName::pattern(&batch.name)?),
-        ..Filter::default()
-    };
+    let batch = ShowBatch::of(&call.subject()).find(call.operator)?;
+    let filter = BatchName::filter(&batch.name)?;
 
     call.reply(&Change {
         action,

@@ -130,10 +130,7 @@ impl Visit<'_> {
 
         let mut question = ask(&self)?;
         if let Some(id) = self.field("id") {
-            let story = self.show(&Show {
-                message: id.to_owned(),
-                ..Show::default()
-            })?;
+            let story = self.show(&Show::of(id))?;
             let path = self.head.path();
 
             // A second click leads where the first has led.

@@ -18,19 +18,11 @@ impl Visit<'_> {
         let file = MessageFile {
             selection,
             reveal: privacy == Privacy::Revealed,
-            language: self.language(),
+            language: self.words.language(),
         };
         file.answer_with(self.operator, &self.login.who, left_out, |row| {
             conceal(&self.operator.settings, &row.message.kind.clone(), row);
             self.mask_summary(&mut row.message);
         })
-    }
-
-    pub(super) fn language(&self) -> Language {
-        if self.words.ko {
-            Language::Ko
-        } else {
-            Language::En
-        }
     }
 }

@@ -122,11 +122,7 @@ impl Visit<'_> {
 
     fn ask_if_one_is_handled(&self, id: &str) -> Result<Answer, Refusal> {
         let words = self.words;
-        let show = Show {
-            message: id.to_owned(),
-            ..Show::default()
-        };
-        let one = self.show(&show)?.message;
+        let one = self.show(&Show::of(id))?.message;
 
         let mut problems = self.problems_of(&one.message_id)?;
         if let Some(listed) = self.listed_problem()

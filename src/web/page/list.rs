@@ -246,10 +246,7 @@ impl Visit<'_> {
         };
         let is_blocked = match &successor {
             Some(next) if next.message.status == Status::Pending => {
-                let show = Show {
-                    message: next.message.message_id.clone(),
-                    ..Show::default()
-                };
+                let show = Show::of(&next.message.message_id);
                 self.show(&show)?.message.opted_out
             }
             _ => false,

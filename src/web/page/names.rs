@@ -14,10 +14,7 @@ impl Visit<'_> {
         let mut links = Vec::new();
         for id in ids {
             let id = id.as_ref();
-            let story = self.show(&Show {
-                message: id.to_owned(),
-                ..Show::default()
-            });
+            let story = self.show(&Show::of(id));
 
             let label = match story.map(|story| story.message) {
                 Ok(one) => format!("{} · {}", one.recipient, self.words.label(&one)),

@@ -14,11 +14,7 @@ const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";
 impl Visit<'_> {
     pub(super) fn reschedule_form(&self, problem: Option<&str>) -> Result<Answer, Refusal> {
         let message = self.field("id").unwrap_or_default().to_owned();
-        let story = self.show(&Show {
-            message,
-            source: None,
-            reveal: false,
-        })?;
+        let story = self.show(&Show::of(&message))?;
 
         let words = self.words;
         let one = &story.message;

@@ -118,10 +118,7 @@ impl Visit<'_> {
         let mut found = self.concealed(self.with_inferred_losses(page)?).messages;
 
         if found.is_empty() {
-            let by_id = self.show(&Show {
-                message: q.to_owned(),
-                ..Show::default()
-            });
+            let by_id = self.show(&Show::of(q));
             found.extend(by_id.map(|story| story.message));
         }
 

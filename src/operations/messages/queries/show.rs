@@ -213,6 +213,14 @@ impl Request for Show {
 }
 
 impl Show {
+    /// Asks for a message of any source, with personal data masked.
+    pub(crate) fn of(message: &str) -> Self {
+        Self {
+            message: message.to_owned(),
+            ..Self::default()
+        }
+    }
+
     /// The story of a message in this agent's inbox.
     fn in_inbox(&self, telling: &Telling<'_>) -> Result<Story, Refusal> {
         let Telling {

@@ -122,9 +122,7 @@ impl Visit<'_> {
         let note = self.field("hold").or(of_list).or(most_frequent);
         let plan = plan_for(note)?;
 
-        let show = ShowBatch {
-            name: batch.to_owned(),
-        };
+        let show = ShowBatch::of(batch);
         let mut still_held = self.run(&show)?.counts.held.saturating_sub(plan.changed);
         let mut others = Vec::new();
         for hold in holds.iter().filter(|hold| hold.note.as_deref() != note) {
@@ -156,10 +154,7 @@ impl Visit<'_> {
 
     /// The messages on all servers that an action is meant to stop.
     fn stoppable(&self, batch: &str, action: Action) -> Result<u32, Refusal> {
-        let show = ShowBatch {
-            name: batch.to_owned(),
-        };
-        let counts = self.run(&show)?.counts;
+        let counts = self.run(&ShowBatch::of(batch))?.counts;
 
         Ok(match action {
             Action::Hold => counts.waiting,
@@ -171,9 +166,7 @@ impl Visit<'_> {
     fn progress(&self, batch: &str) -> Result<Answer, Refusal> {
         let first: u32 = self.number("after").unwrap_or(0);
         let end = first.saturating_add(ROWS_PER_PAGE);
-        let show = ShowBatch {
-            name: batch.to_owned(),
-        };
+        let show = ShowBatch::of(batch);
         let (progress, rows) = match show.with_rows(self.operator, first..end) {
             Err(refusal) if refusal.kind == Kind::NotFound => {
                 let text = self.words.say(
@@ -185,10 +178,7 @@ impl Visit<'_> {
             found => found?,
         };
 
-        let filter = Filter {
-            key: Some(BatchName::pattern(batch)?),
-            ..Filter::default()
-        };
+        let filter = BatchName::filter(batch)?;
         let probably_lost =
             lost_fallback::count(&*self.operator.read()?, &BatchName::pattern(batch)?)?;
         let is_from_job = is_kept_by_job(&*self.operator.read()?, &progress.batch.name)?;
@@ -271,17 +261,11 @@ impl Visit<'_> {
         let Some(batch) = self.field("batch") else {
             return Ok(Vec::new());
         };
-        let whole = Filter {
-            key: Some(BatchName::pattern(batch)?),
-            ..Filter::default()
-        };
-        if *selection != whole {
+        if *selection != BatchName::filter(batch)? {
             return Ok(Vec::new());
         }
 
-        let show = ShowBatch {
-            name: batch.to_owned(),
-        };
+        let show = ShowBatch::of(batch);
         let rows = show.rows_without_message(self.operator)?.into_iter();
         Ok(rows.map(|(row, why)| (row, self.remark(&why))).collect())
     }
@@ -318,9 +302,8 @@ impl Visit<'_> {
 
         let as_of = self.number("as_of");
         let filter = Filter {
-            key: Some(BatchName::pattern(batch)?),
             as_of,
-            ..Filter::default()
+            ..BatchName::filter(batch)?
         };
         let [english, korean] = LIST_ON_HOLD;
         Ok(Change {

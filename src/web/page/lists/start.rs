@@ -44,10 +44,7 @@ impl Visit<'_> {
     }
 
     pub(super) fn options_of(&self, batch: &str) -> Option<ListOptions> {
-        let show = ShowBatch {
-            name: batch.to_owned(),
-        };
-        show.options(self.operator).ok()
+        ShowBatch::of(batch).options(self.operator).ok()
     }
 
     /// The screen after the file. If a current list has most of its appointments, a person must first
@@ -74,9 +71,10 @@ impl Visit<'_> {
         let is_new = again.is_none();
         let is_first = is_new && like.is_none();
 
-        let model = again.as_ref().or(like.as_ref()).map(|options| ShowBatch {
-            name: options.batch.clone(),
-        });
+        let model = again
+            .as_ref()
+            .or(like.as_ref())
+            .map(|options| ShowBatch::of(&options.batch));
         let seen = model
             .map(|batch| batch.seen_values(self.operator))
             .transpose()?;

@@ -82,7 +82,7 @@ impl Visit<'_> {
             batch: batch.map(Into::into),
         };
         let usage = self.run(&request)?;
-        let sheet = Spreadsheet::new(&self.operator.settings, self.language());
+        let sheet = Spreadsheet::new(&self.operator.settings, self.words.language());
         if self.field("format") == Some("csv") {
             return Ok(attachment(&usage.month, sheet.usage(&usage)));
         }
