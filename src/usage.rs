@@ -51,7 +51,6 @@ pub(crate) struct UsageRow {
     #[serde(flatten)]
     pub counts: Counts,
     /// The name of the list, for messages from one.
-    #[serde(default)]
     pub list: Option<String>,
 }
 
@@ -72,13 +71,10 @@ pub(crate) struct Counts {
     pub undelivered: u32,
     pub failed: u32,
     pub unknown: u32,
-    #[serde(default)]
     pub skipped: u32,
-    #[serde(default)]
     pub expired: u32,
     /// `delivered` as a share of `delivered`, `undelivered` and `failed`, from 0 to 1. Null if no
     /// message has a delivery report.
-    #[serde(default)]
     pub delivery_rate: Option<f64>,
 }
 

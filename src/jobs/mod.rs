@@ -72,7 +72,6 @@ pub(crate) struct Succeeded<T> {
     /// The time since the success before it, if that is more than `overdue_ms`.
     pub(crate) gap_ms: Option<i64>,
     /// The codes of the warnings, which [`crate::model::job_warning`] explains.
-    #[serde(default)]
     pub(crate) warnings: BTreeSet<String>,
 }
 

@@ -29,33 +29,24 @@ pub(crate) struct ListReport {
     pub(crate) phone_column: String,
     pub(crate) key_column: Option<String>,
     /// The agent's time zone, in which the list's times were read.
-    #[serde(default)]
     pub(crate) time_zone: String,
     /// The sheet of a workbook.
-    #[serde(default)]
     pub(crate) sheet: Option<String>,
-    #[serde(default)]
     pub(crate) columns: Vec<ColumnRoles>,
     /// The send time of the new rows. `None`: immediately, or at the times in `days`.
     pub(crate) not_before_ms: Option<i64>,
-    #[serde(default)]
     pub(crate) expires_at_ms: Option<i64>,
     /// A word such as "tomorrow" in the text, for which each message expires with its sending day.
-    #[serde(default)]
     pub(crate) day_word: Option<String>,
     /// With a time for each row: the waiting messages of this file by the local day on which they
     /// go.
-    #[serde(default)]
     pub(crate) days: BTreeMap<String, u32>,
     /// When the first and the last message of each of those days is due.
-    #[serde(default)]
     pub(crate) hours: BTreeMap<String, (i64, i64)>,
     /// Messages that will be put on hold instead of going, because of a limit or a restore. They
     /// are not in `days`.
-    #[serde(default)]
     pub(crate) held: u32,
     /// Rows that are no customers to send to, by the code of the reason.
-    #[serde(default)]
     pub(crate) skipped: BTreeMap<String, u32>,
     /// Those of them that are above the headings.
     #[serde(skip)]
@@ -65,7 +56,6 @@ pub(crate) struct ListReport {
     /// The new rows by message type.
     pub(crate) types: BTreeMap<String, u32>,
     /// What a vendor bills for the new rows. More than `new` if it splits long texts into parts.
-    #[serde(default)]
     pub(crate) billed_parts: u32,
     /// Recorded in the list as SKIPPED.
     pub(crate) opted_out: u32,
@@ -73,41 +63,29 @@ pub(crate) struct ListReport {
     pub(crate) changed: u32,
     pub(crate) repeated: u32,
     /// Left out, because another list has their messages.
-    #[serde(default)]
     pub(crate) duplicates: u32,
     /// Those of them that the list has yet to remember.
-    #[serde(default)]
     pub(crate) new_duplicates: u32,
     /// Rows without a message of their own that the list has yet to note as possibly sent in a
     /// missing period.
-    #[serde(default)]
     pub(crate) new_doubts: u32,
     /// Other things that the list has yet to store, although they change no message: rows left out,
     /// names and stops.
-    #[serde(default)]
     pub(crate) new_notes: u32,
     /// The upload changes options of the list that later uploads depend on.
-    #[serde(default)]
     pub(crate) has_new_options: bool,
-    #[serde(default)]
     pub(crate) too_late: u32,
     pub(crate) invalid: u32,
     /// Waiting messages that are put on hold, because rows contradict them: this list's without
     /// an update, and those of other lists that are not in `related`.
-    #[serde(default)]
     pub(crate) contradicted: u32,
     /// Only in an update.
-    #[serde(default)]
     pub(crate) update: Option<UpdateReport>,
-    #[serde(default)]
     pub(crate) overlaps: Vec<Overlap>,
     /// The waiting reminders in other lists whose appointments an update removes or moves.
-    #[serde(default)]
     pub(crate) related: Vec<RelatedReminder>,
     /// As the options say.
-    #[serde(default)]
     pub(crate) cancels_related: bool,
-    #[serde(default)]
     pub(crate) skips_invalid: bool,
     /// Why rows are invalid. Without `skip_invalid`, one problem stops the whole file.
     pub(crate) problems: Vec<RowRemark>,
@@ -116,7 +94,6 @@ pub(crate) struct ListReport {
     pub(crate) left_out: Vec<RowRemark>,
     /// Further upcoming appointments that get no reminder: theirs has ended without arriving, or
     /// they are opted out.
-    #[serde(default)]
     pub(crate) unreminded: Vec<RowRemark>,
     /// Counted apart, so that a sheet's past or excluded rows cannot hide one that needs attention.
     #[serde(skip)]
@@ -143,7 +120,6 @@ pub(crate) struct ColumnRoles {
     pub(crate) roles: Vec<String>,
     /// Of an unused column that may be a status: its values in the rows that count, the most
     /// frequent first.
-    #[serde(default)]
     pub(crate) values: Vec<ValueCount>,
 }
 
@@ -188,10 +164,8 @@ pub(crate) struct RelatedReminder {
     /// Null: immediately.
     pub(crate) not_before_ms: Option<i64>,
     /// It is on hold, or this update holds it. False if it was held once, and that hold was lifted.
-    #[serde(default)]
     pub(crate) is_held: bool,
     /// This update holds it, unless it cancels it.
-    #[serde(default)]
     pub(crate) needs_hold: bool,
 }
 
@@ -208,10 +182,8 @@ pub(crate) struct UpdateReport {
     /// should call these customers.
     pub(crate) to_call: u32,
     /// Waiting messages that are put on hold, because their rows may be among the invalid ones.
-    #[serde(default)]
     pub(crate) held: u32,
     /// Messages that were out of date, and whose rows are back as they were.
-    #[serde(default)]
     pub(crate) restored: u32,
     /// More than half of the waiting messages are cancelled, which needs `cancel_most`.
     pub(crate) cancels_most: bool,
@@ -241,7 +213,6 @@ pub(crate) struct RowChange {
     /// Masked.
     pub(crate) recipient: String,
     /// The row as the list had it until now, if the file still has it.
-    #[serde(default)]
     pub(crate) earlier: Option<SheetRow>,
     /// The message's status before the update.
     pub(crate) status: Option<Status>,
@@ -253,7 +224,6 @@ pub(crate) struct RowChange {
     #[serde(skip)]
     pub(crate) is_open_call: bool,
     /// It keeps or gets a person's hold, or stays in doubt.
-    #[serde(default)]
     pub(crate) is_held: bool,
 }
 

@@ -107,20 +107,15 @@ pub(crate) struct Progress {
     /// When most of the unsent messages are due, if that is in the future.
     pub(crate) not_before_ms: Option<i64>,
     /// Sent messages that the vendor reported as delivered.
-    #[serde(default)]
     pub(crate) delivered: u32,
     /// When the first and the last unsent message are due.
-    #[serde(default)]
     pub(crate) due_ms: Option<(i64, i64)>,
     /// Why messages have not arrived and will not go by themselves, as `CODE: detail`. The 20 most
     /// frequent reasons.
-    #[serde(default)]
     pub(crate) reasons: BTreeMap<String, u32>,
     /// Rows that were skipped as invalid, and appointments that were listed instead of reminded.
-    #[serde(default)]
     pub(crate) left_out: Vec<LeftOutRow>,
     /// The note of the operator's hold, while the whole list is on hold.
-    #[serde(default)]
     pub(crate) hold: Option<String>,
     /// Messages that were rejected or reported as undelivered, and whose rows the list still has.
     #[serde(skip)]

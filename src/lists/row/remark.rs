@@ -12,10 +12,8 @@ pub(crate) struct RowRemark {
     pub(crate) row: u32,
     pub(crate) column: Option<String>,
     /// The customer's, if the sheet has a column for it.
-    #[serde(default)]
     pub(crate) name: Option<String>,
     /// Its local time, if that can be read.
-    #[serde(default)]
     pub(crate) appointment: Option<String>,
     #[serde(flatten)]
     pub(crate) remark: Remark,

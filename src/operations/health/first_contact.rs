@@ -43,13 +43,10 @@ const BALANCE: &str = "balance";
 pub(crate) struct BeginContact {
     pub(crate) destination: String,
     pub(crate) recipient: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) alimtalk: Option<AlimtalkTrial>,
     /// The content, instead of a text.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) payload: Option<Box<RawValue>>,
     /// Whether to return the request and its response.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) reveal: bool,
 }
 

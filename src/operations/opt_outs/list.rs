@@ -40,7 +40,6 @@ pub struct OptOutPage {
     /// Pass this as `after` to get the next page.
     pub next: Option<i64>,
     /// The jobs that must read their refusals again. Until then, the list may lack some.
-    #[serde(default)]
     pub awaited_jobs: Vec<String>,
 }
 

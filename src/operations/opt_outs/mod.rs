@@ -49,7 +49,6 @@ pub struct OptOutsChanged {
     /// Rejected recipients: the zero-based index in the request, and the reason.
     pub bad: Vec<(usize, String)>,
     /// Problems that did not prevent the change.
-    #[serde(default)]
     pub warnings: Vec<String>,
     /// Those of `warnings` that concern staff, for the page.
     #[serde(skip)]

@@ -66,7 +66,6 @@ pub(crate) struct ExportNumbers(pub ExportMessages);
 pub(crate) struct ExportPage {
     pub rows: Vec<ExportRow>,
     pub next: Option<Position>,
-    #[serde(default)]
     is_from_outbox: bool,
 }
 

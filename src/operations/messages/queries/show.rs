@@ -57,7 +57,6 @@ pub struct Story {
     pub message: Summary,
     /// The correction or copy that has taken the place of this message, if this one has not arrived.
     /// Its result says whether the customer was notified.
-    #[serde(default)]
     pub successor: Option<Successor>,
     /// The remaining fields.
     pub details: Details,
@@ -96,7 +95,6 @@ pub struct Details {
     /// The vendor's own id.
     pub vendor_ref: Option<String>,
     /// Messages at the vendor that may be this one. Only a person can decide that.
-    #[serde(default)]
     pub resemblances: Vec<Resemblance>,
     /// The earlier message with the same ordering key that blocks this one.
     pub behind: Option<String>,
@@ -113,14 +111,11 @@ pub struct Details {
     /// Such as SMS, LMS or ALIMTALK.
     pub message_type: Option<String>,
     /// What the customer reads on each channel; only with `reveal`.
-    #[serde(default)]
     pub texts: Vec<FinalText>,
     /// What is wrong with its content but does not stop it, such as a missing mark of advertising.
-    #[serde(default)]
     pub warnings: Vec<String>,
     /// For a held correction: the parts that differ from its original. Null if the original or its
     /// content is gone.
-    #[serde(default)]
     pub differs: Option<Vec<Part>>,
 }
 

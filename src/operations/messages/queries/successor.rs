@@ -21,7 +21,6 @@ pub struct Successor {
     pub is_correction: bool,
     /// True if it is a correction to another recipient. Its result then says nothing about this
     /// message's recipient.
-    #[serde(default)]
     pub has_other_recipient: bool,
     /// The successor, with its own status and delivery.
     pub message: Summary,

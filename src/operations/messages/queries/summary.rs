@@ -58,13 +58,10 @@ pub struct Summary {
     /// Time of the last change, UTC milliseconds.
     pub updated_at_ms: i64,
     /// The message is unfinished, and an opt-out will stop it.
-    #[serde(default)]
     pub opted_out: bool,
     /// The customer may have it although its status does not say so, for example after a restore.
-    #[serde(default)]
     pub in_doubt: bool,
     /// What it waits for, such as SCHEDULED or DESTINATION. Null once it needs nothing more.
-    #[serde(default)]
     pub waits_for: Option<WaitReason>,
     /// For a message from a list, until its text is wiped.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -38,55 +38,39 @@ use crate::store::inbox::rules::{lost_fallback, views};
 #[serde(default, deny_unknown_fields)]
 pub struct Filter {
     /// Only from this source.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
     /// Only in one of these states.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<Status>,
     /// Only to this recipient: a number in any format, or its last four digits.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
     /// Only with this `dedup_key`, including its copies and key conflicts. `*` is a wildcard.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// Only of this kind. `*` is a wildcard.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
     /// Only to this destination.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
     /// Only messages whose last change number is at most this one, so that an action covers just
     /// what the operator confirmed. New PENDING messages have no change number, and always match.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub as_of: Option<i64>,
     /// Only messages ingested at or after this time, UTC milliseconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub since_ms: Option<i64>,
     /// Only messages reported as undelivered.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undelivered: bool,
     /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those of customers to call,
     /// and the last week's undelivered ones and failed copies, unless they were handled. A listing
     /// has every message that needs attention.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
     /// Only messages that were meant to go before this time, UTC milliseconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub meant_before_ms: Option<i64>,
     /// Only messages that count at or after this time, UTC milliseconds. See `period.rs`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub from_ms: Option<i64>,
     /// Only messages that count before this time.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub until_ms: Option<i64>,
     /// Only messages reported as delivered.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub delivered: bool,
     /// Only messages that are not from a list.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub no_lists: bool,
     /// Only messages with a report that blames the account.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub account_trouble: bool,
     /// Whether `trouble` selects what a listing shows, which includes rejected and expired
     /// messages, and those without a result. No request can set it, because it widens an action.

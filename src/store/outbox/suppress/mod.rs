@@ -33,7 +33,6 @@ pub struct Listed {
     pub at_ms: i64,
     /// Set if this is a refusal that this job has read. It ends when the flag changes in the shop's
     /// software, and cannot be removed.
-    #[serde(default)]
     pub job: Option<String>,
 }
 
