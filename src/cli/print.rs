@@ -12,6 +12,7 @@ use serde::Serialize;
 use tabwriter::TabWriter;
 
 use crate::base::clock;
+use crate::base::text::invisible::with_visible_controls;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 
@@ -216,18 +217,6 @@ pub(super) fn json(answer: &impl Serialize) -> Result<(), Refusal> {
 
 /// Escapes terminal control and bidirectional characters as JSON does. Keeps line breaks.
 pub(super) fn plain(text: &str) -> String {
-    let is_control = |c: char| {
-        (c.is_control() && c != '\n')
-            || matches!(c, '\u{200e}' | '\u{200f}' | '\u{061c}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-    };
-
-    text.chars()
-        .map(|c| {
-            if is_control(c) {
-                format!("\\u{:04x}", u32::from(c))
-            } else {
-                c.to_string()
-            }
-        })
-        .collect()
+    let lines = text.split('\n').map(with_visible_controls);
+    Vec::from_iter(lines).join("\n")
 }

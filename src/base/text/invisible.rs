@@ -35,6 +35,24 @@ pub(crate) fn in_value(text: &str) -> Option<String> {
         .or_else(|| blank(text.chars().next_back(), "end"))
 }
 
+/// Spells out control and bidirectional characters as JSON does, because they could hide or
+/// reverse the text around them.
+pub(crate) fn with_visible_controls(text: &str) -> String {
+    let mut visible = String::new();
+    for character in text.chars() {
+        let sets_direction = matches!(
+            character,
+            '\u{061c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
+        );
+        if character.is_control() || sets_direction {
+            visible += &format!("\\u{:04x}", u32::from(character));
+        } else {
+            visible.push(character);
+        }
+    }
+    visible
+}
+
 /// Adds the likely cause to the error about a value.
 pub(crate) fn explain(error: String, value: &str) -> String {
     match in_value(value) {

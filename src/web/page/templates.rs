@@ -7,6 +7,7 @@ use minijinja::{Environment, HtmlEscape, State};
 
 use super::words::Words;
 use super::{icons, upload, url_encode};
+use crate::base::text::invisible::with_visible_controls;
 use crate::base::text::limits::UPLOAD;
 use crate::operations::messages::actions::lift::CAUSES_MAX;
 
@@ -148,24 +149,6 @@ fn add_functions(all: &mut Environment<'static>) {
         upload::too_large(&words_of(state))
     });
     all.add_function("url", |value: &str| url_encode(value));
-}
-
-/// Spells out control and bidirectional characters as the commands do, because they could hide or
-/// reverse the text around them.
-fn with_visible_controls(text: &str) -> String {
-    let mut visible = String::new();
-    for character in text.chars() {
-        let sets_direction = matches!(
-            character,
-            '\u{061c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
-        );
-        if character.is_control() || sets_direction {
-            visible += &format!("\\u{:04x}", u32::from(character));
-        } else {
-            visible.push(character);
-        }
-    }
-    visible
 }
 
 fn words_of(state: &State<'_, '_>) -> Arc<Words> {
