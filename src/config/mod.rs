@@ -50,6 +50,7 @@ pub(crate) use crate::settings::sections::{
 pub(crate) use crate::settings::values::Rate;
 pub use crate::settings::values::parse_duration;
 use crate::settings::values::whole;
+use std::time::Duration;
 
 /// The default settings file.
 pub(crate) const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
@@ -218,6 +219,12 @@ impl Settings {
     /// Whether any route has `hide_text`.
     pub(crate) fn hides_some_texts(&self) -> bool {
         self.routes.iter().any(|route| route.hides_text)
+    }
+
+    /// The longest time for which a request to a vendor can be in flight.
+    pub(crate) fn longest_timeout(&self) -> Duration {
+        let timeouts = self.destinations.iter().map(|one| one.timeout);
+        timeouts.max().unwrap_or_default()
     }
 
     /// The destination of this name, if it takes vendor-neutral payloads.

@@ -32,8 +32,8 @@ use crate::model::recipient::RecipientSearch;
 use crate::operations::maintenance::purge;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::service::loss::own_files;
 use crate::service::maintenance::Method;
-use crate::service::maintenance::OwnFiles;
 use crate::store::inbox::{self, By, Did};
 
 const POLL: Duration = Duration::from_millis(100);
@@ -106,7 +106,7 @@ impl Request for Erase {
             }
         }
 
-        for path in &OwnFiles::new(&operator.settings.agent.state_dir).all() {
+        for path in &own_files::all(&operator.settings.agent.state_dir) {
             sweep.leave_file(path, blocked.iter().any(|blocked| blocked == path));
         }
         for batch in &with_conditions {
@@ -122,14 +122,7 @@ impl Request for Erase {
 /// Repeats passes until one finds nothing, because messages move between the stores meanwhile, and
 /// requests in flight have to end.
 fn repeat_until_clean(operator: &Operator, sweep: &mut Sweep<'_>) -> Result<(), Refusal> {
-    let longest = operator
-        .settings
-        .destinations
-        .iter()
-        .map(|destination| destination.timeout)
-        .max()
-        .unwrap_or_default();
-    let deadline = clock::mono() + longest + GRACE;
+    let deadline = clock::mono() + operator.settings.longest_timeout() + GRACE;
 
     while sweep.pass()? > 0 {
         if clock::mono() > deadline {

@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use rusqlite::Connection;
 
 use super::original::{Original, bad_copy, is_bad_copy};
+use crate::base::text::format;
 use crate::base::{clock, user};
 use crate::operations::maintenance::init::{cannot, make_folder, remove};
 use crate::operations::{Kind, Refusal};
@@ -118,11 +119,8 @@ fn mark_and_sync(
     missing::note_copy(&db::open(&inbox, Use::Application)?, Some(began_ms))
         .map_err(|error| DbError::new(&inbox, error))?;
 
-    let time = clock::local(began_ms, zone);
-    let why = format!(
-        "inbox.db was restored from a backup of {}",
-        time.strftime("%Y-%m-%d %H:%M")
-    );
+    let time = format::date_and_time(began_ms, zone);
+    let why = format!("inbox.db was restored from a backup of {time}");
     mark_as_backup(&outbox, &inbox, &why)?;
     FinalMark::remove(&db::open(&inbox, Use::Application)?)
         .map_err(|error| DbError::new(&inbox, error))?;

@@ -66,6 +66,13 @@ pub(crate) fn about(field: &str, problem: &str) -> String {
     }
 }
 
+/// A local time to the minute, as in `2026-03-01 09:30`.
+pub(crate) fn date_and_time(time_ms: i64, zone: &TimeZone) -> String {
+    clock::local(time_ms, zone)
+        .strftime("%Y-%m-%d %H:%M")
+        .to_string()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

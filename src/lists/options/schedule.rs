@@ -6,6 +6,7 @@ use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 
 use crate::base::clock::{self, DAY_MS};
+use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, Towards};
 
@@ -93,7 +94,7 @@ impl Common {
         if let Some(time_ms) = self.not_before_ms
             && has_passed(time_ms, now_ms)
         {
-            let time = describe(time_ms, zone);
+            let time = format::date_and_time(time_ms, zone);
             return Err(remark!(
                 "TIME_PASSED",
                 "the send time of this list, {time}, has passed. Give a date and time for the new rows, or leave it out to send them now",
@@ -108,7 +109,7 @@ impl Common {
             return Ok(());
         };
 
-        let time = describe(deadline_ms, zone);
+        let time = format::date_and_time(deadline_ms, zone);
         Err(remark!(
             "PAST_DEADLINE",
             "the deadline, {time}, is not after the send time, so the messages could never be sent. Give a later one",
@@ -134,10 +135,4 @@ pub(crate) fn has_passed(time_ms: i64, now_ms: i64) -> bool {
 
 pub(crate) fn is_at_night(time_ms: i64, zone: &TimeZone) -> bool {
     !(8..21).contains(&clock::local(time_ms, zone).hour())
-}
-
-pub(crate) fn describe(time_ms: i64, zone: &TimeZone) -> String {
-    clock::local(time_ms, zone)
-        .strftime("%Y-%m-%d %H:%M")
-        .to_string()
 }

@@ -5,8 +5,9 @@
 //! whether it may have been sent.
 
 use super::{Checked, Plan};
+use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
-use crate::lists::options::schedule::{self, Timing};
+use crate::lists::options::schedule::Timing;
 use crate::lists::stored::members::Known;
 
 impl Plan<'_> {
@@ -42,7 +43,7 @@ impl Plan<'_> {
     }
 
     pub(crate) fn postponed_rows(&self) -> Option<Remark> {
-        let time = schedule::describe(self.quiet_until_ms?, &self.settings.agent.timezone);
+        let time = format::date_and_time(self.quiet_until_ms?, &self.settings.agent.timezone);
         let rows = self
             .to_send()
             .chain(self.to_change())

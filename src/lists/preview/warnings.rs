@@ -4,9 +4,9 @@ use rusqlite::Connection;
 
 use super::forecast::{Excess, limit_warnings};
 use crate::base::clock;
+use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::{render, route};
-use crate::lists::options::schedule;
 use crate::lists::overlaps::warnings::overlap_warnings;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::row::text::{self, Placeholder};
@@ -335,7 +335,7 @@ fn policy(plan: &Plan<'_>) -> Option<Remark> {
 
     match Policy::new(plan.settings).judge_when_due(&message) {
         Verdict::Wait { until_ms, .. } => {
-            let time = schedule::describe(until_ms, &plan.settings.agent.timezone);
+            let time = format::date_and_time(until_ms, &plan.settings.agent.timezone);
             Some(remark!(
                 "WINDOW",
                 "advertising is not allowed at the send time, so it waits until {time}",

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
-use crate::base::text::{normalize, time};
+use crate::base::text::{format, normalize, time};
 use crate::ingest::new_message::NewMessage;
 use crate::ingest::render;
 use crate::lists::options::error::ListError;
@@ -107,7 +107,7 @@ impl SingleMessage {
             ));
         }
         if let Some(time_ms) = waits_until_ms {
-            let time = schedule::describe(time_ms, &settings.agent.timezone);
+            let time = format::date_and_time(time_ms, &settings.agent.timezone);
             warnings.push(remark!(
                 "WINDOW",
                 "advertising is not allowed at the send time, so it waits until {time}",
@@ -299,7 +299,7 @@ fn require_upcoming(not_before_ms: Option<i64>, operator: &Operator) -> Result<(
         return Ok(());
     };
 
-    let time = schedule::describe(time_ms, &operator.settings.agent.timezone);
+    let time = format::date_and_time(time_ms, &operator.settings.agent.timezone);
     Err(remark!(
         "TIME_PASSED",
         "the send time, {time}, has passed. Give a new date and time, or leave it out to send the message now",

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
+use crate::base::file::folder_of;
 use crate::config::Settings;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::service::alert::Alerts;
-use crate::store::db;
-use crate::store::inbox;
 use crate::store::outbox::sqlite;
+use crate::store::{db, inbox};
 
 /// systemd creates this directory for each start of the service.
 const RUNTIME_DIRECTORY: &str = "/run/onceward";
@@ -72,10 +72,7 @@ fn socket_is_usable(path: &Path) -> Result<(), String> {
         return Err("another process is listening on it".into());
     }
 
-    let folder = path
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty())
-        .unwrap_or(Path::new("."));
+    let folder = folder_of(path);
     if folder == Path::new(RUNTIME_DIRECTORY) {
         return Ok(());
     }

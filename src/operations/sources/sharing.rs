@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::clock;
+use crate::base::text::format;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::{By, Did};
@@ -64,17 +64,10 @@ impl Request for Reassign {
         }
 
         let settings = &operator.settings;
-        let longest = settings
-            .destinations
-            .iter()
-            .map(|one| one.timeout)
-            .max()
-            .unwrap_or_default();
+        let longest = settings.longest_timeout();
         let from = &agent.id;
         let last_seen = agent.seen_at_ms.unwrap_or_default();
-        let last_seen = clock::local(last_seen, &settings.agent.timezone)
-            .strftime("%Y-%m-%d %H:%M")
-            .to_string();
+        let last_seen = format::date_and_time(last_seen, &settings.agent.timezone);
         let (doubtful, held, free) = match server.reassign(from, &this, &last_seen, longest)? {
             Reassigned::Done {
                 doubtful,
@@ -83,12 +76,9 @@ impl Request for Reassign {
             } => (doubtful as u32, held as u32, free as u32),
             Reassigned::TooEarly(seen_s, silent_s) => {
                 let seen = words::span(seen_s * 1_000);
-                return Err(Refusal::new(
-                    Kind::TryAgain,
-                    format!(
-                        "{from} was last seen {seen} ago, and may still be sending. Stop it, and try again {silent_s} s later"
-                    ),
-                ));
+                return Err(Refusal::try_again(format!(
+                    "{from} was last seen {seen} ago, and may still be sending. Stop it, and try again {silent_s} s later"
+                )));
             }
         };
 

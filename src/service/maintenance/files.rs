@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::base::{clock, disk, kill, systemd};
 use crate::engine::dispatcher::ToDispatcher;
+use crate::service::loss::own_files;
 use crate::store::db::scrub::{self, Pause, ScrubError};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::{self, Erasure, Inbox};
@@ -42,17 +43,6 @@ impl OwnFiles {
 
     pub(super) fn both(&self) -> [&Path; 2] {
         [&self.inbox, &self.outbox]
-    }
-
-    pub(crate) fn all(&self) -> Vec<PathBuf> {
-        let mirrors = mirrors::all(&self.state_dir)
-            .into_iter()
-            .map(|mirror| mirror.path);
-        self.both()
-            .into_iter()
-            .map(Path::to_owned)
-            .chain(mirrors)
-            .collect()
     }
 
     fn erasure(&self) -> Result<Erasure, DbError> {
@@ -124,7 +114,7 @@ impl OwnFiles {
             return Ok(());
         }
 
-        for path in &self.all() {
+        for path in &own_files::all(&self.state_dir) {
             let Method::InPlace { rebuild_bytes_max } = method else {
                 rebuild(path)?;
                 continue;
@@ -151,7 +141,7 @@ impl OwnFiles {
     /// Truncates every WAL, and returns the files in which a reader or writer prevented that.
     pub(crate) fn truncate_wals(&self) -> Result<Vec<PathBuf>, DbError> {
         let mut blocked = Vec::new();
-        for path in self.all() {
+        for path in own_files::all(&self.state_dir) {
             if !truncate_wal(&path)? {
                 blocked.push(path);
             }

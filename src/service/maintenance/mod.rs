@@ -31,6 +31,7 @@ use crate::base::health::Thread;
 use crate::base::{channel, clock, kill};
 use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
+use crate::service::loss::own_files;
 use crate::store::db::{self, DbError, FilePlace};
 use crate::store::inbox::{Erasure, Inbox};
 
@@ -113,7 +114,7 @@ impl Maintenance {
             self.dispatcher.opt_outs.trim_log()?;
         }
 
-        for path in &self.files.all() {
+        for path in &own_files::all(&self.files.state_dir) {
             if size(&db::beside(path, "-wal")) > WAL_BYTES_MAX {
                 truncate_wal(path)?;
             }

@@ -190,8 +190,6 @@ impl Survey<'_> {
     }
 
     fn date_and_time(&self, ms: i64) -> String {
-        clock::local(ms, &self.settings.agent.timezone)
-            .strftime("%Y-%m-%d %H:%M")
-            .to_string()
+        format::date_and_time(ms, &self.settings.agent.timezone)
     }
 }

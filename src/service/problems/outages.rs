@@ -229,11 +229,7 @@ impl Survey<'_> {
         if *was_agent_down {
             causes.push("the agent was not running".into());
         }
-        let at = |ms| {
-            clock::local(ms, &self.settings.agent.timezone)
-                .strftime("%Y-%m-%d %H:%M")
-                .to_string()
-        };
+        let at = |ms| format::date_and_time(ms, &self.settings.agent.timezone);
         let detail = format!(
             "{}, between {} and {}. Messages: {sent_late} sent late, {expired} expired, {held} held, {unknown} unknown, {waiting} still waiting, {undelivered} undelivered",
             causes.join(" and "),

@@ -9,7 +9,7 @@ use super::route::{Content, Handler};
 use super::{Call, ORIGIN, Route};
 use crate::lists::{BatchName, Batches, ListBatches, ListOptions, ListReport, Progress, ShowBatch};
 use crate::operations::messages::actions::outcome::Changed;
-use crate::operations::{Action, Change, Filter, Refusal};
+use crate::operations::{Action, Change, Refusal};
 use crate::web::ask::json;
 
 #[derive(Default, Deserialize, JsonSchema)]

@@ -3,7 +3,7 @@
 use onceward_wire::Answer;
 
 use super::hidden::conceal;
-use super::{Language, Privacy, Visit};
+use super::{Privacy, Visit};
 use crate::operations::Refusal;
 use crate::web::downloads::MessageFile;
 

@@ -36,7 +36,7 @@ pub struct Queue {
 }
 
 /// The answer to [`Queue`].
-#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "MessagePage")]
 pub struct Page {
     /// Notes on the list, for example that nothing matches or that an outbox has more messages.
@@ -103,14 +103,7 @@ impl Queue {
         let limit = extent.limit;
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
-        let mut page = Page {
-            remarks: Vec::new(),
-            messages: Vec::new(),
-            recipients: 0,
-            unread: Vec::new(),
-            next: None,
-            undescribed: Vec::new(),
-        };
+        let mut page = Page::default();
         let mut recipients = HashSet::new();
 
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.

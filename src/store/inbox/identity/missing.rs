@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
-use crate::base::clock;
+use crate::base::text::format;
 use crate::store::inbox::meta_keys::{meta_number, set_meta_json};
 use crate::store::inbox::{Fact, Meta, Turn, Witnessed, meta, remove_meta};
 
@@ -49,11 +49,7 @@ impl MissingPeriod {
 
     /// The period as text, such as `from 2026-12-26 03:30 until 2026-12-27 09:12`.
     pub(crate) fn in_words(&self, zone: &TimeZone) -> String {
-        let time = |ms| {
-            clock::local(ms, zone)
-                .strftime("%Y-%m-%d %H:%M")
-                .to_string()
-        };
+        let time = |ms| format::date_and_time(ms, zone);
         match self.from_ms {
             Some(from_ms) => format!("from {} until {}", time(from_ms), time(self.until_ms)),
             None => format!("before {}", time(self.until_ms)),
