@@ -27,6 +27,12 @@ impl From<Refusal> for ListError {
     }
 }
 
+impl From<rusqlite::Error> for ListError {
+    fn from(error: rusqlite::Error) -> Self {
+        Self::Other(error.into())
+    }
+}
+
 impl From<ListError> for Refusal {
     fn from(error: ListError) -> Self {
         match error {

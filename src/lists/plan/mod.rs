@@ -69,8 +69,8 @@ use crate::model::content::MessageType;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::model::{mark, remark_code};
+use crate::operations::Operator;
 use crate::operations::opt_outs::verdict;
-use crate::operations::{Operator, Refusal};
 use crate::policy::Policy;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::queue::limits::RecentTexts;
@@ -359,10 +359,10 @@ impl<'a> Plan<'a> {
         }
 
         let reader = operator.read()?;
-        let recent = RecentTexts::read(&reader, self.settings).map_err(Refusal::from)?;
+        let recent = RecentTexts::read(&reader, self.settings)?;
         for ((row, message), is_opted_out) in rows.into_iter().zip(opted_out) {
             let repeats_sent_text = match &recent {
-                Some(recent) => recent.contains(&message).map_err(Refusal::from)?,
+                Some(recent) => recent.contains(&message)?,
                 None => false,
             };
             let billed_parts = match row.message_type {

@@ -20,7 +20,6 @@ use crate::operations::{Operator, Refusal};
 use crate::policy::Policy;
 use crate::spreadsheet::meaning::{Basis, Meaning, Objection};
 use crate::spreadsheet::table::Row;
-use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::outbox::batches::Definition;
 
 /// Rows per lookup in the opt-outs.
@@ -279,11 +278,7 @@ fn compare_numbers(
     batch: &Definition,
     numbers: &BTreeSet<String>,
 ) -> Result<Option<EarlierList>, Refusal> {
-    let query = MemberQuery {
-        batch_key: &batch.key(),
-        with_payloads: false,
-    };
-    let members = members::load(operator, &batch.source, query)?;
+    let members = members::load(operator, batch)?;
 
     let today = plan.calendar.day(plan.now_ms);
     let went_today_ms = |known: &Known| {

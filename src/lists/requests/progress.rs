@@ -19,7 +19,6 @@ use crate::model::remark_code;
 use crate::model::reports::Delivery;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::store::inbox::rules::holds::whole_list::ListHold;
@@ -209,11 +208,7 @@ impl ShowBatch {
         let batch = self.definition(operator)?;
         let batch_key = &batch.key();
 
-        let query = MemberQuery {
-            batch_key,
-            with_payloads: false,
-        };
-        let members = members::load(operator, &batch.source, query)?;
+        let members = members::load(operator, &batch)?;
 
         let mut counts = Counts::default();
         let mut states = BTreeMap::new();
@@ -309,11 +304,7 @@ impl ShowBatch {
     ) -> Result<Vec<(SheetRow, Remark)>, Refusal> {
         let batch = self.definition(operator)?;
         let batch_key = &batch.key();
-        let query = MemberQuery {
-            batch_key,
-            with_payloads: false,
-        };
-        let members = members::load(operator, &batch.source, query)?;
+        let members = members::load(operator, &batch)?;
 
         let reader = operator.read()?;
         let left_out = left_out::with_prefix(&reader, &format!("{batch_key}:"))?;

@@ -89,8 +89,7 @@ impl SingleMessage {
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
         // The warning would confirm a guess at a hidden text.
         let is_repeat = !route::hides_text(settings, &input.kind)
-            && repeats::exists(&*operator.read()?, &input, number.e164(), now_ms)
-                .map_err(Refusal::from)?;
+            && repeats::exists(&*operator.read()?, &input, number.e164(), now_ms)?;
         let outgoing = render::predict(settings, &mut input).apply(input);
         let texts = render::final_texts(settings, &outgoing);
 

@@ -249,8 +249,7 @@ impl Survey {
             let mut slots = BTreeSet::new();
             sheet_rows::visit(&*operator.read()?, &batch.key(), |key, row, _| {
                 slots.extend(RowKey::parse(sheet_rows::number_of(key)).zip(row.appointment()));
-            })
-            .map_err(Refusal::from)?;
+            })?;
             if slots.iter().all(|(_, at)| at.date() < today) {
                 continue;
             }

@@ -123,7 +123,7 @@ impl ListOptions {
             Some(code) => confirmation::times(code),
             None => Common::resolve(options, &batch, &agent.timezone)?,
         };
-        let names = Names::under(&*operator.read()?, &operator.settings).map_err(Refusal::from)?;
+        let names = Names::under(&*operator.read()?, &operator.settings)?;
         let composer = Composer::new(
             mailing,
             options,
@@ -191,9 +191,9 @@ impl ListOptions {
         }
 
         // Add the forecast and the warnings.
-        let excess = forecast(&mut plan, &*operator.read()?).map_err(Refusal::from)?;
+        let excess = forecast(&mut plan, &*operator.read()?)?;
         let expiring = check_expiry(&plan)?;
-        let others = warnings(&plan, &*operator.read()?, &excess).map_err(Refusal::from)?;
+        let others = warnings(&plan, &*operator.read()?, &excess)?;
         plan.report.warnings = [status_warnings(&plan, operator)?, others].concat();
         let dropped = dropped_condition(&plan, &batch.definition.written);
         plan.report

@@ -347,9 +347,7 @@ impl<'a> Composer<'a> {
 
     /// Whether the text quotes every name column, so that equal texts imply equal names.
     pub(crate) fn shows_name(&self) -> bool {
-        self.name_columns
-            .iter()
-            .all(|column| self.variables.iter().any(|(_, quoted)| quoted == column))
+        self.name_columns.iter().all(|column| self.quotes(*column))
     }
 
     /// [`Self::sheet_row`] with its appointment.
@@ -391,7 +389,7 @@ impl<'a> Composer<'a> {
 
     /// Whether the text quotes every cell of the row's time.
     pub(crate) fn shows_time(&self) -> bool {
-        let is_quoted = |column: &u32| self.variables.iter().any(|(_, quoted)| quoted == column);
+        let is_quoted = |column: &u32| self.quotes(*column);
         self.row_times
             .as_ref()
             .is_some_and(|times| times.columns.iter().all(is_quoted))
@@ -488,11 +486,8 @@ impl<'a> Composer<'a> {
             .find(has_it);
 
         RowRemark {
-            row: row.number,
-            name: None,
-            appointment: None,
             column: column.map(|column| self.mailing.describe(column)),
-            remark: unfit_character(character),
+            ..RowRemark::new(row.number, unfit_character(character))
         }
     }
 
@@ -564,11 +559,8 @@ impl<'a> Composer<'a> {
             Some(number) if problems.is_empty() => number,
             _ => {
                 let in_cell = |(column, remark)| RowRemark {
-                    row: row.number,
-                    name: None,
-                    appointment: None,
                     column: Some(self.mailing.describe(column)),
-                    remark,
+                    ..RowRemark::new(row.number, remark)
                 };
                 return Err(problems.into_iter().map(in_cell).collect());
             }

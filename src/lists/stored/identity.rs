@@ -65,8 +65,8 @@ impl Batch {
         }
 
         let (members, marks) = members::load_with_rows(operator, &definition)?;
-        let restored_at_ms = restored_at_ms(&*operator.read()?).map_err(Refusal::from)?;
-        let hold = ListHold::of(&*operator.read()?, &name.key()).map_err(Refusal::from)?;
+        let restored_at_ms = restored_at_ms(&*operator.read()?)?;
+        let hold = ListHold::of(&*operator.read()?, &name.key())?;
         let mut batch = Self {
             definition,
             members,
@@ -88,9 +88,7 @@ impl Batch {
             )));
         }
 
-        let is_period_missing = MissingPeriod::read(&*operator.read()?)
-            .map_err(Refusal::from)?
-            .is_some();
+        let is_period_missing = MissingPeriod::read(&*operator.read()?)?.is_some();
         batch.may_lack_rows =
             batch.definition.source == OWN && (is_period_missing || !is_confirmed);
         Ok(batch)
@@ -312,10 +310,7 @@ fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListEr
         )));
     }
 
-    if inbox::needs_adopt(&*operator.read()?)
-        .map_err(Refusal::from)?
-        .is_some()
-    {
+    if inbox::needs_adopt(&*operator.read()?)?.is_some() {
         return Err(ListError::Conflict(remark!(
             "NEEDS_ADOPT",
             "the data was restored or moved, so it is not yet known what was sent. Run `onceward adopt` first",

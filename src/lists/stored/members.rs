@@ -202,20 +202,21 @@ impl Known {
     }
 }
 
-pub(crate) fn load(
-    operator: &Operator,
-    source: &str,
-    query: MemberQuery<'_>,
-) -> Result<Members, Refusal> {
-    load_members(operator, source, query, None)
+pub(crate) fn load(operator: &Operator, batch: &Definition) -> Result<Members, Refusal> {
+    load_members(operator, batch, false, None)
 }
 
 fn load_members(
     operator: &Operator,
-    source: &str,
-    query: MemberQuery<'_>,
+    batch: &Definition,
+    with_payloads: bool,
     wording: Option<&Wording>,
 ) -> Result<Members, Refusal> {
+    let source = &batch.source;
+    let query = MemberQuery {
+        batch_key: &batch.key(),
+        with_payloads,
+    };
     let list_hold = ListHold::of(&*operator.read()?, query.batch_key)?;
     let mut members = Members::new();
     // The copies, by row and generation. As in `members`, a store that is read later wins.
@@ -303,11 +304,7 @@ pub(crate) fn load_with_rows(
     operator: &Operator,
     batch: &Definition,
 ) -> Result<(Members, Marks), Refusal> {
-    let query = MemberQuery {
-        batch_key: &batch.key(),
-        with_payloads: true,
-    };
-    add_rows(operator, batch, load(operator, &batch.source, query)?)
+    add_rows(operator, batch, load_members(operator, batch, true, None)?)
 }
 
 /// Loads another batch, with the wording of its messages. Only a comparison with appointments needs
@@ -318,11 +315,7 @@ pub(crate) fn load_to_compare(
     wording: &Wording,
     with_rows: bool,
 ) -> Result<(Members, Marks), Refusal> {
-    let query = MemberQuery {
-        batch_key: &batch.key(),
-        with_payloads: true,
-    };
-    let members = load_members(operator, &batch.source, query, Some(wording))?;
+    let members = load_members(operator, batch, true, Some(wording))?;
     if with_rows {
         add_rows(operator, batch, members)
     } else {

@@ -19,7 +19,6 @@ use super::members;
 use crate::base::file::{Draft, Mode};
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox;
-use crate::store::inbox::lists::batches::MemberQuery;
 use crate::store::inbox::recovery::moving::FinalMark;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
@@ -139,12 +138,8 @@ pub(crate) fn accept_all(operator: &Operator) -> Result<(), Refusal> {
             .map(|batch| (batch.key(), batch)),
     );
 
-    for (batch_key, batch) in &latest {
-        let query = MemberQuery {
-            batch_key,
-            with_payloads: false,
-        };
-        let members = members::load(operator, OWN, query)?;
+    for batch in latest.values() {
+        let members = members::load(operator, batch)?;
         Witness::record(operator, batch, Stage::Finished(members.len()))?;
     }
     Ok(())
