@@ -1,6 +1,8 @@
 //! The states of sources and destinations, and the scope of a pause. Tables and JSON hold their
 //! spellings, which are parsed here and nowhere else.
 
+use crate::base::named::named_enum;
+
 /// Whether a source's relay can work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum SourceCondition {
@@ -25,42 +27,18 @@ impl SourceCondition {
     }
 }
 
-/// Whether a destination takes messages. The dispatcher stores the first three, and `status`
-/// derives the others.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum DestinationCondition {
-    Open,
-    /// The vendor has asked for a delay.
-    Waiting,
-    /// The vendor is unreachable, or refuses the account.
-    Closed,
-    Paused,
-    /// It is no longer in the settings.
-    Removed,
-}
-
-impl DestinationCondition {
-    /// Parses the stored form. Returns `None` for a value that the agent never writes.
-    pub(crate) fn parse(stored: &str) -> Option<Self> {
-        [
-            Self::Open,
-            Self::Waiting,
-            Self::Closed,
-            Self::Paused,
-            Self::Removed,
-        ]
-        .into_iter()
-        .find(|one| one.as_str() == stored)
-    }
-
-    pub(crate) const fn as_str(self) -> &'static str {
-        match self {
-            Self::Open => "OPEN",
-            Self::Waiting => "WAITING",
-            Self::Closed => "CLOSED",
-            Self::Paused => "PAUSED",
-            Self::Removed => "REMOVED",
-        }
+named_enum! {
+    /// Whether a destination takes messages. The dispatcher stores the first three, and `status`
+    /// derives the others.
+    DestinationCondition {
+        Open = "OPEN",
+        /// The vendor has asked for a delay.
+        Waiting = "WAITING",
+        /// The vendor is unreachable, or refuses the account.
+        Closed = "CLOSED",
+        Paused = "PAUSED",
+        /// It is no longer in the settings.
+        Removed = "REMOVED",
     }
 }
 

@@ -69,7 +69,7 @@ pub(crate) fn partial_audience(content: &Neutral) -> Option<Remark> {
         return None;
     }
 
-    let name = audience.name();
+    let name = audience.as_str();
     Some(remark!(
         "PARTIAL_AUDIENCE",
         "the audience {name} covers only some recipients, and the rest get the advertisement as a text message. \

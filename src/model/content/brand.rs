@@ -7,6 +7,7 @@ use super::button::{ADD_CHANNEL, Button};
 use super::fields::Fields;
 use super::variables::{self, Variables};
 use super::{ContentError, check_size};
+use crate::base::named::named_enum;
 use crate::base::text::normalize;
 
 /// Kakao's limits, from BIZAPI v3.11.1.
@@ -34,42 +35,23 @@ pub(crate) struct Brand {
     pub rendered: bool,
 }
 
-/// The customers to whom Kakao delivers a brand message. *Consenting* customers have agreed to the
-/// sender's advertising.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Audience {
-    /// The friends of the sender's Kakao channel.
-    #[default]
-    Friends,
-    Consenting,
-    ConsentingFriends,
-    ConsentingNonFriends,
+named_enum! {
+    /// The customers to whom Kakao delivers a brand message. *Consenting* customers have agreed to
+    /// the sender's advertising.
+    #[derive(Default)]
+    Audience {
+        /// The friends of the sender's Kakao channel.
+        #[default]
+        Friends = "friends",
+        Consenting = "consenting",
+        ConsentingFriends = "consenting_friends",
+        ConsentingNonFriends = "consenting_non_friends",
+    }
 }
 
 impl Audience {
     pub(crate) const NAMES: &str =
         r#""friends", "consenting", "consenting_friends" or "consenting_non_friends""#;
-
-    pub(crate) fn parse(name: &str) -> Option<Self> {
-        [
-            Self::Friends,
-            Self::Consenting,
-            Self::ConsentingFriends,
-            Self::ConsentingNonFriends,
-        ]
-        .into_iter()
-        .find(|audience| audience.name() == name)
-    }
-
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Friends => "friends",
-            Self::Consenting => "consenting",
-            Self::ConsentingFriends => "consenting_friends",
-            Self::ConsentingNonFriends => "consenting_non_friends",
-        }
-    }
 }
 
 impl Brand {

@@ -1,5 +1,6 @@
 //! The result of rendering, which the inbox stores beside the producer's input.
 
+use crate::base::named::named_enum;
 use crate::model::message::{Class, Message};
 
 #[derive(Clone, PartialEq, Eq)]
@@ -32,54 +33,25 @@ impl std::fmt::Debug for Rendered {
     }
 }
 
-/// The product that the vendor is asked for first. A fallback does not change it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum MessageType {
-    Sms,
-    Lms,
-    Mms,
-    Alimtalk,
-    Brand,
-    Rcs,
-    Talktalk,
-    /// A payload in a format that Onceward does not know.
-    Other,
-    /// A neutral payload that could not be rendered.
-    Invalid,
+named_enum! {
+    /// The product that the vendor is asked for first. A fallback does not change it. The
+    /// spelling is that of `inbox.message_type` and of JSON.
+    MessageType {
+        Sms = "SMS",
+        Lms = "LMS",
+        Mms = "MMS",
+        Alimtalk = "ALIMTALK",
+        Brand = "BRAND",
+        Rcs = "RCS",
+        Talktalk = "TALKTALK",
+        /// A payload in a format that Onceward does not know.
+        Other = "OTHER",
+        /// A neutral payload that could not be rendered.
+        Invalid = "INVALID",
+    }
 }
 
 impl MessageType {
-    const ALL: [Self; 9] = [
-        Self::Sms,
-        Self::Lms,
-        Self::Mms,
-        Self::Alimtalk,
-        Self::Brand,
-        Self::Rcs,
-        Self::Talktalk,
-        Self::Other,
-        Self::Invalid,
-    ];
-
-    /// The spelling in `inbox.message_type` and in JSON.
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Sms => "SMS",
-            Self::Lms => "LMS",
-            Self::Mms => "MMS",
-            Self::Alimtalk => "ALIMTALK",
-            Self::Brand => "BRAND",
-            Self::Rcs => "RCS",
-            Self::Talktalk => "TALKTALK",
-            Self::Other => "OTHER",
-            Self::Invalid => "INVALID",
-        }
-    }
-
-    pub(crate) fn parse(stored: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|known| known.as_str() == stored)
-    }
-
     /// The type for a channel name in a vendor-specific payload.
     pub(super) fn of_channel(channel: &str) -> Self {
         match channel.to_ascii_lowercase().as_str() {

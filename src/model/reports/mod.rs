@@ -18,6 +18,7 @@ pub(crate) use self::vendor::Resemblance;
 pub(crate) use self::vendor::{
     AwaitedReport, Balance, LookupQuery, OptOutScope, Progress, VendorOptOut, VendorReport,
 };
+use crate::base::named::named_enum;
 use crate::model::lifecycle::Status;
 
 /// The result of looking up a message with an unknown outcome.
@@ -31,29 +32,13 @@ pub struct LookedUp {
     pub vendor_ref: Option<String>,
 }
 
-/// Whether a message has reached the customer.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Delivery {
-    /// The customer has it.
-    Delivered,
-    /// Delivery has failed permanently.
-    Undelivered,
-}
-
-impl Delivery {
-    /// The stored form.
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Delivered => "DELIVERED",
-            Self::Undelivered => "UNDELIVERED",
-        }
-    }
-
-    /// Reads the stored form.
-    pub(crate) fn parse(stored: &str) -> Option<Self> {
-        [Self::Delivered, Self::Undelivered]
-            .into_iter()
-            .find(|delivery| delivery.as_str() == stored)
+named_enum! {
+    /// Whether a message has reached the customer.
+    Delivery {
+        /// The customer has it.
+        Delivered = "DELIVERED",
+        /// Delivery has failed permanently.
+        Undelivered = "UNDELIVERED",
     }
 }
 
