@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::button::{Button, Link};
 use super::fields::Fields;
 use super::variables::{self, Variables};
-use super::{ContentError, check_size};
+use super::{ContentError, check_chars, check_size};
 use crate::base::text::normalize;
 
 /// Kakao's limits, which apply at every vendor.
@@ -75,16 +75,10 @@ impl Item {
         title_max: usize,
         description_max: usize,
     ) -> Result<(), ContentError> {
-        check_size(
-            &format!("alimtalk.{part}.title"),
-            self.title.chars().count(),
-            "characters",
-            title_max,
-        )?;
-        check_size(
+        check_chars(&format!("alimtalk.{part}.title"), &self.title, title_max)?;
+        check_chars(
             &format!("alimtalk.{part}.description"),
-            self.description.chars().count(),
-            "characters",
+            &self.description,
             description_max,
         )
     }
@@ -96,24 +90,12 @@ impl Alimtalk {
             template: fields.required_text("template")?,
             text: fields.required_text("text")?,
             variables: variables::read(&mut fields)?.unwrap_or_default(),
-            buttons: fields
-                .objects("buttons")?
-                .into_iter()
-                .map(Button::read)
-                .collect::<Result<_, _>>()?,
-            quick_replies: fields
-                .objects("quick_replies")?
-                .into_iter()
-                .map(Button::read)
-                .collect::<Result<_, _>>()?,
+            buttons: fields.objects("buttons", Button::read)?,
+            quick_replies: fields.objects("quick_replies", Button::read)?,
             title: fields.text("title")?,
             header: fields.text("header")?,
             highlight: fields.object("highlight")?.map(Item::read).transpose()?,
-            items: fields
-                .objects("items")?
-                .into_iter()
-                .map(Item::read)
-                .collect::<Result<_, _>>()?,
+            items: fields.objects("items", Item::read)?,
             summary: fields.object("summary")?.map(Item::read).transpose()?,
             link: fields.object("link")?.map(Link::read).transpose()?,
             rendered: fields.take("rendered", "true or false")?.unwrap_or(false),

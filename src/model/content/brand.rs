@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::button::{ADD_CHANNEL, Button};
 use super::fields::Fields;
 use super::variables::{self, Variables};
-use super::{ContentError, check_size};
+use super::{ContentError, check_chars, check_size};
 use crate::base::named::named_enum;
 use crate::base::text::normalize;
 
@@ -69,11 +69,7 @@ impl Brand {
                 .text("template")?
                 .filter(|code| !code.trim().is_empty()),
             variables: variables::read(&mut fields)?.unwrap_or_default(),
-            buttons: fields
-                .objects("buttons")?
-                .into_iter()
-                .map(Button::read)
-                .collect::<Result<_, _>>()?,
+            buttons: fields.objects("buttons", Button::read)?,
             audience,
             rendered: fields.take("rendered", "true or false")?.unwrap_or(false),
         };
@@ -107,14 +103,12 @@ impl Brand {
         if self.text.trim().is_empty() {
             return Err(ContentError::missing("brand.text is empty"));
         }
-        let chars = self.text.chars().count();
-        check_size("brand.text", chars, "characters", TEXT_CHARS_MAX)?;
+        check_chars("brand.text", &self.text, TEXT_CHARS_MAX)?;
         let line_breaks = self.text.matches('\n').count();
         check_size("brand.text", line_breaks, "line breaks", LINE_BREAKS_MAX)?;
 
         for button in &self.buttons {
-            let chars = button.name.chars().count();
-            check_size("a button's name", chars, "characters", BUTTON_CHARS_MAX)?;
+            check_chars("a button's name", &button.name, BUTTON_CHARS_MAX)?;
             button.validate()?;
             match button.kind {
                 ADD_CHANNEL => button.require_name(&[ADD_CHANNEL_NAME])?,
@@ -128,8 +122,7 @@ impl Brand {
     /// Checks the rules that no variable affects.
     pub(crate) fn validate_fixed_parts(&self) -> Result<(), ContentError> {
         let code = self.template.as_deref().unwrap_or_default();
-        let chars = code.chars().count();
-        check_size("brand.template", chars, "characters", TEMPLATE_CHARS_MAX)?;
+        check_chars("brand.template", code, TEMPLATE_CHARS_MAX)?;
         check_size("brand", self.buttons.len(), "buttons", BUTTONS_MAX)?;
 
         let is_for_friends = matches!(

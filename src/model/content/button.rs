@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::fields::Fields;
-use super::{ContentError, check_size};
+use super::{ContentError, check_chars};
 
 const NAME_CHARS_MAX: usize = 28;
 const QUICK_REPLY_CHARS_MAX: usize = 14;
@@ -109,8 +109,7 @@ impl Button {
     pub(super) fn validate(&self) -> Result<(), ContentError> {
         self.link.validate()?;
 
-        let name_chars = self.name.chars().count();
-        check_size("a button's name", name_chars, "characters", NAME_CHARS_MAX)
+        check_chars("a button's name", &self.name, NAME_CHARS_MAX)
     }
 
     /// Checks that the button has one of the names that Kakao prescribes for its type.
@@ -135,12 +134,7 @@ impl Button {
         }
 
         self.link.validate()?;
-        check_size(
-            "a quick reply's name",
-            self.name.chars().count(),
-            "characters",
-            QUICK_REPLY_CHARS_MAX,
-        )
+        check_chars("a quick reply's name", &self.name, QUICK_REPLY_CHARS_MAX)
     }
 
     /// The button as JSON. `field_name` returns the vendor's name for each field.
@@ -214,12 +208,7 @@ impl Link {
                 )));
             }
             if LINK_FIELDS.contains(name) {
-                check_size(
-                    &format!("a button's {name}"),
-                    text.chars().count(),
-                    "characters",
-                    URL_CHARS_MAX,
-                )?;
+                check_chars(&format!("a button's {name}"), text, URL_CHARS_MAX)?;
             }
         }
         Ok(())

@@ -66,13 +66,19 @@ impl<'a> Fields<'a> {
         Self::parse(format!("{}.{key}", self.path), json).map(Some)
     }
 
-    pub(super) fn objects(&mut self, key: &str) -> Result<Vec<Self>, ContentError> {
+    /// The objects of a list, each turned into a `T` by `read`.
+    pub(super) fn objects<T>(
+        &mut self,
+        key: &str,
+        read: fn(Self) -> Result<T, ContentError>,
+    ) -> Result<Vec<T>, ContentError> {
         let items: Vec<&RawValue> = self.take(key, "a list")?.unwrap_or_default();
-        items
+        let objects: Vec<Self> = items
             .into_iter()
             .enumerate()
             .map(|(index, item)| Self::parse(format!("{}.{key}[{index}]", self.path), item.get()))
-            .collect()
+            .collect::<Result<_, _>>()?;
+        objects.into_iter().map(read).collect()
     }
 
     /// The name and the JSON text of each field that has not been read.

@@ -58,6 +58,10 @@ impl ContentError {
     }
 }
 
+fn check_chars(what: &str, text: &str, limit: usize) -> Result<(), ContentError> {
+    check_size(what, text.chars().count(), "characters", limit)
+}
+
 fn check_size(what: &str, size: usize, unit: &str, limit: usize) -> Result<(), ContentError> {
     if size <= limit {
         return Ok(());
