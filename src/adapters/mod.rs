@@ -180,6 +180,16 @@ pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::
     settings.adapter().build(settings, &client)
 }
 
+/// The response to a query, if a complete one has arrived.
+fn answer_of(exchange: Exchange) -> Result<Answer, NoReports> {
+    match exchange {
+        Exchange::Answered(answer) => Ok(answer),
+        Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
+            Err(NoReports { reason, wait: None })
+        }
+    }
+}
+
 /// Turns an HTTP exchange into a reply. The client's *not sent* and *unknown* are kept as they are:
 /// the adapter's `read` classifies only a complete response.
 fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outcome) -> Reply {

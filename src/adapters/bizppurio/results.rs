@@ -8,10 +8,10 @@ use super::codes::{Class, look_up};
 use super::{BizPpurio, decode, pace, reports};
 use crate::adapters::contract::{Page, Queries, TokenLogin};
 use crate::adapters::http::origin;
-use crate::adapters::{NoReports, Vendor};
+use crate::adapters::{NoReports, Vendor, answer_of};
 use crate::model::message::Outcome;
 use crate::model::reports::{AwaitedReport, VendorReport};
-use crate::net::client::{Answer, Exchange};
+use crate::net::client::Answer;
 
 /// Maximum size of a response: a list of 1,000 results of at most 4 KiB each.
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
@@ -107,12 +107,7 @@ impl BizPpurio {
         let (exchange, _) = self
             .results
             .post_once(&url, &headers, body.to_string().as_bytes());
-        let answer = match exchange {
-            Exchange::Answered(answer) => answer,
-            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
-                return Err(refused(&reason, None));
-            }
-        };
+        let answer = answer_of(exchange)?;
 
         let (json, token_invalid) = read(&answer);
         self.results

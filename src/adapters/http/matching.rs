@@ -277,6 +277,11 @@ impl<'a> RuleSet<'a> {
             .flatten()
     }
 
+    /// Whether `status` is one of the [`Self::bare_statuses`].
+    pub(super) fn has_bare(self, status: u16) -> bool {
+        self.bare_statuses().any(|bare| bare == status)
+    }
+
     /// Returns the first match. Without one, a single undecidable rule makes the set undecidable.
     pub(super) fn test(self, status: u16, body: &Body) -> Matched {
         let mut matched = Matched::No;
@@ -330,7 +335,7 @@ pub(super) fn may_hide_refusal(
     status: u16,
     body: &Body,
 ) -> bool {
-    rules.cannot_read(status, body) && accepted.bare_statuses().any(|bare| bare == status)
+    rules.cannot_read(status, body) && accepted.has_bare(status)
 }
 
 fn test_fields(parts: &[Match], status: u16, body: &Body) -> Matched {

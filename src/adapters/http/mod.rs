@@ -49,7 +49,7 @@ pub(crate) use self::template::url::origin;
 use super::contract::Found;
 use super::link::Link;
 use super::token::overtaken_by_login;
-use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, is_denial};
+use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, answer_of, is_denial};
 use crate::base::clock;
 use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
 use crate::model::reason::{Reason, ReasonCode};
@@ -262,12 +262,7 @@ impl Http {
         let exchange = self
             .get(lookup, message_id.as_str(), token)
             .map_err(failed)?;
-        let answer = match exchange {
-            Exchange::Answered(answer) => answer,
-            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
-                return Err(NoReports { reason, wait: None });
-            }
-        };
+        let answer = answer_of(exchange)?;
 
         let found = lookup.interpret(&self.settings, &answer);
 

@@ -7,6 +7,7 @@ use toml::de::DeValue;
 use super::auth::{AUTHORIZATION, basic, identifier};
 use super::session::{self, TokenRequest};
 use super::template::ENCODED;
+use crate::adapters::rest::url_encoded;
 use crate::adapters::token::Issued;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
@@ -85,16 +86,12 @@ impl OAuth2 {
         }
 
         fields.retain(|(_, value)| !value.is_empty());
-        let form: Vec<String> = fields
-            .iter()
-            .map(|(name, value)| format!("{name}={}", encoded(value)))
-            .collect();
 
         TokenRequest {
             url: self.token_url.clone(),
             content_type: "application/x-www-form-urlencoded",
             headers,
-            body: form.join("&"),
+            body: url_encoded(&fields),
         }
     }
 

@@ -99,8 +99,7 @@ fn dropped_rejections(settings: &HttpSettings) -> Option<String> {
     }
 
     let is_listed = |status: &u16| {
-        let mut bare = all_rules.iter().flat_map(|rules| rules.bare_statuses());
-        rejected.covers(*status) || bare.any(|bare| bare == *status)
+        rejected.covers(*status) || all_rules.iter().any(|rules| rules.has_bare(*status))
     };
     if is_listed(&400) {
         return None;

@@ -342,10 +342,7 @@ fn check_proof(section: &Section<'_>, retried: RuleSet<'_>) {
 }
 
 fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
-    if let Some(status) = one
-        .bare_statuses()
-        .find(|status| other.bare_statuses().any(|other| other == *status))
-    {
+    if let Some(status) = one.bare_statuses().find(|status| other.has_bare(*status)) {
         let one = one.kind.key();
         let other = other.kind.key();
         let without_it = |defaults: &[u16]| {

@@ -30,10 +30,7 @@ fn dropped_defaults(settings: &HttpSettings) -> Option<String> {
         return None;
     }
 
-    let is_listed = |status: &u16| {
-        let mut bare = all_rules.iter().flat_map(|rules| rules.bare_statuses());
-        bare.any(|bare| bare == *status)
-    };
+    let is_listed = |status: &u16| all_rules.iter().any(|rules| rules.has_bare(*status));
     let dropped = Vec::from_iter([401, 403, 429].into_iter().filter(|one| !is_listed(one)));
     if dropped.is_empty() {
         return None;
@@ -52,13 +49,12 @@ fn dropped_defaults(settings: &HttpSettings) -> Option<String> {
 fn both_rules(settings: &HttpSettings) -> String {
     let [.., not_sent, rejected, accepted] = settings.rules();
     let is_free = |status: &u16| {
-        let mut bare = rejected.bare_statuses().chain(accepted.bare_statuses());
         let is_a_decline = *status == 403 && rejected.naming(403).covers(403);
-        !is_a_decline && !bare.any(|bare| bare == *status)
+        !is_a_decline && !rejected.has_bare(*status) && !accepted.has_bare(*status)
     };
 
     let mut rules = not_sent.show_rules();
-    if is_free(&429) && !not_sent.bare_statuses().any(|bare| bare == 429) {
+    if is_free(&429) && !not_sent.has_bare(429) {
         rules.push("{ status = [429] }".into());
     }
     let denied = [401, 403].iter().filter(|status| is_free(status));
@@ -77,9 +73,9 @@ fn hidden_decline(settings: &HttpSettings) -> Option<String> {
         return None;
     }
 
-    let first = [denied, throttled, not_sent].into_iter().find(|rules| {
-        settings.is_written(rules.kind) && rules.bare_statuses().any(|bare| bare == 403)
-    })?;
+    let first = [denied, throttled, not_sent]
+        .into_iter()
+        .find(|rules| settings.is_written(rules.kind) && rules.has_bare(403))?;
     Some(format!(
         "`{}` takes every 403, so the rule of `rejected` for 403 never applies, and a declined request is repeated. \
          Remove 403 there, as in not_sent = {{ status = [429] }} and denied = {{ status = [401] }}, or remove both rules",

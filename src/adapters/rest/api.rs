@@ -7,7 +7,9 @@ use percent_encoding::utf8_percent_encode;
 
 use crate::adapters::http::template::ENCODED;
 use crate::adapters::link::Link;
-use crate::adapters::{DestinationSettings, NoReports, is_denial, redirected, refusal_code};
+use crate::adapters::{
+    DestinationSettings, NoReports, answer_of, is_denial, redirected, refusal_code,
+};
 use crate::model::message::{Outcome, Reply};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
@@ -98,19 +100,13 @@ impl Api {
         failure: impl FnOnce(&Answer) -> Option<NoReports>,
     ) -> Result<Answer, NoReports> {
         let (exchange, _) = self.client.get_once(url, &[header]);
-        match exchange {
-            Exchange::Answered(answer) => {
-                let may_have_failed = answer.status != 200 || answer.body.len() <= ERROR_BYTES_MAX;
-                let is_denied = may_have_failed
-                    && failure(&answer)
-                        .is_some_and(|why| Reason::parse(&why.reason).code.is_about_the_account());
-                self.client.hear_destination(url, &answer, is_denied);
-                Ok(answer)
-            }
-            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
-                Err(NoReports { reason, wait: None })
-            }
-        }
+        let answer = answer_of(exchange)?;
+        let may_have_failed = answer.status != 200 || answer.body.len() <= ERROR_BYTES_MAX;
+        let is_denied = may_have_failed
+            && failure(&answer)
+                .is_some_and(|why| Reason::parse(&why.reason).code.is_about_the_account());
+        self.client.hear_destination(url, &answer, is_denied);
+        Ok(answer)
     }
 
     /// Whether a probe has succeeded since the start and since the last undocumented error. That

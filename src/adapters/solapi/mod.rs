@@ -19,6 +19,7 @@ use super::contract::{Found, Page, Queries};
 use super::rest::{self, Api, LOOKUP_PAGES_MAX, Search};
 use super::{NoReports, Prepared, Unfit, Vendor, must_be_claimed};
 use crate::base::clock;
+use crate::model::fingerprint;
 use crate::model::message::{Message, Reply, Sending};
 use crate::model::reports::{AwaitedReport, Balance, LookupQuery, VendorOptOut, VendorReport};
 
@@ -38,11 +39,9 @@ struct Solapi {
 impl Solapi {
     /// A new `Authorization` header. Solapi accepts each signature only once.
     fn authorization(&self) -> String {
-        let mut salt = [0; 16];
-        getrandom::fill(&mut salt).expect("the kernel provides random bytes");
-
+        let salt = fingerprint::random::<16>();
         let now = rest::timestamp(clock::wall_ms());
-        encode::authorization(&self.settings, now, &hex::encode(salt))
+        encode::authorization(&self.settings, now, &salt)
     }
 
     fn get(&self, target: &str) -> Result<Value, NoReports> {
