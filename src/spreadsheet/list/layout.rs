@@ -212,6 +212,10 @@ impl<'a> Layout<'a> {
         }
     }
 
+    pub(super) fn column(&self, name: &str) -> Result<u32, Remark> {
+        self.only_column(name, &self.resolve(name))
+    }
+
     /// The one column that `name` has `found`. None or several are an error.
     pub(super) fn only_column(&self, name: &str, found: &[u32]) -> Result<u32, Remark> {
         match found {

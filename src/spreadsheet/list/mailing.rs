@@ -64,14 +64,7 @@ impl<'a> Mailing<'a> {
             && let Some(sheet) = sheets.first()
             && sheets.iter().all(is_blank)
         {
-            let layout = Layout::of(sheet, region);
-            return Ok(Self {
-                layout,
-                phone_column: 0,
-                filter: RowFilter::default(),
-                region,
-                customers: OnceCell::new(),
-            });
+            return Ok(Self::unfiltered(Layout::of(sheet, region), 0, region));
         }
 
         let chosen = phone_column::choose_sheet(sheets, choices.sheet, region);
@@ -87,32 +80,37 @@ impl<'a> Mailing<'a> {
             }
         };
 
-        let named =
-            |layout: &Layout<'_>, name: &str| layout.only_column(name, &layout.resolve(name));
         layout.ignored = choices
             .ignored
             .iter()
-            .map(|name| named(&layout, name))
+            .map(|name| layout.column(name))
             .collect::<Result<_, _>>()?;
 
         let mut filter = RowFilter::default();
         for condition in choices.conditions {
             let condition = Condition::parse(condition)?;
-            filter.add(named(&layout, condition.column)?, &condition);
+            filter.add(layout.column(condition.column)?, &condition);
         }
 
         let phone_column = match (only_heading, choices.column) {
             (Some(column), _) => column,
-            (None, Some(name)) => named(&layout, name)?,
+            (None, Some(name)) => layout.column(name)?,
             (None, None) => phone_column::detect(&layout)?,
         };
         Ok(Self {
+            filter,
+            ..Self::unfiltered(layout, phone_column, region)
+        })
+    }
+
+    fn unfiltered(layout: Layout<'a>, phone_column: u32, region: Region) -> Self {
+        Self {
             layout,
             phone_column,
-            filter,
+            filter: RowFilter::default(),
             region,
             customers: OnceCell::new(),
-        })
+        }
     }
 
     /// Reads a file for a person who has yet to choose, so a choice that does not fit the file is
@@ -130,21 +128,13 @@ impl<'a> Mailing<'a> {
             .position(|name| choices.sheet.map(comparable) == Some(comparable(name)));
         let layout = layouts.swap_remove(chosen.unwrap_or(0));
 
-        let named = choices
-            .column
-            .and_then(|name| layout.only_column(name, &layout.resolve(name)).ok());
+        let named = choices.column.and_then(|name| layout.column(name).ok());
         let certain = named.or_else(|| phone_column::detect(&layout).ok());
         let phone_column = certain
             .or_else(|| layout.candidates(false).first().copied())
             .unwrap_or(0);
 
-        let mailing = Self {
-            layout,
-            phone_column,
-            filter: RowFilter::default(),
-            region,
-            customers: OnceCell::new(),
-        };
+        let mailing = Self::unfiltered(layout, phone_column, region);
         Ok((mailing, names, certain.is_some()))
     }
 
@@ -314,7 +304,7 @@ impl<'a> Mailing<'a> {
 
     /// The column with this heading, letter or position.
     pub(crate) fn column(&self, name: &str) -> Result<u32, Remark> {
-        self.layout.only_column(name, &self.layout.resolve(name))
+        self.layout.column(name)
     }
 
     /// The column with this heading, ignoring case, spaces and punctuation.
