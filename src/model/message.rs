@@ -364,7 +364,16 @@ impl Sending {
     /// A permission that reports to nobody, for adapters' tests.
     #[cfg(debug_assertions)]
     pub fn for_tests(message_id: MessageId) -> Self {
-        Self::committed(message_id, drop)
+        Self {
+            message_id,
+            is_timed_by_arrival: false,
+            age_from_ms: None,
+            cleared_at: None,
+            refusal_changes: 0,
+            deliver_before: None,
+            transcript: None,
+            report: None,
+        }
     }
 
     /// The message that may be sent.
