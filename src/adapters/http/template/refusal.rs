@@ -58,6 +58,11 @@ impl BadInput {
         error.source()?.downcast_ref().copied()
     }
 
+    /// Whether a phone number caused `error`.
+    pub(super) fn is_about_number(error: &Error) -> bool {
+        Self::behind(error).map(Self::code) == Some(ReasonCode::InvalidRecipient)
+    }
+
     pub(super) fn code(self) -> ReasonCode {
         match self {
             Self::NotPhoneNumber | Self::Abroad => ReasonCode::InvalidRecipient,

@@ -41,15 +41,11 @@ pub(super) fn split(state: &State, value: &Value) -> Option<Value> {
 /// because no text is a valid number in every region.
 pub(super) fn phone_number(state: &State, value: &Value, error: Error) -> Result<Value, Error> {
     let text = value.to_string();
-    let is_about_number = matches!(
-        BadInput::behind(&error),
-        Some(BadInput::NotPhoneNumber | BadInput::Abroad)
-    );
     let is_stand_in = is_shown(state) || may_be_in(state, &text) && !is_from_message(state, &text);
     // If the sample went on, it could meet a mistake in a branch, and refuse settings that work.
     let is_sample = state.lookup("_is_sample").is_some();
 
-    if is_about_number && is_stand_in && !is_sample {
+    if BadInput::is_about_number(&error) && is_stand_in && !is_sample {
         Ok(text.into())
     } else {
         Err(error)

@@ -63,11 +63,7 @@ impl Template {
 
     /// Whether the sample may have read a secret's stand-in as a phone number.
     fn is_from_unloaded_number(&self, error: &Error, scope: Scope<'_>) -> bool {
-        let is_about_number = matches!(
-            BadInput::behind(error),
-            Some(BadInput::NotPhoneNumber | BadInput::Abroad)
-        );
-        is_about_number
+        BadInput::is_about_number(error)
             && General::new(scope.secrets).lacks_secrets()
             && self.tree().setup(self.target).reads_secret_number
     }
