@@ -8,7 +8,7 @@
 use super::{Link, RelayError};
 use crate::base::kill;
 use crate::engine::dispatcher::RequestProgress;
-use crate::store::db::DbError;
+use crate::store::db::{DbError, Transaction};
 use crate::store::inbox::actions::requests::{Answer, Decision, OutboxRequest, revised};
 use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{self, StatusChange};
@@ -236,12 +236,13 @@ impl Link {
         answers: &[Answer],
         keys: impl Iterator<Item = &'a String>,
     ) -> Result<usize, RelayError> {
+        let snapshot = Transaction::snapshot(&self.inbox)?; // one read lock instead of one per row
         let mut revisions = Vec::new();
         for key in keys {
-            if let Some(revision) = revised(&self.inbox, &self.source.name, key)? {
-                revisions.push(revision);
-            }
+            revisions.extend(revised(&self.inbox, &self.source.name, key)?);
         }
+        drop(snapshot);
+
         if answers.is_empty() && revisions.is_empty() {
             return Ok(0);
         }

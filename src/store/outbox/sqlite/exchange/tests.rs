@@ -546,3 +546,34 @@ fn a_revision_changes_only_the_unfinished_row_of_its_message() {
         "revision:own"
     );
 }
+
+#[test]
+fn a_revision_rewrites_its_row_only_if_the_content_differs() {
+    let (test, mut outbox) = open();
+    add_row(&test.file, "own", "status = 'PUBLISHED'");
+    let mut write = |payload: &str, expires_at_ms, updated_at_ms| {
+        let revised = Revised {
+            dedup_key: "own".into(),
+            message_id: "own".into(),
+            revision: Revision::default().after(Edit::Content),
+            not_before_ms: Some(7),
+            cancel_reason: None,
+            updated_at_ms,
+            content: Some(Content {
+                class: "TRANSACTIONAL".into(),
+                payload: payload.into(),
+                expires_at_ms,
+            }),
+        };
+        outbox.write_back(&[], &[revised]).unwrap();
+        select(
+            &test.file,
+            "SELECT payload, expires_at_ms, updated_at_ms FROM outbox",
+        )
+    };
+
+    assert_eq!(write("[]", Some(9), 1), "[] 9 1");
+    assert_eq!(write("[]", Some(9), 2), "[] 9 1");
+    assert_eq!(write("[1]", Some(9), 3), "[1] 9 3");
+    assert_eq!(write("[1]", Some(8), 4), "[1] 8 4");
+}
