@@ -48,11 +48,6 @@ pub(crate) struct BizPpurio {
 
 pub(crate) use self::sizes::{Sized, sizes};
 
-/// Validates a message without a client.
-pub(crate) fn check(settings: &BizPpurioSettings, message: &Message) -> Result<(), Unfit> {
-    encode::body(settings, message).map(|_| ())
-}
-
 impl BizPpurio {
     /// Builds the client; opens no connection.
     pub(crate) fn new(

@@ -134,16 +134,15 @@ impl Adapter for BizPpurioSettings {
 
     fn check(&self, _: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
         let message = &*super::neutral::to_native(self, message)?;
-        super::check(self, message)?;
+        let fields = super::encode::fields(self, message)?;
 
-        let payload: Value = serde_json::from_str(&message.payload).unwrap_or(Value::Null);
-        let country = payload.get("country").and_then(Value::as_str);
+        let country = fields.get("country").and_then(Value::as_str);
         let recipient = recipient::for_korean_vendor(&message.recipient, country);
         let stored = frozen::stored(&recipient, country).map_err(Unfit::recipient)?;
 
         Ok(Fit {
             recipient: Some(stored).filter(|stored| *stored != message.recipient),
-            sizes: super::sizes(&payload),
+            sizes: super::sizes(&fields),
         })
     }
 

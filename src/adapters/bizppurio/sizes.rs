@@ -1,4 +1,4 @@
-//! Measures a payload's texts as the vendor counts them, for display. `content.rs` enforces the
+//! Measures a request's texts as the vendor counts them, for display. `content.rs` enforces the
 //! limits.
 
 use serde_json::Value;
@@ -23,15 +23,13 @@ pub(crate) struct Sized {
     pub outside_ksx1001: usize,
 }
 
-/// The sizes of a payload's texts, including fallbacks, for display. Enforces no limit.
-pub(crate) fn sizes(payload: &Value) -> Vec<Sized> {
-    let mut payload = payload.clone();
-    super::text::normalize(&mut payload);
-    let abroad = frozen::abroad(payload.get("country").and_then(Value::as_str)).is_some();
+/// The sizes of a request's texts, including fallbacks, for display. Enforces no limit.
+pub(crate) fn sizes(fields: &Value) -> Vec<Sized> {
+    let abroad = frozen::abroad(fields.get("country").and_then(Value::as_str)).is_some();
 
     let mut found = Vec::new();
     for (holder, prefix) in [("content", ""), ("recontent", "fallback ")] {
-        let Some(parts) = payload.get(holder).and_then(Value::as_object) else {
+        let Some(parts) = fields.get(holder).and_then(Value::as_object) else {
             continue;
         };
         for (kind, part) in parts {
@@ -95,8 +93,8 @@ mod tests {
 
     #[test]
     fn sizes_name_every_text_with_a_limit_and_flag_what_is_only_in_cp949() {
-        let shown = |payload: &str| -> Vec<String> {
-            sizes(&serde_json::from_str(payload).expect("JSON"))
+        let shown = |fields: &str| -> Vec<String> {
+            sizes(&serde_json::from_str(fields).expect("JSON"))
                 .iter()
                 .map(Sized::to_string)
                 .collect()

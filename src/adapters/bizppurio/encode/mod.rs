@@ -41,7 +41,12 @@ const TYPES: [(Channel, &[&str]); 4] = [
 ];
 
 pub(crate) fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, Unfit> {
-    let message = &*super::neutral::to_native(settings, message)?;
+    let message = super::neutral::to_native(settings, message)?;
+    Ok(fields(settings, &message)?.to_string().into_bytes())
+}
+
+/// Validates a message in the vendor's own form, and returns the fields of its request.
+pub(super) fn fields(settings: &BizPpurioSettings, message: &Message) -> Result<Value, Unfit> {
     let refkey = message.message_id.as_str();
     if refkey.len() > REFKEY_BYTES_MAX {
         return Err(too_long(
@@ -134,7 +139,7 @@ pub(crate) fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Ve
     body.insert("to".to_owned(), to.into());
     body.insert("refkey".to_owned(), refkey.into());
 
-    Ok(Value::Object(body).to_string().into_bytes())
+    Ok(Value::Object(body))
 }
 
 /// Refuses any top-level field that the payload may not set.
