@@ -4,7 +4,7 @@ use super::filter::{self, FilterArgs};
 use super::ids;
 use super::reach::Context;
 use crate::model::problem::ProblemKind;
-use crate::operations::{Kind, MarkHandled, Refusal};
+use crate::operations::{MarkHandled, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -63,14 +63,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
             dry_run: true,
             ..request
         })?;
-        if plan.changed > 0 {
-            let text = format!(
-                "{} Add a filter such as --state, or confirm with --yes",
-                plan.text
-            );
-            return Err(Refusal::new(Kind::Usage, text));
-        }
-        return ids::report(plan);
+        return ids::refuse_unfiltered(plan, "--state");
     }
 
     ids::apply(args.messages, |messages| {

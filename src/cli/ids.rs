@@ -62,6 +62,15 @@ pub(super) fn apply(
     outcome.and(report(request(batch)?))
 }
 
+/// Ends a command that has `--all`, but neither a filter nor `--yes`. `plan` is its dry run.
+pub(super) fn refuse_unfiltered(plan: Changed, example: &str) -> Result<(), Refusal> {
+    if plan.changed == 0 {
+        return report(plan);
+    }
+    let advice = format!("Add a filter such as {example}, or confirm with --yes");
+    Err(Refusal::new(Kind::Usage, format!("{} {advice}", plan.text)))
+}
+
 /// Prints the result. Refused messages determine the exit code, and skipped ones do not.
 pub(super) fn report(changed: Changed) -> Result<(), Refusal> {
     outln!("{}", changed.text);

@@ -9,7 +9,7 @@ use super::reach::Context;
 use super::{ids, names};
 use crate::operations::messages::actions::resend::Resent;
 use crate::operations::text::words;
-use crate::operations::{Kind, Refusal, Resend};
+use crate::operations::{Refusal, Resend};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -74,15 +74,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
             dry_run: true,
             ..request.clone()
         })?;
-        let plan = plan.result;
-        if plan.changed > 0 {
-            let text = format!(
-                "{} Add a filter such as --from today, or confirm with --yes",
-                plan.text
-            );
-            return Err(Refusal::new(Kind::Usage, text));
-        }
-        return ids::report(plan);
+        return ids::refuse_unfiltered(plan.result, "--from today");
     }
 
     let may_ask = !args.dry_run && !args.yes && stdin().is_terminal();

@@ -34,7 +34,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::loss::own_files;
 use crate::service::maintenance::Method;
-use crate::store::inbox::{self, By, Did};
+use crate::store::inbox::{By, Did};
 
 const POLL: Duration = Duration::from_millis(100);
 /// How much longer than the longest request timeout to wait, for recording an outcome and writing
@@ -58,10 +58,7 @@ impl Request for Erase {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Erased, Refusal> {
         let customer = RecipientSearch::whole(&self.to, operator.settings.agent.region)
             .map_err(|error| Refusal::in_field(Kind::BadData, "to", error.to_string()))?;
-        if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            let text = format!("{why}. Run `onceward adopt` first");
-            return Err(Refusal::new(Kind::Conflict, text));
-        }
+        operator.require_adopted()?;
 
         let by = By::new(who, Did::Erase, None);
         let mut sweep = Sweep::new(operator, customer.clone(), by.clone(), self.confirm);

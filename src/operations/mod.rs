@@ -257,6 +257,15 @@ impl Operator {
         Ok(self.read()?.snapshot()?)
     }
 
+    /// Refuses while the data is restored or moved, and not yet adopted.
+    pub(crate) fn require_adopted(&self) -> Result<(), Refusal> {
+        let Some(why) = inbox::needs_adopt(&*self.read()?)? else {
+            return Ok(());
+        };
+        let text = format!("{why}. Run `onceward adopt` first");
+        Err(Refusal::new(Kind::Conflict, text))
+    }
+
     /// The SQLite outboxes, with their full paths.
     pub fn sources(&self, reader: &Connection) -> Result<Vec<SourceState>, Refusal> {
         let mut sources = inbox::sources(reader)?;

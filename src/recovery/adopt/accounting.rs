@@ -27,10 +27,7 @@ impl Request for AccountForPeriod {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Option<String>, Refusal> {
         let _no_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-            let text = format!("{why}. Run `onceward adopt` first");
-            return Err(Refusal::new(Kind::Conflict, text));
-        }
+        operator.require_adopted()?;
 
         let period = MissingPeriod::read(&*operator.read()?)?
             .map(|period| period.in_words(&operator.settings.agent.timezone));

@@ -29,12 +29,7 @@ impl Visit<'_> {
         let Some(id) = self.field("id") else {
             return self.ask_about_all();
         };
-        let show = Show {
-            message: id.to_owned(),
-            source: None,
-            reveal: false,
-        };
-        let story = self.show(&show)?;
+        let story = self.show(&Show::of(id))?;
         let Resent {
             result: plan,
             lost_fallbacks,
@@ -288,10 +283,7 @@ impl Visit<'_> {
 
     /// Whether the message has an unknown outcome, and no opt-out covers it.
     fn would_be_sent_again(&self, id: &str) -> bool {
-        let story = self.show(&Show {
-            message: id.to_owned(),
-            ..Show::default()
-        });
+        let story = self.show(&Show::of(id));
         story.is_ok_and(|story| story.message.status == Status::Error && !story.message.opted_out)
     }
 }

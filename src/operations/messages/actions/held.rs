@@ -79,12 +79,7 @@ impl Held {
                 Ok(changed)
             }
             Self::Restored { scheduled } => {
-                if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
-                    return Err(Refusal::new(
-                        Kind::Conflict,
-                        format!("{why}. Run `onceward adopt` first"),
-                    ));
-                }
+                operator.require_adopted()?;
                 let now = clock::now();
                 if *scheduled && !now.trusted {
                     return Err(Refusal::try_again(format!(

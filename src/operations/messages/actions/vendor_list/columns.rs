@@ -2,8 +2,8 @@
 //! recognised by their headings.
 
 use super::times::SendTimes;
-use crate::base::text::normalize;
 use crate::base::text::pattern::{captures, is_match};
+use crate::spreadsheet::meaning::comparable;
 use crate::spreadsheet::table::{Cell, Row, Sheet};
 
 /// How many rows at the top of a sheet are searched for the headings.
@@ -266,13 +266,4 @@ pub(super) fn is_mangled(id: &str) -> bool {
 /// Whether the text could be a phone number that a spreadsheet has rounded, such as `8.2102E+11`.
 pub(super) fn is_rounded_number(text: &str) -> bool {
     is_match!(r"^\d([.,]\d+)?[Ee]\+(0?[89]|1[0-2])$", text)
-}
-
-/// A text in lower case, with only its letters and digits.
-pub(super) fn comparable(text: &str) -> String {
-    normalize::for_parsing(text)
-        .to_lowercase()
-        .chars()
-        .filter(|letter| letter.is_alphanumeric())
-        .collect()
 }

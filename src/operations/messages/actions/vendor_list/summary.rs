@@ -3,11 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use super::columns::{Columns, Role, TITLE_ROWS_MAX, comparable, is_rounded_number};
+use super::columns::{Columns, Role, TITLE_ROWS_MAX, is_rounded_number};
 use super::matching::may_be_an_address;
 use super::times::looks_like_time;
 use crate::base::text::pattern::is_match;
 use crate::model::recipient::strict;
+use crate::spreadsheet::meaning::comparable;
 use crate::spreadsheet::table::{Cell, Sheet};
 
 /// Whether any cell can be a recipient or an id. A time is neither, and nor is the sender's number.

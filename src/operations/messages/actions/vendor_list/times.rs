@@ -5,9 +5,9 @@
 
 use jiff::ZonedDateTime;
 
-use super::columns::comparable;
 use crate::base::text::pattern::{captures, is_match};
 use crate::base::text::time::{self, Towards};
+use crate::spreadsheet::meaning::comparable;
 use crate::spreadsheet::table::{Cell, Row};
 
 /// The columns that say when the vendor got or sent a message.
