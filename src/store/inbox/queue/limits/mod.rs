@@ -145,7 +145,7 @@ impl<'a> Limiter<'a> {
         }
 
         let admission = self.admission(message, settings)?;
-        let excess = self.excess(state.as_deref(), &admission, message)?;
+        let excess = self.excess(id, state.as_deref(), &admission, message)?;
 
         let new_state = match &excess {
             Some(Excess { reason, state }) => {
@@ -169,11 +169,12 @@ impl<'a> Limiter<'a> {
     /// which case an operator has released it.
     fn excess(
         &self,
+        id: i64,
         state: Option<&str>,
         admission: &Admission,
         message: &Message,
     ) -> rusqlite::Result<Option<Excess>> {
-        let repeated_text = self.repeated_text(admission, message)?;
+        let repeated_text = self.repeated_text(id, admission, message)?;
         if state == Some(HELD) {
             return Ok(None);
         }
@@ -213,20 +214,28 @@ impl<'a> Limiter<'a> {
 
     fn repeated_text(
         &self,
+        id: i64,
         admission: &Admission,
         message: &Message,
     ) -> rusqlite::Result<Option<String>> {
-        // A copy and a test by `check` are repeats that an operator has asked for.
-        if let Some(window) = self.limits.same_text
-            && message.kind != CHECK_KIND
-            && !is_copy_id(&message.message_id)
-            && self.is_repeat(admission, window)?
-        {
-            return Ok(Some(ReasonCode::LimitSameText.with(
-                "it repeats a recent message to the same recipient ([limits] same_text)",
-            )));
-        }
-        Ok(None)
+        // A test by `check` is a repeat that an operator has asked for.
+        let Some(window) = self.limits.same_text.filter(|_| message.kind != CHECK_KIND) else {
+            return Ok(None);
+        };
+        // So is a copy, but `resend` has compared it only with the messages that existed then.
+        let counts = |other: Option<&str>| {
+            Ok(!is_copy_id(&message.message_id) || repeats::came_after(self.turn, other, id)?)
+        };
+
+        let window = same_text_window(window, admission.is_scheduled);
+        let Admission {
+            content, due_ms, ..
+        } = *admission;
+        let found = repeats::find(self.turn, content, due_ms, window, counts)?;
+        repeats::forget(self.turn, &found.unsent)?;
+
+        let why = "it repeats a recent message to the same recipient ([limits] same_text)";
+        Ok(found.is_repeat.then(|| ReasonCode::LimitSameText.with(why)))
     }
 
     fn exceeded_quota(&self, admission: &Admission) -> rusqlite::Result<Option<String>> {
@@ -279,13 +288,6 @@ impl<'a> Limiter<'a> {
         Ok(times
             .windows(quota.messages as usize + 1)
             .any(|run| run[run.len() - 1] - run[0] < window_ms))
-    }
-
-    fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
-        let window = same_text_window(window, admission.is_scheduled);
-        let found = repeats::find(self.turn, admission.content, admission.due_ms, window)?;
-        repeats::forget(self.turn, &found.unsent)?;
-        Ok(found.is_repeat)
     }
 
     fn admission(&self, message: &Message, settings: &Settings) -> rusqlite::Result<Admission> {

@@ -55,7 +55,7 @@ impl<'a> RecentTexts<'a> {
 
         let steady_due_ms = due_ms.saturating_add(self.offset_ms);
         let is_readable = |message_id: Option<&str>| self.is_readable(message_id);
-        let found = repeats::find_among(self.inbox, content, steady_due_ms, window, is_readable)?;
+        let found = repeats::find(self.inbox, content, steady_due_ms, window, is_readable)?;
         Ok(found.is_repeat)
     }
 

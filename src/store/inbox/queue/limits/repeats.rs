@@ -22,18 +22,9 @@ pub(super) struct Found {
     pub(super) unsent: Vec<i64>,
 }
 
+/// Searches among the matches that `counts`. It gets the ID of a match's message, which an old
+/// admission lacks.
 pub(super) fn find(
-    inbox: &Connection,
-    content: i64,
-    due_ms: i64,
-    window: Duration,
-) -> Result<Found> {
-    find_among(inbox, content, due_ms, window, |_| Ok(true))
-}
-
-/// Like [`find`], for only the matches that `counts`. It gets the ID of a match's message, which an
-/// old admission lacks.
-pub(super) fn find_among(
     inbox: &Connection,
     content: i64,
     due_ms: i64,
@@ -56,6 +47,15 @@ pub(super) fn find_among(
         }
     }
     Ok(found)
+}
+
+/// Whether the message with this ID was queued after the row `id`, and is no resent copy.
+pub(super) fn came_after(inbox: &Connection, message_id: Option<&str>, id: i64) -> Result<bool> {
+    inbox
+        .prepare_cached(
+            "SELECT 1 FROM inbox WHERE message_id = ?1 AND id > ?2 AND role IS NOT 'COPY'",
+        )?
+        .exists((message_id, id))
 }
 
 /// Hides these admissions from later searches. The rows are not deleted, because the quotas rely on
