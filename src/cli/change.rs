@@ -11,6 +11,7 @@ use super::print::errln;
 use super::question::Question;
 use super::reach::Context;
 use super::{ids, names, way_back};
+use crate::base::kill;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, Change, Filter, Held, Kind, Limit, Refusal, Replace};
@@ -235,7 +236,7 @@ fn replace(
         names::confirm(context, &names, request.source.as_deref())?;
     }
 
-    let question = Question::about(context, &names)?;
+    let question = Question::begin(context)?;
     // Every bulk replacement is confirmed below.
     request.is_confirmed = confirm.is_given() || request.all.is_some();
     let ask = |change| question.run(Replace::new(change));
@@ -380,15 +381,16 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
     }
 
     let is_release = matches!(request.action, Action::Release | Action::ReleaseNow);
-    let question = if is_release {
-        Question::about(context, &selected.names)?
-    } else {
+    let question = if is_release || std::io::stdin().is_terminal() {
         Question::begin(context)?
+    } else {
+        Question::never(context)
     };
     // Nothing would be asked about a narrowed cancellation, so no plan delays it.
     if is_bulk && may_ask && (is_release || !filter::narrows(&selected.selection)) {
         let plan = selected.ask(&question, Vec::new(), true)?;
         confirm_bulk(&question, selected, plan)?;
+        let _ = kill::point("command-after-plan");
     }
 
     ids::apply(selected.names.clone(), |messages| {
@@ -411,11 +413,16 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
 fn confirm_bulk(
     question: &Question<'_>,
     selected: &Selected,
-    plan: Changed,
+    mut plan: Changed,
 ) -> Result<(), Refusal> {
+    let sends_both = selected.request.sends_both && plan.has_other_versions;
+    if sends_both {
+        plan.text += " Both versions go: the corrections replace nothing.";
+    }
+
     let is_narrowed =
         filter::narrows(&selected.selection) || selected.request.operator_hold.is_some();
-    let has_matches = plan.changed + plan.still_held > 0;
+    let has_matches = plan.changed + plan.still_held + plan.lists > 0;
     let is_sweeping = !is_narrowed && has_matches;
     let source = selected.selection.source.as_deref();
 
@@ -441,12 +448,8 @@ fn confirm_bulk(
         return question.confirm(&warning, false);
     }
 
-    if selected.request.sends_both && plan.has_other_versions {
-        let warning = format!(
-            "{} Both versions go: the corrections replace nothing.",
-            plan.text
-        );
-        return question.confirm(&warning, false);
+    if sends_both {
+        return question.confirm(&plan.text, false);
     }
 
     confirm_release(question, || Ok(plan))

@@ -1,5 +1,6 @@
 //! Ties a yes on a terminal to the plan that it answered. If a key changes while the person thinks,
-//! the action is refused.
+//! the action is refused. Asked or not, a release or a resend yields to each hold and cancellation
+//! since its command began, because its plan and its ids can take several requests.
 
 use std::cell::Cell;
 use std::io::{IsTerminal, stdin};
@@ -14,9 +15,8 @@ use crate::store::inbox::rules::seen::Seen;
 /// The requests and prompts of one action that a person may have to confirm.
 pub(super) struct Question<'a> {
     context: &'a Context,
-    /// `None` without a terminal.
     seen: Option<Seen>,
-    /// A person was asked, or the action can take several requests.
+    /// A person was asked.
     is_bound: Cell<bool>,
     unverified_max: Cell<Option<u32>>,
 }
@@ -24,27 +24,7 @@ pub(super) struct Question<'a> {
 impl<'a> Question<'a> {
     /// Call this before the plan is made.
     pub(super) fn begin(context: &'a Context) -> Result<Self, Refusal> {
-        let seen = stdin()
-            .is_terminal()
-            .then(|| context.ask(&BeginQuestion {}))
-            .transpose()?;
-
-        Ok(Self {
-            seen,
-            ..Self::never(context)
-        })
-    }
-
-    /// [`Self::begin`], for an action that sends these messages. Those from standard input can take several
-    /// requests, and the later ones must not undo a hold that came after the first began.
-    pub(super) fn about(context: &'a Context, names: &[String]) -> Result<Self, Refusal> {
-        if names != ["-"] {
-            return Self::begin(context);
-        }
-
-        let question = Self::since(context, context.ask(&BeginQuestion {})?.only_stops());
-        question.is_bound.set(true);
-        Ok(question)
+        Ok(Self::since(context, context.ask(&BeginQuestion {})?))
     }
 
     /// For a plan that came with its own `seen`.
@@ -85,17 +65,17 @@ impl<'a> Question<'a> {
 
     /// Runs a request. After a prompt, it applies only to what the person has seen.
     pub(super) fn run<R: Request>(&self, request: R) -> Result<R::Answer, Refusal> {
-        let unverified_max = self.unverified_max.get();
-        let is_bound = self.is_bound.get() || unverified_max.is_some();
+        let Some(seen) = self.seen.clone() else {
+            return self.context.ask(&request);
+        };
 
-        match &self.seen {
-            Some(seen) if is_bound => self.context.ask(&Confirmed {
-                seen: seen.clone(),
-                unverified_max,
-                name: R::NAME.to_owned(),
-                request,
-            }),
-            _ => self.context.ask(&request),
-        }
+        let unverified_max = self.unverified_max.get();
+        self.context.ask(&Confirmed {
+            seen,
+            is_bound: self.is_bound.get() || unverified_max.is_some(),
+            unverified_max,
+            name: R::NAME.to_owned(),
+            request,
+        })
     }
 }

@@ -82,7 +82,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         names::confirm(context, &args.messages, request.source.as_deref())?;
     }
 
-    let question = Question::about(context, &args.messages)?;
+    let question = Question::begin(context)?;
     ids::apply(args.messages, |messages| {
         let mut request = Resend {
             messages,

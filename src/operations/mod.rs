@@ -126,6 +126,8 @@ pub struct Operator {
     /// Shared outboxes that timed out, each with the time until which it is skipped, and its error.
     backoffs: Mutex<HashMap<String, (Instant, String)>>,
     stops: Arc<Stops>,
+    /// See [`Self::since`].
+    seen_stop: Option<i64>,
     /// Set for one action that a person has confirmed.
     confirmation: Option<Mutex<Confirmation>>,
 }
@@ -160,6 +162,7 @@ impl Operator {
             report_exchange,
             backoffs: Mutex::default(),
             stops: Arc::default(),
+            seen_stop: None,
             confirmation: None,
         }
     }
@@ -192,6 +195,7 @@ impl Operator {
 
     /// The context for one action that a person has confirmed, having `seen` the inbox so far.
     pub(crate) fn confirming(&self, seen: Seen, unverified_max: Option<u32>) -> Self {
+        let since = self.since(&seen);
         let confirmation = Confirmation {
             seen,
             unverified_max,
@@ -199,6 +203,14 @@ impl Operator {
         };
         Self {
             confirmation: Some(Mutex::new(confirmation)),
+            ..since
+        }
+    }
+
+    /// The context for one action that yields to the holds and cancellations after `seen`.
+    pub(crate) fn since(&self, seen: &Seen) -> Self {
+        Self {
+            seen_stop: seen.last_stop,
             reloader: self.reloader.clone(),
             names_version: self.names_version,
             inbox: self.inbox.clone(),

@@ -31,7 +31,7 @@ use crate::usage::MonthlyReport;
 /// Registers the requests that the local API accepts by name.
 macro_rules! requests {
     ($($request:ident)*) => {
-        /// The names of all requests, except the two that frame a question on a terminal.
+        /// The names of all requests, except the two that frame a command of several requests.
         pub const REQUESTS: &[&str] = &[$($request::NAME),*];
 
         impl Operator {
@@ -71,7 +71,8 @@ impl Operator {
     fn answer_confirmed(&self, envelope: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
         let confirmed: Confirmed<serde_json::Value> = parse(envelope)?;
         let request = confirmed.request.to_string();
-        self.confirming(confirmed.seen, confirmed.unverified_max)
+        confirmed
+            .context(self)
             .answer(&confirmed.name, request.as_bytes(), who)
     }
 }

@@ -32,6 +32,7 @@ use crate::lists::stored::identity::{Batch, is_too_old, too_old};
 use crate::lists::stored::{erased_conditions, memory};
 use crate::model::message::Class;
 use crate::model::recipient::Region;
+use crate::operations::messages::actions::list_hold::is_stopped_since;
 use crate::operations::text::file::FileBytes;
 use crate::operations::upload_lock::{SENDING_IN_BULK, UPLOAD, Writing};
 use crate::operations::{Operator, Refusal, Request};
@@ -85,6 +86,8 @@ impl ListOptions {
         confirmation: Option<&str>,
         who: &str,
     ) -> Result<ListReport, ListError> {
+        let last_stop = operator.last_known_stop();
+        let _ = kill::point("upload-before-wait");
         let _no_resend = confirmation.map(|_| {
             SENDING_IN_BULK
                 .lock()
@@ -92,6 +95,14 @@ impl ListOptions {
         });
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let _writing = confirmation.map(|_| Writing::begin(self.key()));
+        // A later stop waits for this upload, but an earlier one has missed its rows.
+        if confirmation.is_some() && is_stopped_since(operator, &self.key(), last_stop) {
+            return Err(ListError::Conflict(remark!(
+                "JUST_CHANGED",
+                "somebody has held or cancelled this list while the upload waited, so nothing was queued or changed. If it is still wanted, upload it again",
+                "올리기를 기다리는 동안 다른 사람이 이 명단을 확인 대기로 돌렸거나 취소하여 아무것도 접수하거나 바꾸지 않았습니다. 그래도 보내려면 다시 올려 주세요"
+            )));
+        }
 
         // Read the file, and complete the options from the batch.
         let agent = &operator.settings.agent;

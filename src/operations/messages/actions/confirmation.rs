@@ -48,12 +48,13 @@ impl Request for BeginQuestion {
     }
 }
 
-/// The envelope of a request that a person has confirmed on a terminal, or whose plan gave no
-/// reason to ask.
+/// The envelope of a request whose command began earlier, with [`BeginQuestion`].
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Confirmed<R> {
     pub(crate) seen: Seen,
+    /// It applies only to what a person has seen. Otherwise it merely yields to later stops.
+    pub(crate) is_bound: bool,
     /// See [`Confirmation::unverified_max`].
     pub(crate) unverified_max: Option<u32>,
     /// The [`Request::NAME`] of `request`.
@@ -67,8 +68,17 @@ impl<R: Request> Request for Confirmed<R> {
     type Answer = R::Answer;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<R::Answer, Refusal> {
-        let confirming = operator.confirming(self.seen.clone(), self.unverified_max);
-        self.request.answer(&confirming, who)
+        self.request.answer(&self.context(operator), who)
+    }
+}
+
+impl<R> Confirmed<R> {
+    pub(crate) fn context(&self, operator: &Operator) -> Operator {
+        if self.is_bound {
+            operator.confirming(self.seen.clone(), self.unverified_max)
+        } else {
+            operator.since(&self.seen)
+        }
     }
 }
 

@@ -52,6 +52,11 @@ fn held_rows_of(list: &str) -> Filter {
     }
 }
 
+/// Whether somebody has held or cancelled the whole list after the stop with this number.
+pub(crate) fn is_stopped_since(operator: &Operator, list: &str, stop: i64) -> bool {
+    operator.stops_since(stop).cover(&rows_of(list))
+}
+
 /// The list's key, if the filter selects one whole list.
 pub(super) fn whole_list(filter: &Filter) -> Option<&str> {
     let list = list_keys::list_key(filter.key.as_deref()?)?;

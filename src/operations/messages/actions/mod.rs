@@ -16,7 +16,7 @@ mod fetch;
 pub(crate) mod handled;
 pub(crate) mod held;
 pub(crate) mod lift;
-mod list_hold;
+pub(crate) mod list_hold;
 pub(crate) mod outcome;
 pub(crate) mod replace;
 pub(crate) mod reschedule;

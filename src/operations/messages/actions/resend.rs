@@ -45,6 +45,7 @@ use crate::store::inbox::rules::skips::{Bulk, Skip, has_matched_cancellation};
 use crate::store::inbox::rules::versions::cancelled_original;
 use crate::store::inbox::rules::{lost_fallback, overtaken};
 use crate::store::inbox::{self, By, Did, Record};
+use std::collections::HashSet;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -150,12 +151,13 @@ impl Run<'_> {
         let Resend {
             messages, source, ..
         } = self.request;
+        let mut seen = HashSet::new();
         for names in messages.chunks(BATCH) {
             let reader = self.operator.read()?;
             let mut records = Vec::new();
             for name in names {
                 match self.operator.find_taken(&reader, name, source.as_deref()) {
-                    Ok(record) => records.push(record),
+                    Ok(record) => records.extend(seen.insert(record.id).then_some(record)),
                     Err(refusal) => self.resent.result.count(name, Outcome::NotFound(refusal)),
                 }
             }
@@ -260,7 +262,10 @@ impl Run<'_> {
 
         let mut planned = Vec::new();
         for record in records {
-            let plan = if stopped_rows.contains(&record.id) {
+            // One that gets no copy anyway keeps that cause.
+            let is_stopped = stopped_rows.contains(&record.id)
+                && eligibility(&inbox, &record, Proof::WithoutFallback)?.is_ok();
+            let plan = if is_stopped {
                 Plan::Leave(Resending::Left(stopped(is_in_bulk)))
             } else {
                 self.plan(&inbox, &record, blocked.contains(&record.id))?

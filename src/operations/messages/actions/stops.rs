@@ -77,10 +77,9 @@ impl Operator {
         }
     }
 
-    /// The last stop before this action began, or before the question that has led to it.
-    pub(super) fn last_known_stop(&self) -> i64 {
-        let seen = self.confirmation().and_then(|known| known.seen.last_stop);
-        seen.unwrap_or_else(|| self.last_stop())
+    /// The last stop before this action began, or before the command or question that has led to it.
+    pub(crate) fn last_known_stop(&self) -> i64 {
+        self.seen_stop.unwrap_or_else(|| self.last_stop())
     }
 
     fn last_stop(&self) -> i64 {

@@ -85,15 +85,6 @@ impl Seen {
         }
     }
 
-    /// For an action that asks nothing: no change outdates it, but it still yields to later stops.
-    pub(crate) fn only_stops(self) -> Self {
-        Self {
-            last_row: i64::MAX,
-            last_entry: i64::MAX,
-            ..self
-        }
-    }
-
     /// The value for a form's field, such as `1842-97_2310`.
     pub(crate) fn encode(&self) -> String {
         let mut text = format!("{}-{}", self.last_row, self.last_entry);

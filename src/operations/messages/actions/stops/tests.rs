@@ -1,15 +1,14 @@
-//! What a release or a resend does after somebody has stopped its messages. A confirmed action counts
-//! as begun at its question, which fixes the order without threads.
+//! What a release or a resend does after somebody has stopped its messages. An action counts as
+//! begun at its command's first request, which fixes the order without threads.
 
 use crate::operations::messages::actions::tests::{
     Desk, HELD, at_desk, every, hours_old, named, never_received, release, resend, resend_all,
 };
-use crate::operations::{Action, Change, Filter, Operator, Request, Settle};
+use crate::operations::{Action, Change, Filter, Operator, Request, Resend, Settle};
 use crate::store::tests::select;
 
 fn begin(desk: &Desk<'_>) -> Operator {
-    desk.operator
-        .confirming(desk.operator.seen().unwrap(), None)
+    desk.operator.since(&desk.operator.seen().unwrap())
 }
 
 fn of_kind(action: Action, kind: &str) -> Change {
@@ -58,7 +57,17 @@ fn a_resend_copies_nothing_that_somebody_has_held_since() {
         assert_eq!((done.changed, done.stopped), (1, 1), "{done:?}");
         assert_eq!(desk.copied(), "other");
 
+        let twice = Resend {
+            messages: vec!["matched".into(); 2],
+            dry_run: true,
+            ..Resend::default()
+        };
+        assert_eq!(desk.ask(twice).result.changed, 1);
         assert_eq!(desk.ask(resend("matched")).result.changed, 1);
+
+        // Both have their copies now, so nothing is left to stop.
+        let done = resend_all().answer(&earlier, "test").unwrap().result;
+        assert_eq!((done.changed, done.stopped), (0, 0), "{done:?}");
     });
 }
 
