@@ -83,7 +83,7 @@ export_numbers | {"filter":{"to":"5678"}} | queue --csv --reveal --to 5678 | GET
 resend | {"messages":["sent"]} | resend sent | POST /v1/messages/sent/resend | /resend?id=sent
 handled | {"messages":["sent"]} | handled sent |  | /handled?id=sent
 handled | {"messages":["nothing"]} | handled nothing |  | /handled?id=nothing
-change_over_limit | {"limit":"total","action":"release"} | release --over-limit total | POST /v1/limits/total/release
+change | {"action":"release","held":{"over_limit":"total"}} | release --over-limit total | POST /v1/limits/total/release
 pause | {"note":"why"} | pause --note why | POST /v1/destinations/ALL/pause {"note":"why"} | /stop note=why
 pause | {"destination":"gateway"} | pause gateway | POST /v1/destinations/gateway/pause | /stop?to=gateway
 pause | {"destination":"nothing"} | pause nothing | POST /v1/destinations/nothing/pause | /stop?to=nothing

@@ -69,8 +69,9 @@ const ROWS: &[Row] = &[
     Row {
         code: "MAY_BE_SENT",
         waiting: Shop::add_table_with_waiting_rows,
-        // The list is no part of that table.
-        sent_by: &[Resend, Settle, ListUpdate, BulkRelease],
+        // The list is no part of that table. A copy is held, because it may have been made before.
+        // The hold is lost with the disk.
+        sent_by: &[Settle, ListUpdate, BulkRelease, Adopt],
         ..ROW
     },
     Row {
@@ -201,7 +202,13 @@ fn walk(row: &Row) {
         let key = try_to_send(&mut shop, way);
         shop.wait_until_idle();
         let is_meant = row.sent_by.contains(&way);
-        assert_eq!(shop.has_sent(key), is_meant, "{} and {way:?}", row.code);
+        assert_eq!(
+            shop.has_sent(key),
+            is_meant,
+            "{} and {way:?}: {}",
+            row.code,
+            shop.holds_of(key)
+        );
     }
 
     act(&shop, &["hold", "--all", "--note", "last"]);

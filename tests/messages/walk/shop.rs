@@ -253,6 +253,14 @@ impl Shop {
         self.run(&["restore", self.world.path(name).to_str().unwrap()]);
         self.agent = Some(self.world.start());
         self.run(&["adopt", "--yes"]);
+
+        // Otherwise a row could arrive between an action's dry run and its result.
+        let logged = "SELECT count(*) FROM onceward_log";
+        let logged = self.table.query_row(logged, [], |row| row.get(0)).unwrap();
+        let read = "SELECT count(*) FROM inbox WHERE source = 'shop' AND role IS NOT 'COPY'";
+        wait("the table is read again", || {
+            self.world.ask::<i64>("inbox", read) >= Some(logged)
+        });
     }
 
     /// Makes the route fail over, unless a limit lets nothing go.
@@ -262,8 +270,12 @@ impl Shop {
         self.wait_until_idle();
         self.world.vendor.refuse(false).unwrap();
 
-        let sql = "SELECT destination = 'second' OR reason GLOB 'LIMIT_TOTAL:*' FROM inbox WHERE dedup_key = 'probe'";
-        assert_eq!(self.world.rows("inbox", sql), "1");
+        let sql = "SELECT destination, status, reason FROM inbox WHERE dedup_key = 'probe'";
+        let probe = self.world.rows("inbox", sql);
+        assert!(
+            probe.starts_with("second|") || probe.contains("LIMIT_TOTAL"),
+            "{probe}"
+        );
     }
 
     /// Sets a limit, and sends each number the walk's text under another key.

@@ -384,9 +384,11 @@ fn cancel_all_stops_a_release_also_for_what_it_has_not_reached() {
     }
     assert_eq!((world.count("HELD"), world.count("PENDING")), (1, 0));
 
-    for path in paths {
-        confirm(&browser, path, &browser.get(path));
-    }
+    let left = ["m1", "m1001"]
+        .into_iter()
+        .find(|id| world.status(id) == "HELD");
+    let path = format!("/release?id={}", left.unwrap());
+    confirm(&browser, &path, &browser.get(&path));
     assert_eq!(world.count("PENDING"), 1);
 }
 
