@@ -107,6 +107,9 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
         Status::Error => {
             "it may have been sent already. Ask the vendor, then use `onceward settle`"
         }
+        Status::Failed if action == Action::Hold => {
+            "the vendor rejected it. If it was resent, hold the copy, which `onceward show` names"
+        }
         Status::Failed => "the vendor rejected it. Insert a corrected message with a new dedup_key",
         Status::Held => "it is already on hold",
         Status::Parked => "it is already PARKED. Use `onceward release` or `onceward cancel`",
