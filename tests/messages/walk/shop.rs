@@ -266,15 +266,23 @@ impl Shop {
     /// Makes the route fail over, unless a limit lets nothing go.
     pub fn fail_over(&self) {
         self.world.vendor.refuse(true).unwrap();
-        self.insert("probe", "+821020000009", "Hello");
-        self.wait_until_idle();
+        // A busy mock can still answer once on a connection that it has not closed yet.
+        let probe = |number: u32| {
+            let key = format!("probe{number}");
+            self.insert(&key, &format!("+82102000001{number}"), "Hello");
+            self.wait_until_idle();
+            let sql = format!("SELECT destination, reason FROM inbox WHERE dedup_key = '{key}'");
+            self.world.rows("inbox", &sql)
+        };
+        let result = (0..3)
+            .map(probe)
+            .find(|result| result != "gateway|")
+            .unwrap();
         self.world.vendor.refuse(false).unwrap();
 
-        let sql = "SELECT destination, status, reason FROM inbox WHERE dedup_key = 'probe'";
-        let probe = self.world.rows("inbox", sql);
         assert!(
-            probe.starts_with("second|") || probe.contains("LIMIT_TOTAL"),
-            "{probe}"
+            result.starts_with("second|") || result.contains("LIMIT_TOTAL"),
+            "{result}"
         );
     }
 
