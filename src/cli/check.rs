@@ -215,7 +215,7 @@ fn wait_for_verdicts(
 /// otherwise send two. Returns what became of the message.
 fn abandon(context: &Context, follow: &FollowContact) -> String {
     let id = &follow.message_id;
-    let show = Show::of(&id);
+    let show = Show::of(id);
     for _ in 0..INGEST_POLLS {
         if !context
             .ask(&show)

@@ -220,7 +220,7 @@ fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<Row>, Refusal> {
                     format!("the same event was accepted twice: {put:?}"),
                 ));
             };
-            let show = Show::of(&message_id);
+            let show = Show::of(message_id);
             let status = show.answer(operator, who)?.message.status;
             rows.push(Row {
                 scenario,

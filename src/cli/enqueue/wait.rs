@@ -20,7 +20,7 @@ pub(super) fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal>
     for id in ids {
         let mut explained = None;
         let story = loop {
-            let story = context.ask(&Show::of(&id))?;
+            let story = context.ask(&Show::of(id))?;
             if !matches!(story.message.status, Status::Pending | Status::Sending) {
                 break story;
             }
