@@ -244,7 +244,7 @@ fn a_terminal_is_asked_before_both_versions_go() {
 fn a_terminal_is_asked_before_a_resend_passes_its_lists_hold() {
     let branch = Branch::quiet("K");
     let world = &branch.world;
-    world.faults(&["first=2,status=400"]);
+    world.faults(&["code=2000,path=/v3/message"]);
     world.write("list.csv", "Phone\n010-2000-0001\n010-2000-0002\n");
     branch.run("onceward send list.csv --batch flu --text Hello --yes");
     wait("both have failed", || world.count("FAILED") == 2);
