@@ -53,9 +53,24 @@ fn is_object_or_array(text: &str) -> bool {
     text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
+/// What [`is_half_character`] finds.
+pub(crate) const HALF_CHARACTER: &str =
+    r"half of a character, such as \ud83d alone. A program may have cut the text within an emoji";
+
+/// Whether a string has an unpaired surrogate, which JavaScript writes for a text that it has cut.
+/// serde_json has no public code for that.
+pub(crate) fn is_half_character(error: &serde_json::Error) -> bool {
+    let text = error.to_string();
+    text.starts_with("lone leading surrogate") || text.starts_with("unexpected end of hex escape")
+}
+
 /// The position of an error, without quoting the input.
 pub(crate) fn place(error: &serde_json::Error) -> String {
-    format!("line {}, column {}", error.line(), error.column())
+    let place = format!("line {}, column {}", error.line(), error.column());
+    if is_half_character(error) {
+        return format!("{place} has {HALF_CHARACTER}");
+    }
+    place
 }
 
 /// A JSON value without duplicate keys.

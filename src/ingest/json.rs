@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 
 use super::new_message::NewMessage;
 use super::validate::FieldError;
+use crate::base::json;
 use crate::base::text::limits;
 use crate::base::text::lines::{Line, LineError, Lines};
 
@@ -126,6 +127,13 @@ fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError 
     let text = text
         .rsplit_once(" at line ")
         .map_or(text.as_str(), |(text, _)| text);
+    if json::is_half_character(error.inner()) {
+        let field = error.path().to_string();
+        return FieldError::new(
+            field.trim_matches(['.', '?']),
+            format!("has {}", json::HALF_CHARACTER),
+        );
+    }
     if !error.inner().is_data() {
         let problem = format!(
             "is not a JSON object: {text} at column {}",
@@ -168,7 +176,7 @@ fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError 
 
 fn in_json_terms<'a>(field: &str, expected: &'a str) -> &'a str {
     match expected {
-        _ if field.ends_with("priority") => "a whole number from 0 to 9, without quotes",
+        _ if field.ends_with("priority") => "a whole number from 0 to 9",
         _ if field.ends_with("_ms") => {
             "whole milliseconds since 1970, without quotes, like 1798761600000"
         }
@@ -231,6 +239,30 @@ mod tests {
                 Some(1_798_642_800_123)
             );
         }
+    }
+
+    #[test]
+    fn a_priority_may_be_a_text_or_have_a_point() {
+        let priority = |json: &str| {
+            let line = GOOD.replace("}}", &format!(r#"}},"priority":{json}}}"#));
+            message(&line)
+                .map(|one| one.priority)
+                .map_err(|error| error.field)
+        };
+        for json in ["3", r#""3""#, "3.0", r#""3.0""#] {
+            assert_eq!(priority(json), Ok(Some(3)), "{json}");
+        }
+        assert_eq!(priority("null"), Ok(None));
+        for json in ["3.5", r#""high""#, r#""""#, "-1", "300", "true", "[3]"] {
+            assert_eq!(priority(json), Err("priority".into()), "{json}");
+        }
+    }
+
+    #[test]
+    fn half_of_a_character_is_named_with_its_field() {
+        let error = message(&GOOD.replace("예약:1", r"\ud83d")).unwrap_err();
+        assert_eq!(error.field, "dedup_key");
+        assert!(error.problem.contains("half of a character"), "{error}");
     }
 
     #[test]

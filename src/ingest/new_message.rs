@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -47,7 +46,11 @@ pub struct NewMessage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ordering_key: Option<String>,
     /// 0 (first) to 9; 5 by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "priority"
+    )]
     #[schemars(range(max = 9))]
     pub priority: Option<u8>,
     /// Earliest send time, UTC milliseconds. By default, immediately.
@@ -80,23 +83,35 @@ impl fmt::Debug for NewMessage {
     }
 }
 
-/// Deserializes a whole number in any notation, such as `1798642800000.000000`, which is how
-/// PostgreSQL prints the result of a calculation.
 fn whole_number<'de, D: Deserializer<'de>>(json: D) -> Result<Option<i64>, D::Error> {
+    // serde_json's own conversion to a float can be off in the last digit.
+    let json = Option::<Box<RawValue>>::deserialize(json)?;
+    json.map(|json| parse_whole(json.get())).transpose()
+}
+
+/// Like [`whole_number`], but also in quotes, as PHP and many database drivers write numbers.
+fn priority<'de, D: Deserializer<'de>>(json: D) -> Result<Option<u8>, D::Error> {
+    let json = Option::<Box<RawValue>>::deserialize(json)?;
+    json.map(|json| parse_whole(json.get().trim_matches('"')))
+        .transpose()
+}
+
+/// Parses a whole number in any notation, such as `1798642800000.000000`, which is how PostgreSQL
+/// prints the result of a calculation.
+fn parse_whole<T: TryFrom<i64>, E: serde::de::Error>(text: &str) -> Result<T, E> {
     const EXACT_MAX: f64 = (1_u64 << 53) as f64;
 
-    // serde_json's own conversion to a float can be off in the last digit.
-    let Some(text) = Option::<Box<RawValue>>::deserialize(json)? else {
-        return Ok(None);
+    let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < EXACT_MAX;
+    let from_float = || {
+        text.parse()
+            .ok()
+            .filter(is_whole)
+            .map(|number: f64| number as i64)
     };
-
-    if let Ok(number) = text.get().parse() {
-        return Ok(Some(number));
-    }
-    match text.get().parse::<f64>() {
-        Ok(number) if number.fract() == 0.0 && number.abs() < EXACT_MAX => Ok(Some(number as i64)),
-        _ => Err(D::Error::custom("not a whole number")),
-    }
+    let number = text.parse().ok().or_else(from_float);
+    number
+        .and_then(|number| T::try_from(number).ok())
+        .ok_or_else(|| E::custom("not a whole number"))
 }
 
 /// A message that its destination can send.

@@ -179,3 +179,83 @@ fn mistakes_in_the_settings_name_their_key() {
         assert!(error.contains(&format!("]].{key} ")), "{error}");
     }
 }
+
+fn reason_for(payload: &str) -> String {
+    let settings = parse("").expect("valid settings");
+    checked(&settings, &message(payload))
+        .expect_err(payload)
+        .reason
+}
+
+#[test]
+fn a_variable_in_another_notation_is_refused() {
+    let payload =
+        |text: &str| json!({"text": text, "variables": {"name": "Kim", "x": "{name}"}}).to_string();
+    for text in [
+        "Hi {{name}}",
+        "Hi {{ name }}",
+        "Hi ${name}",
+        "{name} #{x}",
+        "#{x} {name}",
+    ] {
+        let reason = reason_for(&payload(text));
+        assert!(
+            reason.starts_with("INVALID_PAYLOAD") && reason.contains("#{name}"),
+            "{reason}"
+        );
+    }
+
+    for (text, sent) in [
+        ("#{name} {code}", "Kim {code}"),
+        ("#{x}", "{name}"),
+        ("{ name", "{ name"),
+    ] {
+        assert_eq!(outcome("", message(&payload(text))), sent);
+    }
+    assert_eq!(
+        outcome("", message(r#"{"text": "Hi {name}"}"#)),
+        "Hi {name}"
+    );
+
+    let finished = Neutral {
+        text: Some("#{hash}".into()),
+        ..Neutral::default()
+    };
+    assert_eq!(outcome("", message(&finished.into_payload())), "#{hash}");
+
+    // The receiver of a raw record may fill in its own templates.
+    let record = Message {
+        destination: DestinationName::new("http"),
+        ..message(&payload("Hi {{name}}"))
+    };
+    assert!(checked(&parse("").unwrap(), &record).is_ok());
+}
+
+#[test]
+fn a_refusal_gives_its_true_cause() {
+    for payload in [
+        r#"{"text": "Thanks \ud83d"}"#,
+        r#"{"text": "\ude00 Thanks"}"#,
+        r#"{"text": "Hi #{name}", "variables": {"name": "Kim \ud83d"}}"#,
+        r#"{"template": "t", "variables": {"a": "\ud83d", "b": "b"}}"#,
+        r#"{"type": "sms", "content": {"sms": {"message": "Thanks \ud83d"}}}"#,
+    ] {
+        let reason = reason_for(payload);
+        assert!(reason.contains("half of a character"), "{reason}");
+    }
+    for (payload, cause) in [
+        (r#"{"text": 5}"#, "must be a string"),
+        (r#"{"text": "Hi #{name}"}"#, "has no value"),
+        ("{}", r#"has no "text""#),
+        (r#"{"content": "Hello"}"#, r#"has no "text""#),
+        (
+            r#"{"content": {"sms": {"message": "Hello"}}}"#,
+            r#"has no "type""#,
+        ),
+    ] {
+        assert!(reason_for(payload).contains(cause), "{payload}");
+    }
+
+    let unused = r#"{"text": "Hello", "variables": {"note": "\ud83d"}}"#;
+    assert_eq!(outcome("", message(unused)), "Hello");
+}

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::{ContentError, quoted_name};
+use crate::base::json;
 
 /// The fields that have not been read yet. `null` counts as absent, because SQL's `json_object`
 /// writes it for a missing value.
@@ -38,8 +39,12 @@ impl<'a> Fields<'a> {
         let Some(value) = self.values.remove(key) else {
             return Ok(None);
         };
-        serde_json::from_str(value.get()).map_err(|_| {
-            ContentError::invalid(format_args!("{}.{key} must be {expected}", self.path))
+        serde_json::from_str(value.get()).map_err(|error| {
+            let path = &self.path;
+            if json::is_half_character(&error) {
+                return ContentError::half_character(format_args!("{path}.{key}"));
+            }
+            ContentError::invalid(format_args!("{path}.{key} must be {expected}"))
         })
     }
 

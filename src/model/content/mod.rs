@@ -31,6 +31,7 @@ pub(crate) use self::preview::FinalText;
 pub(crate) use self::rendered::{MessageType, Rendered};
 pub(crate) use self::sms::{Limits, Sms, SmsType};
 pub(crate) use self::template::{Expanded, Template, expand, names_template};
+use crate::base::json;
 use crate::base::text::identifier;
 use crate::model::reason::ReasonCode;
 
@@ -51,6 +52,11 @@ impl ContentError {
 
     fn invalid(detail: impl Display) -> Self {
         Self::new(ReasonCode::InvalidPayload, detail)
+    }
+
+    fn half_character(what: impl Display) -> Self {
+        let detail = format!("{what} has {}", json::HALF_CHARACTER);
+        Self::new(ReasonCode::InvalidCharacter, detail)
     }
 
     fn missing(detail: impl Display) -> Self {

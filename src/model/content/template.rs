@@ -1,6 +1,7 @@
 //! Named texts from the settings, which a payload selects with
 //! `{"template": NAME, "variables": {...}}`.
 
+use super::fields::Fields;
 use super::neutral::neutral_fields;
 use super::{Alimtalk, Brand, ContentError, Neutral, quoted_name, variables};
 use crate::base::text::normalize;
@@ -78,10 +79,13 @@ pub(crate) fn expand(
     payload: &str,
     templates: &[Template],
 ) -> Result<Option<Expanded>, ContentError> {
-    let Some(mut fields) = neutral_fields(payload) else {
-        return Ok(None);
-    };
+    let expanded = neutral_fields(payload).map(|fields| expand_fields(fields, templates));
+    expanded
+        .transpose()
+        .map_err(|error| variables::true_cause(error, payload))
+}
 
+fn expand_fields(mut fields: Fields<'_>, templates: &[Template]) -> Result<Expanded, ContentError> {
     let (content, class) = match fields.text("template")? {
         None => (
             Neutral::read(fields, Some(variables::Variables::new()))?,
@@ -98,10 +102,10 @@ pub(crate) fn expand(
     let is_advertising = class == Class::Advertising
         || content.brand.is_some()
         || content.texts().any(super::advertising::is_marked);
-    Ok(Some(Expanded {
+    Ok(Expanded {
         content,
         is_advertising,
-    }))
+    })
 }
 
 fn find<'a>(templates: &'a [Template], name: &str) -> Result<&'a Template, ContentError> {

@@ -3,8 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Value;
+
 use super::fields::Fields;
 use super::{ContentError, check_size, quoted_name};
+use crate::base::json;
 use crate::base::text::normalize;
 use crate::model::reason::ReasonCode;
 
@@ -94,6 +97,7 @@ pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, Cont
                 ),
             )
         })?;
+        check_notation(before, &filled, variables)?;
         filled.extend([before, value]);
         check_size(
             "the text with its variables",
@@ -103,5 +107,43 @@ pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, Cont
         )?;
         text = after;
     }
+    check_notation(text, &filled, variables)?;
     Ok(filled + text)
+}
+
+/// Refuses `{name}`, `{{name}}` and `${name}` for one of the variables. `literal` is the part of a
+/// text that follows `filled`, up to the next placeholder.
+fn check_notation(literal: &str, filled: &str, variables: &Variables) -> Result<(), ContentError> {
+    for (at, _) in literal.match_indices('{') {
+        // `Neutral::into_payload` writes a value's own `#{` that way.
+        let is_escaped = at == 0 && filled.ends_with('#');
+        let rest = &literal[at + 1..];
+        let end = rest
+            .find(['{', '}'])
+            .filter(|end| rest[*end..].starts_with('}'));
+        let Some(end) = end.filter(|_| !is_escaped) else {
+            continue;
+        };
+
+        let name = normalize::for_unicode(rest[..end].trim());
+        if variables.contains_key(&name) {
+            return Err(ContentError::invalid(format_args!(
+                "the text has the variable {} in another tool's notation, which the customer would read as it is. \
+                 Write it as #{{name}}",
+                quoted_name(&name)
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Replaces the error about a missing value, if [`read`] may have left that out for its half
+/// character.
+pub(super) fn true_cause(error: ContentError, payload: &str) -> ContentError {
+    let is_cut =
+        || serde_json::from_str::<Value>(payload).is_err_and(|why| json::is_half_character(&why));
+    if error.code == ReasonCode::MissingVariable && is_cut() {
+        return ContentError::half_character("a variable of the payload");
+    }
+    error
 }

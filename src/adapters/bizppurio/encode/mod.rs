@@ -68,6 +68,11 @@ pub(super) fn fields(settings: &BizPpurioSettings, message: &Message) -> Result<
         .as_object()
         .ok_or_else(|| Unfit::payload("payload is not a JSON object"))?;
     known_fields(payload)?;
+    if !payload.contains_key("type") && !payload.get("content").is_some_and(Value::is_object) {
+        return Err(Unfit::missing_field(
+            r#"payload has no "text"; for a text message, use {"text": "Hello"}"#,
+        ));
+    }
 
     let kind =
         text(payload, "type")?.ok_or_else(|| Unfit::missing_field("payload has no \"type\""))?;
