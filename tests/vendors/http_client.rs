@@ -401,7 +401,7 @@ fn rows() -> Vec<Row> {
         answer(
             "E8",
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nok",
-            Unknown(None, "malformed HTTP"),
+            Unknown(None, "the header Content-Length"),
         ),
         answer(
             "E8b",
@@ -412,6 +412,56 @@ fn rows() -> Vec<Row> {
             "E8c",
             "HTTP/1.1 200 OK\r\nContent-Length: two\r\n\r\nok",
             Unknown(None, "malformed HTTP"),
+        ),
+        answer(
+            "E8d",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\ntransfer-encoding: Chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+            Answered(200, 2, true),
+        ),
+        answer(
+            "E8e",
+            "HTTP/1.1 100 x\r\n\r\nHTTP/1.1 503 x\r\nTransfer-Encoding: identity, chunked, chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+            Answered(503, 2, true),
+        ),
+        answer(
+            "E8f",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\nContent-Length: 2\r\n\r\nok",
+            Answered(200, 2, true),
+        ),
+        answer(
+            "E8g",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding:\r\n\r\nok",
+            Answered(200, 2, false),
+        ),
+        answer(
+            "E8h",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n\r\n9\r\nok",
+            CUT,
+        ),
+        answer(
+            "E8i",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip, chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+            Unknown(None, "the header Transfer-Encoding"),
+        ),
+        answer(
+            "E8j",
+            "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+            Unknown(None, "the header Transfer-Encoding"),
+        ),
+        row(
+            "E8k",
+            vec![
+                Request,
+                say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked, chu"),
+                Settle,
+                say("nked\r\n\r\n"),
+                Settle,
+                say("2\r\nok\r\n0\r\n\r\n"),
+                Settle,
+                Close,
+            ],
+            Answered(200, 2, true),
+            (1, 1),
         ),
         answer(
             "E9",

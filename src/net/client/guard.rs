@@ -42,6 +42,7 @@ use ureq::unversioned::transport::{
 };
 
 use super::addresses::Dialler;
+use super::framing::Mending;
 use crate::base::clock;
 use crate::model::message::Timing;
 
@@ -289,7 +290,7 @@ impl Connector<()> for Guard {
             0
         };
         Ok(transport.map(|inner| Guarded {
-            inner: inner.boxed(),
+            inner: Box::new(Mending::new(inner.boxed())),
             id,
         }))
     }

@@ -34,6 +34,7 @@ mod ca_file;
 pub(crate) mod certificate;
 mod client_auth;
 pub(crate) mod date;
+mod framing;
 mod guard;
 mod reasons;
 mod resolver;

@@ -133,8 +133,14 @@ pub(super) fn unknown(error: &Error, status: Option<u16>, timeout: Duration) -> 
             "response too large: the headers exceed {} KiB",
             ANSWER_HEAD_BYTES_MAX / 1024
         )),
-        (Error::Protocol(_), None) => {
-            ReasonCode::UnclearResponse.with("invalid response: malformed HTTP")
+        (Error::Protocol(why), None) => {
+            // ureq's own words can quote the response.
+            let why = why.to_string().to_lowercase();
+            let mut headers = ["Transfer-Encoding", "Content-Length"].into_iter();
+            let header = headers.find(|name| why.contains(&name.to_lowercase()));
+            let place = header.map_or(String::new(), |name| format!(" in the header {name}"));
+            ReasonCode::UnclearResponse
+                .with(format_args!("invalid response: malformed HTTP{place}"))
         }
         (Error::Protocol(_), Some(_)) => {
             ReasonCode::ConnectionLost.with("response truncated: malformed HTTP body")
