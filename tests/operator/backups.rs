@@ -179,3 +179,30 @@ fn what_a_restore_has_left_goes_after_30_days_once_its_period_is_accounted_for()
         [false, true, true]
     );
 }
+
+#[test]
+fn a_damaged_trigger_fails_a_backup_and_a_sound_one_is_restored_over_it() {
+    for database in ["inbox", "outbox"] {
+        let world = World::with("");
+        let agent = world.start();
+        let before = world.insert("before");
+        world.ends(&before, "SENT", 1);
+        let sound = backup(&world, &world.path("usb"), "2");
+        let after = world.insert("after");
+        world.ends(&after, "SENT", 1);
+        agent.stop();
+
+        let spoil = "PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'BEGIN', 'BEGIM')
+                      WHERE name IN ('inbox_line_enter', 'outbox_delete')";
+        world.open(database).execute_batch(spoil).unwrap();
+        let said = world.command(&["backup", world.path("second").to_str().unwrap()]);
+        let text = said.unwrapped();
+        assert!(said.code != 0 && text.contains("is damaged"), "{text}");
+        assert!(!text.contains("is sound"), "{text}");
+
+        world.exits(0, &["restore", sound.to_str().unwrap()]);
+        let _agent = world.start();
+        assert_eq!(world.status(&after), "SENT");
+        world.exits(0, &["backup", world.path("third").to_str().unwrap()]);
+    }
+}

@@ -33,6 +33,7 @@ pub(crate) mod scrub;
 pub(crate) mod side_files;
 pub(crate) mod sql_text;
 mod transaction;
+pub(crate) mod triggers;
 pub(crate) mod wal;
 pub(crate) mod whole_file;
 
@@ -104,14 +105,17 @@ pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
         }
         verdict => verdict?,
     };
-    if verdict != "ok" {
-        let findings = verdict.replace('\n', " ");
-        return Err(other(format!(
-            "{}: {findings}. The disk may be failing",
-            damage::IS_DAMAGED
-        )));
-    }
-    Ok(())
+    let findings = if verdict != "ok" {
+        verdict.replace('\n', " ")
+    } else if !triggers::broken(connection)?.is_empty() {
+        "the text of a trigger is malformed".to_owned()
+    } else {
+        return Ok(());
+    };
+    Err(other(format!(
+        "{}: {findings}. The disk may be failing",
+        damage::IS_DAMAGED
+    )))
 }
 
 /// The first finding in any table that is not virtual, or else `ok`.

@@ -9,6 +9,8 @@ use std::path::Path;
 
 use rusqlite::{Connection, ErrorCode, OpenFlags, params_from_iter};
 
+use crate::store::db::triggers;
+
 /// After a damaged page, this many row ids are tried one by one before the steps begin to double.
 const SINGLE_STEPS: u32 = 10_000;
 
@@ -22,7 +24,8 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
     let verdict = from.query_row("PRAGMA integrity_check(1)", [], |row| {
         row.get::<_, String>(0)
     });
-    if verdict.is_ok_and(|verdict| verdict == "ok") {
+    let broken_triggers = triggers::broken(from).unwrap_or_default();
+    if verdict.is_ok_and(|verdict| verdict == "ok") && broken_triggers.is_empty() {
         return from
             .execute("VACUUM INTO ?1", [to.to_string_lossy()])
             .map(|_| None);
@@ -40,11 +43,13 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
         return Err(crate::store::db::other("none of its tables is readable"));
     }
 
-    let mut select =
-        from.prepare("SELECT sql FROM sqlite_schema WHERE type <> 'table' AND sql IS NOT NULL")?;
-    let others: Vec<String> = select
-        .query_map([], |row| row.get(0))?
+    let mut select = from.prepare(
+        "SELECT rowid, sql FROM sqlite_schema WHERE type <> 'table' AND sql IS NOT NULL",
+    )?;
+    let others: Vec<(i64, String)> = select
+        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
         .map_while(Result::ok)
+        .filter(|(row, _)| !broken_triggers.contains(row))
         .collect();
 
     let mut copy = Connection::open(to)?;
@@ -56,7 +61,7 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
             incomplete.push(name);
         }
     }
-    for sql in &others {
+    for (_, sql) in &others {
         tx.execute_batch(sql)?;
     }
     tx.commit()?;
