@@ -75,7 +75,9 @@ impl Receiver {
             .collect();
 
         let (window, request) = match settings.capabilities().idempotency {
-            Some(Idempotency { header, window }) => (window, format!("{header} {window:?}")),
+            Some(Idempotency { header, window }) => {
+                (window, format!("{header} {}", in_scope(window)))
+            }
             None => (DEFAULT_WINDOW, String::new()),
         };
 
@@ -116,6 +118,14 @@ impl Receiver {
     }
 }
 
+/// A window as the stored hashes have it, such as `90s`, `1.5s` or `500ms`.
+fn in_scope(window: Duration) -> String {
+    match clock::ms(window) {
+        ms @ ..1_000 => format!("{ms}ms"),
+        ms => format!("{}s", ms as f64 / 1e3),
+    }
+}
+
 fn hash(parts: &[&str]) -> i64 {
     let digest = digest(&SHA256, parts.join("\0").as_bytes());
     digest.as_ref()[..8]
@@ -138,6 +148,16 @@ mod tests {
     fn receiver(settings: &str, boot_id: &str) -> Receiver {
         let settings: Settings = settings.parse().expect("valid");
         Receiver::new(&settings.destinations[0], boot_id)
+    }
+
+    #[test]
+    fn the_stored_hashes_are_those_of_release_0_17_0() {
+        let settings = format!("{SETTINGS}\nbody = '{{\"to\": {{{{ recipient }}}}}}'");
+        let Receiver { account, scope, .. } = receiver(&settings, "boot");
+        assert_eq!((account, scope), (2_804_794_750, 157_002_181_615_855_118));
+
+        let windows = [500, 1_500, 86_400_000].map(|ms| in_scope(Duration::from_millis(ms)));
+        assert_eq!(windows, ["500ms", "1.5s", "86400s"]);
     }
 
     /// `Turn::stop_retries_outside` acts first, at each start and reload.

@@ -5,6 +5,7 @@ use std::sync::{Arc, PoisonError};
 use super::auth::Scheme;
 use super::encode::Encoder;
 use super::matching::RuleKind;
+use super::template::identity;
 use super::{Http, HttpSettings, certificate, show, warnings};
 use crate::adapters::contract::{
     Adapter, AdapterType, Finding, Found, Posted, Queries, TokenLogin, WebhookError, WebhookRequest,
@@ -109,7 +110,7 @@ impl Adapter for HttpSettings {
         // The body may carry credentials, too. A setting that is absent adds nothing, so that stored
         // hashes stay valid.
         headers
-            .chain([format!("{:?}", self.body)])
+            .chain([identity::of_body(self.body.as_ref())])
             .chain(credentials)
             .chain(certificate)
             .collect()

@@ -11,6 +11,7 @@
 
 mod escaping;
 mod filters;
+pub(super) mod identity;
 mod json;
 mod marks;
 mod multipart;
@@ -113,12 +114,13 @@ impl PartialEq for Template {
     }
 }
 
-// Part of the stored account hash, so the format must not change.
+// Part of a destination's stored profile, which should not depend on the compiler.
 impl fmt::Debug for Template {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let source = identity::quoted(&self.source);
         match self.target.escaping() {
-            Some(escaping) => write!(f, "{escaping:?} {:?}", Some(&self.source)),
-            None => write!(f, "{:?} {:?}", self.target, self.source),
+            Some(escaping) => write!(f, "{escaping:?} Some({source})"),
+            None => write!(f, "{:?} {source}", self.target),
         }
     }
 }
