@@ -1,12 +1,18 @@
 //! What a database's owner may have set up: row security, publications and foreign keys.
 
 use crate::failover::the_wait_is_over;
+use std::time::Duration;
+
 use crate::postgres::Server;
 use crate::support::{World, wait};
 use crate::{agents, succeeds};
 
 const IDENTITY: &str = "SELECT relreplident FROM pg_class WHERE oid = 'onceward.server'::regclass";
 const AS_BEFORE_0_14_0: &str = "ALTER TABLE onceward.server REPLICA IDENTITY DEFAULT";
+
+/// After this long, an agent checks the schema again. `hurry` could skip so much that its clock would
+/// disagree with the database's.
+const RECHECK: Duration = Duration::from_secs(11);
 
 /// An agent whose role does not own the tables.
 fn with_own_role(server: &Server) -> World {
@@ -47,14 +53,43 @@ fn row_security_on_the_opt_outs_stops_the_source_until_the_role_bypasses_it() {
     server.sql(
         "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) SELECT 'second', kind, recipient, payload FROM onceward.outbox",
     );
-    world.hurry("the source has stopped", || {
+    world.skip(RECHECK);
+    wait("the source has stopped", || {
         succeeds(&world, &["status"]).contains("BYPASSRLS")
     });
     assert!(world.exits(1, &["check"]).contains("BYPASSRLS"));
     assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox"), "1");
 
     server.sql("ALTER ROLE agent BYPASSRLS");
-    world.hurry("the opt-out applies", || server.count("SKIPPED") == 1);
+    world.skip(RECHECK);
+    wait("the opt-out applies", || server.count("SKIPPED") == 1);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn row_security_stops_the_source_while_the_view_and_the_table_have_different_owners() {
+    let server = Server::start();
+    let world = with_own_role(&server);
+    server.sql(
+        "CREATE ROLE keeper; CREATE ROLE other; GRANT USAGE ON SCHEMA onceward TO keeper, other; ALTER ROLE agent BYPASSRLS;
+         ALTER TABLE onceward.outbox OWNER TO other; ALTER VIEW onceward.waiting OWNER TO keeper;
+         GRANT ALL ON onceward.outbox TO keeper",
+    );
+    let _agent = world.start();
+    server.insert("first", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+
+    server.sql("ALTER TABLE onceward.outbox ENABLE ROW LEVEL SECURITY");
+    server.insert("hidden", 1);
+    world.skip(RECHECK);
+    wait("the source has stopped", || {
+        succeeds(&world, &["status"]).contains("BYPASSRLS")
+    });
+
+    // A member of the table's owner counts as that owner.
+    server.sql("GRANT other TO keeper");
+    world.skip(RECHECK);
+    wait("it is sent", || server.count("SENT") == 2);
 }
 
 #[test]
@@ -73,12 +108,14 @@ fn forced_row_security_stops_the_source_until_the_views_owner_bypasses_it_too() 
 
     server.sql("ALTER TABLE onceward.outbox FORCE ROW LEVEL SECURITY");
     server.insert("hidden", 1);
-    world.hurry("the source has stopped", || {
+    world.skip(RECHECK);
+    wait("the source has stopped", || {
         succeeds(&world, &["status"]).contains("with FORCE")
     });
 
     server.sql("ALTER ROLE keeper BYPASSRLS");
-    world.hurry("it is sent", || server.count("SENT") == 2);
+    world.skip(RECHECK);
+    wait("it is sent", || server.count("SENT") == 2);
 }
 
 #[test]
@@ -109,12 +146,14 @@ fn row_security_on_any_other_table_of_the_outbox_stops_the_source_too() {
     secure("outbox", "ENABLE");
     server.insert("hidden", 1);
     let _agent = world.start();
-    world.hurry("the source has stopped", || {
+    world.skip(RECHECK);
+    wait("the source has stopped", || {
         succeeds(&world, &["status"]).contains("BYPASSRLS")
     });
 
     secure("outbox", "DISABLE");
-    world.hurry("it is sent", || server.count("SENT") == 1);
+    world.skip(RECHECK);
+    wait("it is sent", || server.count("SENT") == 1);
 }
 
 #[test]

@@ -10,17 +10,18 @@ const LACKS_IDENTITY: &str = "
     FROM pg_class WHERE oid = to_regclass('onceward.server')
      AND (relreplident = 'n' OR relreplident = 'd' AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary))";
 
-/// The tables on which row-level security applies to this role, or is forced on the owner of our view
-/// and triggers, which run as that role. NULL if there is none. Nothing shows whether a policy hides a
+/// The tables on which row-level security applies to this role, or to the owner of our view and
+/// triggers, which run as that role. NULL if there is none. Nothing shows whether a policy hides a
 /// row. They are listed, because a search of `pg_class` would slow every round.
 pub(super) const SECURED_TABLES: &str = "
     SELECT pg_catalog.string_agg(name, ', ') FROM pg_catalog.unnest(ARRAY[
       'onceward.agent', 'onceward.outbox', 'onceward.outbox_key', 'onceward.outbox_request', 'onceward.pause',
       'onceward.pause_confirmation', 'onceward.report', 'onceward.schema_version', 'onceward.server', 'onceward.suppress']) AS name
      WHERE pg_catalog.row_security_active(pg_catalog.to_regclass(name))
-        OR (SELECT relrowsecurity AND relforcerowsecurity FROM pg_catalog.pg_class WHERE oid = pg_catalog.to_regclass(name))
-       AND (SELECT NOT (rolsuper OR rolbypassrls) FROM pg_catalog.pg_roles
-             WHERE oid = (SELECT relowner FROM pg_catalog.pg_class WHERE oid = pg_catalog.to_regclass('onceward.waiting')))";
+        OR (SELECT secured.relrowsecurity AND NOT (rolsuper OR rolbypassrls)
+               AND (secured.relforcerowsecurity OR NOT pg_catalog.pg_has_role(view.relowner, secured.relowner, 'USAGE'))
+              FROM pg_catalog.pg_class AS secured, pg_catalog.pg_class AS view JOIN pg_catalog.pg_roles ON pg_roles.oid = view.relowner
+             WHERE secured.oid = pg_catalog.to_regclass(name) AND view.oid = pg_catalog.to_regclass('onceward.waiting'))";
 
 /// Fails if [`SECURED_TABLES`] has found any.
 pub(super) fn refuse_secured(server: &Server, tables: Option<String>) -> Result<(), DbError> {
@@ -29,8 +30,8 @@ pub(super) fn refuse_secured(server: &Server, tables: Option<String>) -> Result<
     };
     Err(server.error(format!(
         "row-level security can hide messages, cancellations or opt-outs from the agent, so this source is stopped. \
-         Run ALTER TABLE ... DISABLE ROW LEVEL SECURITY on {tables}. Or give BYPASSRLS to the agent's role and, with FORCE, \
-         to the owner of the schema's view and functions"
+         Run ALTER TABLE ... DISABLE ROW LEVEL SECURITY on {tables}. Or give BYPASSRLS to the agent's role and, with FORCE \
+         or if a table has another owner, to the owner of the schema's view and functions"
     )))
 }
 
