@@ -885,6 +885,19 @@ SELECT inbox.id, 'TO_CALL', at_ms FROM fact CROSS JOIN inbox ON message_id = sub
  WHERE fact.kind = 'TO_CALL' AND fingerprint IS NULL
    AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED' AND value = 'TO_CALL')
 UNION ALL
+SELECT id, 'FAR_AHEAD', updated_at_ms
+  FROM (SELECT id, message_id, updated_at_ms, due_ms AS send_ms, max((SELECT now_ms FROM v_agent), updated_at_ms) AS today_ms
+          FROM inbox INDEXED BY inbox_due
+         WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND behind IN (0, 1, 2, 3, 4)
+           AND urgency IN (0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19)  -- for the index
+           AND due_ms > (SELECT now_ms FROM v_agent) + 315619200000) AS scheduled
+ WHERE -- begin far_ahead
+       send_ms > today_ms + 315619200000 AND send_ms < 253370678400000  -- in over ten years, and before the year 9999
+       AND send_ms NOT BETWEEN 32472000000000 AND 32503766400000 AND CAST(send_ms AS text) NOT LIKE '999%'  -- 2999 and nines mean never
+       -- end
+   AND NOT EXISTS (SELECT 1 FROM problem AS other WHERE other.kind = 'CLOCK_UNTRUSTED')
+   AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = scheduled.message_id AND fact.kind = 'HANDLED' AND value = 'FAR_AHEAD')
+UNION ALL
 SELECT id, problem, updated_at_ms
   FROM (WITH lost_fallback AS (SELECT message_id FROM report AS unpaid WHERE fallback_open AND
           -- begin unpaid
@@ -1141,7 +1154,7 @@ SELECT 'message', message_id, iif(status = 'SENT', 'UNDELIVERED', status), since
                    WHEN 'SENT' THEN 'It was sent and did not arrive: onceward show ' || message_id
                    ELSE 'It was not sent' END
   FROM v_message
- WHERE id IN (SELECT id FROM troubled_message WHERE problem NOT IN ('TO_CALL', 'NO_RESULT')
+ WHERE id IN (SELECT id FROM troubled_message WHERE problem NOT IN ('TO_CALL', 'NO_RESULT', 'FAR_AHEAD')
               UNION ALL SELECT id FROM ended_message
                          WHERE status IN ('SKIPPED', 'FAILED') AND (status = 'SKIPPED' OR reason GLOB 'SETTLE:*')
                            AND updated_at_ms > (SELECT (now_ms / 86400000 - 7) * 86400000 FROM v_agent));

@@ -12,6 +12,7 @@ use super::question::Question;
 use super::reach::Context;
 use super::{ids, names, way_back};
 use crate::base::kill;
+use crate::operations::messages::actions::cancel::selects_by_hold;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, Change, Filter, Held, Kind, Limit, Refusal, Replace};
@@ -400,7 +401,8 @@ fn change(context: &Context, selected: &Selected, confirm: Confirm) -> Result<()
             })?;
         }
         // A script gets this with the result, so that nothing delays its cancellation.
-        if !is_release && !is_bulk && may_ask && std::io::stdin().is_terminal() {
+        let may_free = !is_release && (!is_bulk || selects_by_hold(&selected.selection));
+        if may_free && may_ask && std::io::stdin().is_terminal() {
             let plan = selected.ask(&question, messages.clone(), true)?;
             if plan.freed_originals > 0 {
                 question.confirm(&plan.text, false)?;

@@ -140,6 +140,7 @@ fn print_other_trouble(overview: &Overview) {
     for problem in &overview.problems {
         match problem.kind {
             ProblemKind::ToCall => errln!("Needs a call: {}.", problem.what()),
+            ProblemKind::FarAhead => errln!("Needs a look at its time: {}.", problem.what()),
             ProblemKind::InputUnused => print_unused(problem, &overview.unused_input),
             _ => {}
         }

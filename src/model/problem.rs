@@ -39,7 +39,8 @@ named_enum! {
         KindsWait = "KINDS_WAIT",
         /// A destination's messages are sent through its fallback.
         FailingOver = "FAILING_OVER",
-        /// A message has been due for longer than `[alert] backlog_age`.
+        /// A message has been due for longer than `[alert] backlog_age`, or must wait over a day for
+        /// an earlier one.
         Late = "LATE",
         /// An outbox's schema has drifted.
         SourceDrift = "SOURCE_DRIFT",
@@ -81,6 +82,8 @@ named_enum! {
         Expired = "EXPIRED",
         /// An update of a list has outdated messages that their customers may have.
         ToCall = "TO_CALL",
+        /// Messages are scheduled for over ten years from now.
+        FarAhead = "FAR_AHEAD",
         /// A destination's client certificate expires within a month, or has expired.
         CertificateExpiring = "CERTIFICATE_EXPIRING",
         /// An account's balance is below `low_balance`.
@@ -130,12 +133,13 @@ named_enum! {
 impl ProblemKind {
     /// The kinds of problems with messages that an operator can mark as handled. The others need a
     /// decision.
-    pub(crate) const TO_HANDLE: [Self; 5] = [
+    pub(crate) const TO_HANDLE: [Self; 6] = [
         Self::ToCall,
         Self::Rejected,
         Self::Undelivered,
         Self::Expired,
         Self::NoResult,
+        Self::FarAhead,
     ];
 
     /// Whether it stops all sending. A pause is not a fault, and does not count.
@@ -192,6 +196,9 @@ pub struct Problem {
     /// The size of the difference, for the page's own wording of CLOCK_DIFFERS.
     #[serde(skip)]
     pub(crate) difference_minutes: Option<u64>,
+    /// The number of its newest case, if each new one is to raise an alert.
+    #[serde(skip)]
+    pub(crate) newest: Option<i64>,
     /// The end of the certificate, for the page's own wording of CERTIFICATE_EXPIRING.
     #[serde(skip)]
     pub(crate) expires_ms: Option<i64>,

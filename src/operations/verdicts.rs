@@ -99,9 +99,8 @@ impl Verdicts {
             SourceUnusable | SourceWarning | RowsMissed => {
                 (Grade::Warning, format!("source {subject}"), explanation)
             }
-            UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => {
-                (Grade::Warning, "messages".into(), whole)
-            }
+            UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall
+            | FarAhead => (Grade::Warning, "messages".into(), whole),
             JobFailed | JobOverdue | JobGap | JobCancelledMost | JobOutputDamaged
             | JobRefusalsKept | JobRefusalsDoubled => {
                 (Grade::Warning, format!("job {subject}"), whole)

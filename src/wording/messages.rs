@@ -53,6 +53,10 @@ pub(crate) fn heading(language: Language, kind: ProblemKind) -> &'static str {
         ProblemKind::Held => language.say("On hold", "확인 대기"),
         ProblemKind::Parked => language.say("Parked", "발송 보류"),
         ProblemKind::ToCall => language.say("Customer to call", "전화로 알릴 고객"),
+        ProblemKind::FarAhead => language.say(
+            "Scheduled for over ten years ahead",
+            "10년 넘게 뒤로 예약됨",
+        ),
         ProblemKind::Rejected => language.say("Rejected", "거절"),
         ProblemKind::Undelivered => language.say("Not delivered", "미도착"),
         ProblemKind::Expired => language.say("Expired", "기한 지남"),
@@ -93,6 +97,10 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
         (Held, Some(NumberCorrected)) => (
             "Check the number and its correction first. If both messages go, both numbers get one.",
             "먼저 번호와 고친 메시지를 확인해 주세요. 둘 다 보내면 두 번호에 모두 발송됩니다.",
+        ),
+        (Held, Some(TextCorrected)) => (
+            "Open its correction first, and decide which of the two goes.",
+            "먼저 고친 메시지를 열어, 둘 중 어느 것을 보낼지 결정해 주세요.",
         ),
         (Held, Some(OtherSource)) => (
             "Send it only if the customer should get it twice.",

@@ -329,6 +329,18 @@ pub(crate) fn explain(language: Language, problem: &Problem) -> Explanation {
                 "명단이 바뀌었는데 이전 안내를 받았을 수 있습니다. 전화로 알려 주세요."
             ),
         ),
+        FarAhead => (
+            say!(
+                language,
+                "{count} message{plural} scheduled for over ten years ahead",
+                "10년 넘게 뒤로 예약된 메시지 {count}건"
+            ),
+            say!(
+                language,
+                "The time may be a mistake. Open the message, and change its time or stop it.",
+                "시각이 잘못되었을 수 있습니다. 메시지를 열어 시각을 바꾸거나 보내지 않도록 해 주세요."
+            ),
+        ),
         CertificateExpiring if problem.severity == Severity::Critical => ask_admin(say!(
             language,
             "The certificate for {name} expired on {expiry}",
@@ -599,6 +611,7 @@ mod tests {
             action: String::new(),
             command: String::new(),
             fallback: Some("1".into()),
+            newest: None,
             difference_minutes: Some(540),
             expires_ms: Some(0),
             may_be_replaced: false,

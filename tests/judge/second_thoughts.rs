@@ -129,3 +129,44 @@ fn a_dead_disk_and_a_long_outage_send_no_twin_no_old_number_and_no_stale_tomorro
     assert_eq!(world.rows("inbox", copies), "0");
     assert_eq!(world.vendor.ledger().totals().accepted, 2);
 }
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_corrected_text_outlasts_bulk_releases_and_a_dead_disk() {
+    let world = World::new();
+    let shop = follow(&world);
+    let agent = world.start();
+    let log = |key: &str, text: &str| {
+        let sql = "INSERT INTO onceward_log (message_id, dedup_key, kind, recipient, payload, created_at_ms, not_before_ms)
+                   VALUES (?1, ?1, 'K', ?2, json_object('text', ?3), ?4, ?4 + 7200000)";
+        shop.execute(sql, (key, OLD, text, world.now_ms())).unwrap();
+    };
+    for key in ["before", "after", "untouched"] {
+        log(key, "At 14:00");
+    }
+    log("before", "At 15:30");
+    wait("both are held", || world.count("HELD") == 2);
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+    log("after", "At 15:30");
+    wait("four are held", || world.count("HELD") == 4);
+
+    agent.kill();
+    world.lose_disk();
+    world.exits(0, &["restore", &backup]);
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    wait("the table is read again", || world.count("HELD") == 5);
+    for release in ["--restored", "--all", "--all"] {
+        world
+            .command(&["release", release, "--yes"])
+            .exited_with_one_of(&[0, 1]);
+    }
+    world.skip(Duration::from_secs(7_200));
+    world.ends("untouched", "SENT", 1);
+    assert_eq!(["before", "after"].map(|id| world.status(id)), ["HELD"; 2]);
+
+    world.exits(0, &["cancel", "--all", "--key=before*", "--yes"]);
+    assert_eq!(world.count("HELD"), 2);
+    assert_eq!(world.vendor.ledger().totals().accepted, 1);
+}

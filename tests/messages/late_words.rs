@@ -1,4 +1,4 @@
-//! A scheduled "see you tomorrow" that is late by a day waits for a person.
+//! A "see you tomorrow" that is late by a day waits for a person.
 
 use std::time::Duration;
 
@@ -33,26 +33,23 @@ fn only_a_text_whose_day_has_ended_an_hour_late_is_held() {
     let agent = world.start();
     let deadline = (world.now_ms() + 48 * HOUR_MS).to_string();
     let korean = r#"'{"text":"모레 뵙겠습니다"}'"#;
+    let today = r#"'{"text":"Booked for today at 20:00"}'"#;
     let late = [
         schedule(&world, "english", 60, &[]),
         schedule(&world, "korean", 60, &[("payload", korean)]),
+        schedule(&world, "today", 60, &[("payload", today)]),
+        world.insert_with("unscheduled", &[("payload", TOMORROW)]),
     ];
     let released = schedule(&world, "released", 60, &[]);
     let released_early = schedule(&world, "released early", 60, &[]);
     let rescheduled = schedule(&world, "rescheduled", 60, &[]);
     let spared = [
-        schedule(
-            &world,
-            "today",
-            60,
-            &[("payload", r#"'{"text":"Enjoy today"}'"#)],
-        ),
         schedule(&world, "deadline", 60, &[("expires_at_ms", &deadline)]),
         schedule(&world, "raw", 60, &[("destination", "'raw'")]),
         schedule(&world, "under an hour", 410, &[]),
-        world.insert_with("unscheduled", &[("payload", TOMORROW)]),
+        world.insert_with("unscheduled today", &[("payload", today)]),
     ];
-    wait("they wait", || world.count("PENDING") == 10);
+    wait("they wait", || world.count("PENDING") == 11);
     world.exits(0, &["hold", &released, &released_early]);
     world.exits(0, &["release", &released_early]);
 

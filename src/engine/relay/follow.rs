@@ -24,7 +24,7 @@ use crate::store::inbox::recovery::lost_rows;
 use crate::store::inbox::sources::followed_path::FollowedPath;
 use crate::store::inbox::{self, identity};
 use crate::store::outbox::follow::{
-    Copied, CopyRules, Edit, Ignored, Mirror, Position, Review, SqliteLog, TABLE,
+    Copied, CopyRules, Edit, Mirror, Position, Review, SqliteLog, TABLE,
 };
 use crate::store::outbox::sqlite::unused::Note;
 
@@ -195,8 +195,8 @@ impl Link {
         self.write(move |turn| turn.remember_link_target(&source, &path))
     }
 
-    /// Reports the rows that were partly ignored, and holds the messages that an invalid request
-    /// has named.
+    /// Reports the rows that were partly ignored, and holds the messages that a later row
+    /// contradicts.
     fn pass_on_ignored(&self, mirror: &Mirror) -> Result<(), RelayError> {
         let Some(ignored) = mirror.ignored()? else {
             return Ok(());
@@ -216,12 +216,12 @@ impl Link {
         let inputs = Vec::from_iter(notes.map(|note| note.input.clone()));
 
         let source = self.source.name.clone();
-        let keys = ignored.disputed_keys.clone();
+        let disputed = ignored.disputed.clone();
         self.write(move |turn| {
-            for key in &keys {
+            for (dispute, key) in &disputed {
                 let members = event_group::members(turn, &source, key)?;
                 let ids = Vec::from_iter(members.iter().map(|record| record.id));
-                turn.hold(&ids, &Ignored::hold_reason())?;
+                turn.hold(&ids, &dispute.hold_reason())?;
             }
             turn.note_unused(&source, &inputs)
         })?;

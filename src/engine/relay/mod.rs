@@ -112,6 +112,7 @@ struct Link {
     taken: Vec<Taken>,
     /// How many rows of the last ingest were duplicates. Void once `taken` is empty.
     taken_duplicates: u64,
+    request_pass: Option<requests::Pass>,
     /// A warning for `onceward status` that does not stop the source.
     notice: Option<String>,
     /// When the delay of [`CHANGES_WAIT`] began.
@@ -159,6 +160,7 @@ impl Relay {
             names_version: NamesVersion::default(),
             taken: Vec::new(),
             taken_duplicates: 0,
+            request_pass: None,
             notice: None,
             changes_wait_since: None,
             up_to_date: None,

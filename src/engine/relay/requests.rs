@@ -25,6 +25,15 @@ enum Requests {
     Possible,
 }
 
+/// A read of all unanswered requests that takes several rounds. It goes by their rows, because those
+/// that wait for their messages to be ingested would otherwise fill every batch.
+#[derive(Clone, Copy)]
+pub(super) struct Pass {
+    began: RequestProgress,
+    /// The last row of the batches so far.
+    after: i64,
+}
+
 impl Link {
     /// Looks at the outbox, and answers its requests to cancel or reschedule. Every request that
     /// was committed before `began` is in the outbox.
@@ -101,21 +110,41 @@ impl Link {
         began: RequestProgress,
         seen: Requests,
     ) -> Result<(), RelayError> {
+        // After an error, the next pass begins anew.
+        let pass = self.request_pass.take().unwrap_or(Pass {
+            began,
+            after: i64::MIN,
+        });
         let requests = match seen {
-            Requests::Possible => {
-                self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?
-            }
+            Requests::Possible => self.requests_after(pass.after)?,
             Requests::None => Vec::new(),
         };
+        let mut rows = requests
+            .iter()
+            .map(|one| one.row)
+            .filter(|row| *row > pass.after);
+        let last_of_batch = rows.nth(BATCH as usize - 1);
 
-        if requests.is_empty() {
-            self.resume_after_repair()?;
-            return self.report_progress(began);
+        if !requests.is_empty() {
+            self.report_catching_up()?;
+            self.apply_and_answer(requests)?;
         }
 
-        self.report_catching_up()?;
+        if let Some(after) = last_of_batch {
+            self.request_pass = Some(Pass { after, ..pass });
+            self.waker.interrupt();
+            return Ok(());
+        }
+
+        self.resume_after_repair()?;
+        self.report_progress(match began {
+            RequestProgress::Unreadable => began,
+            _ => pass.began,
+        })
+    }
+
+    fn apply_and_answer(&mut self, requests: Vec<OutboxRequest>) -> Result<(), RelayError> {
         let source = self.source.name.clone();
-        let is_complete = requests.len() < BATCH as usize;
         let mut answers = self.write(move |turn| turn.apply_requests(&source, &requests))?;
         let _ = kill::point("relay-before-answers");
 
@@ -123,18 +152,15 @@ impl Link {
         // that row.
         answers.retain(|answer| !answer.request.awaits_ingestion);
         let keys = answers.iter().map(|answer| &answer.request.dedup_key);
-        let written = self.write_back(&answers, keys)?;
-        if written > 0 {
+        if self.write_back(&answers, keys)? > 0 {
             self.log_unknown_keys(&answers);
         }
-
-        if is_complete {
-            self.resume_after_repair()?;
-            self.report_progress(began)?;
-        } else if written > 0 {
-            self.waker.interrupt();
-        }
         Ok(())
+    }
+
+    fn requests_after(&mut self, after: i64) -> Result<Vec<OutboxRequest>, RelayError> {
+        let limit = BATCH;
+        self.request_table(|table| table.unanswered(Selection::Oldest { after, limit }))
     }
 
     /// Call this once the answers are written, so that no request is read and logged again.
@@ -162,7 +188,8 @@ impl Link {
             return Ok(());
         }
 
-        let requests = self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?;
+        let after = self.request_pass.map_or(i64::MIN, |pass| pass.after);
+        let requests = self.requests_after(after)?;
         if requests.is_empty() {
             return Ok(());
         }

@@ -605,7 +605,7 @@ fn a_cancellation_that_a_lost_history_may_have_applied_is_read_as_a_replay() {
     let agent = server.start();
     let mut link = agent.relay(&mirror).link;
     link.copy_log().unwrap();
-    let oldest = crate::store::outbox::requests::Selection::Oldest(1);
+    let oldest = crate::store::outbox::requests::Selection::Oldest { after: 0, limit: 1 };
     let requests = link
         .request_table(|table| table.unanswered(oldest))
         .unwrap();

@@ -88,6 +88,8 @@ codes! {
     NewJob = "NEW_JOB",
     /// A correction with the message's key has another number.
     NumberCorrected = "NUMBER_CORRECTED",
+    /// The message is scheduled, and a correction with its key and number has other content.
+    TextCorrected = "TEXT_CORRECTED",
     /// Another source has a message with the same key and number, and the same kind or text.
     OtherSource = "OTHER_SOURCE",
     /// The message was queued for the mock vendor, and its destination is no longer that mock.
@@ -269,6 +271,8 @@ codes! {
     SourceRemoved = "SOURCE_REMOVED",
     /// The shared outbox was just set up or has failed over.
     SourceStarting = "SOURCE_STARTING",
+    /// A due row of the shared outbox waits too long behind a scheduled one with its ordering key.
+    OrderingKey = "ORDERING_KEY",
     /// The shared outbox may have lost commits, and waits for every agent to reconcile.
     SourceReconciling = "SOURCE_RECONCILING",
     /// An agent that owns messages has not been seen for over a minute.

@@ -116,6 +116,7 @@ impl ReasonCode {
             RowChanged        => event(Lifted, UnlessCaused),
             NewJob            => event(Lifted, UnlessCaused),
             OtherContent      => event(LiftedIfOnlyVersion, UnlessCaused),
+            TextCorrected     => event(LiftedIfOnlyVersion, UnlessCaused),
             LimitSameText     => event(Lifted, Always),
             LimitPerRecipient => event(Lifted, Always),
             LimitTotal        => event(Lifted, Always),
@@ -142,7 +143,7 @@ impl ReasonCode {
             | NoKakaotalk | TemplateMismatch | UnknownTemplate | OutsideHours | RepeatLimit
             | NoBalance | AccountLimit | SourceLocked | SourceDenied | SourceMissing
             | SourceUnusable | SourceDrift | RowsMissed | RowsUnread | SourceRemoved
-            | SourceStarting | SourceReconciling | AgentMissing | InboxFailed | JobWait | Other => None,
+            | SourceStarting | OrderingKey | SourceReconciling | AgentMissing | InboxFailed | JobWait | Other => None,
         }
     }
 

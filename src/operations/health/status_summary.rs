@@ -99,6 +99,7 @@ fn backlog(overview: &Overview, obstacles: &Obstacles<'_>, troubled: u32, now_ms
 
     let mut counts = match (total.waiting, age) {
         // A message that waits for a retry is queued, but not due.
+        (0, _) if overview.later.for_job > 0 => format!("{nothing} can go now."),
         (0, _) if total.later > 0 => format!("{nothing} is due now."),
         (0, _) => format!("{nothing} queued."),
         (1, Some(age)) => format!("1 queued (for {age})."),
@@ -131,6 +132,7 @@ fn due_later(later: &Later, plus: &str, obstacles: &Obstacles<'_>) -> String {
     for (count, cause) in [
         (later.for_kind, "after unknown outcomes of the same kind"),
         (later.for_clock, "for the clock to be synchronised"),
+        (later.for_job, "for the next run of a job"),
     ] {
         if count > 0 {
             text += &format!(" {} {cause}.", words::count(count, "waits", "wait"));

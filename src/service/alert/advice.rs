@@ -111,8 +111,20 @@ impl Adviser<'_> {
         self.with_originals(advice, &group.rows)
     }
 
-    /// Whether the group has a correction whose original can go by this time.
+    /// Whether the group has a message that must be decided by this time: a correction whose original
+    /// can go by then, or a message that a later row has put on hold, and that is due by then.
     pub(super) fn has_original_due_by(&self, group: &Explained, time_ms: i64) -> Result<bool> {
+        use ReasonCode::{NumberCorrected, RowChanged, TextCorrected};
+
+        if matches!(
+            group.code,
+            Some(NumberCorrected | RowChanged | TextCorrected)
+        ) {
+            let newest = &group.rows[group.rows.len().saturating_sub(CORRECTIONS_MAX)..];
+            let held = inbox::records(self.inbox, newest)?;
+            return Ok(held.iter().any(|one| one.message.not_before_ms <= time_ms));
+        }
+
         let versions = self.originals(&group.rows)?;
         Ok(versions
             .iter()

@@ -226,7 +226,7 @@ impl Notifier {
             let advice = adviser.on_problem(one).unwrap_or_default();
             lasting.alert.text += &advice.english;
             lasting.alert.korean += &advice.korean;
-            lasting.newest = newest_unused.filter(|_| is_unused(one));
+            lasting.newest = newest_unused.filter(|_| is_unused(one)).or(one.newest);
             Some(lasting)
         };
         self.problems = problems

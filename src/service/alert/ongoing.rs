@@ -32,7 +32,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     let after = match problem.kind {
         NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait
         | FailingOver | Late | SourceDrift | RowsMissed | OptOutsInvalid | CertificateExpiring
-        | BalanceLow => Duration::ZERO,
+        | BalanceLow | FarAhead => Duration::ZERO,
         // In a crash loop, a run may deliver the alert and die before it has stored that.
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,
@@ -97,6 +97,10 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         ClockUntrusted => (
             problem.headline.clone(),
             "the clock is trusted again".into(),
+        ),
+        FarAhead => (
+            "send times far ahead".into(),
+            "no send time over ten years ahead needs attention any more".into(),
         ),
         InputUnused => (
             "unused input".into(),

@@ -24,7 +24,7 @@ pub(super) fn usual(kind: ProblemKind, subject: &str) -> String {
         Rejected => "onceward queue --trouble --state FAILED",
         Undelivered => "onceward queue --trouble --undelivered",
         Expired => "onceward queue --trouble --state EXPIRED",
-        ToCall | NoResult | InputUnused => "onceward queue --trouble",
+        ToCall | NoResult | FarAhead | InputUnused => "onceward queue --trouble",
 
         Paused => "onceward resume",
         CertificateExpiring => "onceward reload",

@@ -1,6 +1,7 @@
 //! Problems of sources, messages and opt-outs.
 
 use super::Survey;
+use crate::base::clock;
 use crate::base::text::format;
 use crate::model::examples;
 use crate::model::message::MessageId;
@@ -147,7 +148,16 @@ impl Survey<'_> {
                 "are out of date, and their customers need a call",
                 "Call the customers, then use `onceward handled`. See `onceward queue --trouble`",
             ),
+            (
+                FarAhead,
+                "is scheduled for over ten years from now",
+                "are scheduled for over ten years from now",
+                "If the time is a mistake, use `onceward reschedule` or `cancel`, and otherwise `onceward handled`. See `onceward queue --trouble`",
+            ),
         ] {
+            if kind == FarAhead && !clock::now().trusted {
+                continue;
+            }
             let Some((count, since_ms)) = views::troubled(self.inbox, kind, self.now_ms)? else {
                 continue;
             };

@@ -3,11 +3,9 @@
 use rusqlite::Connection;
 
 use super::Survey;
-use crate::base::clock;
 use crate::base::text::format;
 use crate::config::{DestinationSettings, Settings};
 use crate::model::condition::{DestinationCondition, Scope};
-use crate::model::message::DestinationName;
 use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::model::reason::{self, ReasonCode};
@@ -209,7 +207,6 @@ impl Survey<'_> {
             }
 
             self.overdue_results(name)?;
-            self.lateness(name)?;
         }
         Ok(())
     }
@@ -277,25 +274,6 @@ impl Survey<'_> {
                     overdue.message_id
                 ))
                 .count = Some(overdue.count);
-        }
-        Ok(())
-    }
-
-    fn lateness(&mut self, name: &str) -> rusqlite::Result<()> {
-        let due_ms = inbox::next_due_ms(self.inbox, &DestinationName::new(name))?;
-        let late_ms = due_ms.map_or(0, |due_ms| self.now_ms.saturating_sub(due_ms));
-
-        if late_ms > clock::ms(self.settings.alert.backlog_age)
-            && self.has_workers()
-            && clock::now().trusted
-        {
-            self.add(Late, Warning, name, format!("Messages for {name} are late"))
-                .because(format!(
-                    "the oldest has been due for {} min",
-                    late_ms / 60_000
-                ))
-                .since(due_ms)
-                .advise("`onceward queue --state PENDING` says what they wait for");
         }
         Ok(())
     }

@@ -23,6 +23,7 @@ mod data;
 mod destinations;
 mod host;
 mod jobs;
+mod late;
 mod losses;
 mod offsite;
 mod outages;
@@ -95,6 +96,7 @@ impl<'a> Survey<'a> {
         self.routes()?;
         self.sources(sources);
         self.forgotten_sources()?;
+        self.late_messages()?;
         self.jobs()?;
         self.unused_input()?;
         self.messages()?;
@@ -163,6 +165,7 @@ fn add<'a>(
         command: commands::usual(kind, subject),
         fallback: None,
         difference_minutes: None,
+        newest: None,
         expires_ms: None,
         may_be_replaced: false,
         may_lack_opt_outs: false,

@@ -8,8 +8,8 @@ use crate::store::inbox::actions::requests::{Answer, OutboxRequest, Revised, VAL
 /// is sent between two of them.
 #[derive(Clone, Copy)]
 pub enum Selection<'a> {
-    /// The requests for every key that occurs among the N oldest requests.
-    Oldest(u32),
+    /// The requests for every key that occurs among the oldest `limit` requests behind the row `after`.
+    Oldest { after: i64, limit: u32 },
     /// The requests for these keys, which were just claimed. A shared outbox also returns earlier
     /// cancellations answered TOO_LATE.
     Keys(&'a [&'a str]),

@@ -17,7 +17,7 @@ use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::rules::handled::is_result_handled;
-use crate::store::inbox::rules::holds::corrected_number;
+use crate::store::inbox::rules::holds::corrected::{self, Decided, Freed};
 use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::rules::resend::{Proof, eligibility, forbidding_bulk_resend};
 use crate::store::inbox::rules::skips::has_matched_cancellation;
@@ -71,7 +71,7 @@ impl Visit<'_> {
                 "Another version was already chosen. If you send this one too, the customer can get both.",
                 "이미 다른 버전을 보내기로 했습니다. 이 메시지도 보내면 고객이 둘 다 받을 수 있습니다.",
             )
-        } else if self.frees_original(message)? {
+        } else if self.corrects_number(message)? {
             self.words.say(
                 "If you send this one too, both will go out, and the original to the uncorrected number.",
                 "이 메시지도 보내면 둘 다 발송되며, 원본은 고치기 전 번호로 갑니다.",
@@ -200,6 +200,11 @@ impl Visit<'_> {
                 "The original will still go, without the correction.",
                 "원본은 고치기 전 내용 그대로 발송됩니다.",
             ),
+            (Some((_, id)), _) if frees_original && !self.corrects_number(message)? => (
+                id,
+                "The original will then go, without the correction.",
+                "원본이 고치기 전 내용 그대로 발송됩니다.",
+            ),
             (Some((_, id)), _) if frees_original => (
                 id,
                 "The original will then go, to the uncorrected number.",
@@ -222,13 +227,23 @@ impl Visit<'_> {
         Ok(Some(context! { text, url => self.message_url(&id) }))
     }
 
-    /// Whether cancelling or releasing this correction lets a version go that was held for it.
-    fn frees_original(&self, message: &Summary) -> Result<bool, Refusal> {
+    /// The versions that a cancellation of this correction lets go.
+    fn freed(&self, message: &Summary) -> Result<Vec<Freed>, Refusal> {
         let Some(record) = self.record_of(message)?.filter(Record::is_held_conflict) else {
-            return Ok(false);
+            return Ok(Vec::new());
         };
-        let freed = corrected_number::freed_by(&*self.operator.read()?, &[record.id])?;
-        Ok(freed.iter().any(corrected_number::has_no_other_hold))
+        let decided = Decided {
+            named: vec![record.id],
+            cancelled: vec![record.id],
+        };
+        let mut freed = corrected::freed_by(&*self.operator.read()?, &decided)?;
+        freed.retain(Freed::has_no_other_hold);
+        Ok(freed)
+    }
+
+    /// Whether cancelling or releasing this correction lets a version go to another number.
+    fn corrects_number(&self, message: &Summary) -> Result<bool, Refusal> {
+        Ok(self.freed(message)?.iter().any(Freed::was_for_number))
     }
 
     /// The id of another message with this key that is waiting to be sent.

@@ -10,7 +10,6 @@ use super::Visit;
 use super::conflict::is_conflict;
 use super::words::full_stop;
 use crate::model::lifecycle::Status;
-use crate::operations::messages::actions::lift::Lift;
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::messages::actions::stops::Stop;
 use crate::operations::messages::queries::queue::Extent;
@@ -75,6 +74,7 @@ impl Visit<'_> {
             count => plan.changed,
             left => plan.left - plan.passed_over,
             passed_over => plan.passed_over,
+            freed => plan.freed_originals,
             still_held => plan.still_held,
             new_holds => self.describe_new_holds(&plan),
             oldest_days => plan.oldest_days,
@@ -104,7 +104,7 @@ impl Visit<'_> {
         }
 
         let page = self.run(&Queue {
-            filter: selection,
+            filter: selection.clone(),
             after: number("after"),
             limit: STEP,
         })?;
@@ -123,7 +123,7 @@ impl Visit<'_> {
                 messages,
                 ..Change::default()
             };
-            change.run(self.operator, &self.login.who, Lift::InBulk)?
+            change.run_as_step(self.operator, &self.login.who, &selection)?
         };
 
         let done = number("done").unwrap_or(0) + i64::from(step.changed);

@@ -193,6 +193,14 @@ impl Words {
                 "{count}건은 서버 시각이 확인될 때까지 기다립니다."
             ));
         }
+        if let count @ 1.. = later.for_job {
+            let wait = wait(count);
+            sentences.push(say!(
+                self,
+                "{count} {wait} for the next run of a job.",
+                "{count}건은 자동 작업이 다시 실행될 때까지 기다립니다."
+            ));
+        }
         if let Some(next_ms) = later.next_ms {
             let count = later.scheduled;
             let at = self.at(next_ms);

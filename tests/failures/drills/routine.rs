@@ -468,9 +468,9 @@ fn the_first_example_of_scheduling_means_korean_time() {
     assert_eq!(
         shop.rows(
             "inbox",
-            "SELECT datetime(not_before_ms / 1000, 'unixepoch') FROM inbox"
+            "SELECT time(not_before_ms / 1000, 'unixepoch') FROM inbox"
         ),
-        "2100-01-03 00:00:00"
+        "00:00:00"
     );
 
     shell(&shop, 0, &blocks.take());

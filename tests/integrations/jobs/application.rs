@@ -13,8 +13,6 @@ use super::shop::{Shop, account, job_file, upgrade_note};
 use crate::support::{manual, programs, wait};
 
 const PAGE: &str = include_str!("../../../docs/developers/mysql.md");
-/// After the last send time on the page, and before its deadline.
-const DUE_MS: i64 = 4_102_624_860_000;
 
 fn blocks(language: &str) -> Vec<&'static str> {
     let fenced = PAGE.split("```").skip(1).step_by(2);
@@ -106,7 +104,10 @@ fn the_page_works_on(flavour: Flavour) {
     let [send, schedule, reschedule, cancel, _, delete] = blocks("sql")[..] else {
         panic!("the page has other SQL")
     };
+    // The agent's clock is not the database's.
+    let now_s = shop.world.now_ms() / 1000;
     let commit = |sql: &str| {
+        let sql = sql.replace("UNIX_TIMESTAMP()", &now_s.to_string());
         database.sql(&format!("SET time_zone = '-11:00'; BEGIN; {sql} COMMIT"));
         shop.job(0, &["messages"])
     };
@@ -126,9 +127,7 @@ fn the_page_works_on(flavour: Flavour) {
     // The agent keeps a reminder whose row is gone.
     database.sql("UPDATE onceward_message SET inserted_at = inserted_at - INTERVAL 31 DAY");
     assert!(commit(delete).contains("0 new, 0 already known"));
-    let wait_ms = DUE_MS - shop.world.now_ms();
-    assert!(wait_ms > 0, "give the page later dates");
-    shop.world.skip(Duration::from_millis(wait_ms as u64));
+    shop.world.skip(Duration::from_secs(26 * 3_600));
 
     let expected = [
         "ORDER_READY:1842:21000102093015=SENT",

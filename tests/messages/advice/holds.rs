@@ -229,12 +229,12 @@ fn a_terminal_is_asked_before_both_versions_go() {
     for payload in [r#"'{"text": "At two"}'"#, r#"'{"text": "At three"}'"#] {
         world.insert_with("a", &[("payload", payload), ("not_before_ms", &due)]);
     }
-    wait("the correction is held", || world.count("HELD") == 1);
+    wait("both are held", || world.count("HELD") == 2);
 
     let both = "onceward release --all --kind K --both";
     let declined = on_terminal(world, both, "n");
     assert_has(&declined.text(), &["Both versions go", "[y/N]"]);
-    assert_eq!(world.count("HELD"), 1);
+    assert_eq!(world.count("HELD"), 2);
     assert_eq!(on_terminal(world, both, "y").code, 0);
     assert_eq!(world.count("HELD"), 0);
 }

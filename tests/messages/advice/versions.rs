@@ -136,6 +136,7 @@ fn a_restore_does_not_send_an_original_whose_correction_waits() {
         &branch.world.rows("inbox", customer),
         "Corrected",
     );
+    branch.run(&format!("onceward release {original} --yes"));
     branch.run("onceward backup backup");
     branch.restore();
 

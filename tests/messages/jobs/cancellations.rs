@@ -39,7 +39,7 @@ fn a_cancellation_stops_a_message_and_its_correction_and_is_written_once() {
     let agent = established(&world);
     let correction = line_with("b", "payload", "corrected");
     run(&world, 0, &[reminder(&world, "b"), correction.clone()]);
-    has(&world, "a=SENT b=PENDING b#=HELD");
+    has(&world, "a=SENT b=HELD b#=HELD");
 
     let with_other_fields =
         json!({"action": "cancel", "dedup_key": "b", "kind": 7, "unknown": null});
@@ -55,7 +55,7 @@ fn a_cancellation_stops_a_message_and_its_correction_and_is_written_once() {
         preview.contains("b: would be cancelled") && preview.contains("a: too late"),
         "{preview}"
     );
-    has(&world, "a=SENT b=PENDING b#=HELD");
+    has(&world, "a=SENT b=HELD b#=HELD");
 
     let said = run(&world, 0, &lines);
     assert!(

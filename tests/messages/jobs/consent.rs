@@ -448,6 +448,15 @@ fn a_restore_keeps_the_refusals_of_both_files_and_a_new_server_forgets_no_job() 
     waits_for_the_job(&world, &second);
     world.skip(Duration::from_secs(3_600));
     world.ends(&world.insert("order"), "SENT", 1);
+    wait("its wait is shown", || {
+        let status = world.command(&["status"]).unwrapped();
+        let parts = [
+            "1 waits for the next run of a job",
+            "are late",
+            "one waits for the next run of the job withdrawals",
+        ];
+        parts.iter().all(|part| status.contains(part)) && !status.contains("scheduled")
+    });
     run(&world, &JOB);
     world.ends(&second, "SKIPPED", 0);
 }

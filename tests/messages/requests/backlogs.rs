@@ -62,7 +62,7 @@ fn backlog(table: &str, count: u32) -> String {
     format!(
         "WITH RECURSIVE key (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM key WHERE n < {count})
          INSERT INTO {table} (dedup_key, kind, recipient, payload, not_before_ms)
-         SELECT hex(randomblob(8)), 'K', '01000000009', '{{}}', 4102444800000 FROM key;"
+         SELECT hex(randomblob(8)), 'K', '01000000009', '{{}}', 32472144000000 FROM key;"
     )
 }
 
@@ -230,4 +230,30 @@ fn rows_that_keep_arriving_do_not_prolong_the_wait() {
             "it went only after the last row"
         );
     });
+}
+
+#[test]
+fn cancellations_of_rows_that_are_not_ingested_do_not_stall_an_earlier_message() {
+    let shop = Application::new("own");
+    let world = &shop.world;
+    let agent = world.start();
+    world.exits(0, &["pause"]);
+    let order = world.insert("order");
+    wait("it waits", || world.status(&order) == "PENDING");
+    agent.stop();
+    world.exits(0, &["resume"]);
+
+    let fill = "BEGIN;
+        WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 6000)
+        INSERT INTO outbox (dedup_key, kind, recipient, payload, priority, not_before_ms)
+        SELECT 'row:' || i, 'K', '01020000001', '{}', 9, (unixepoch() + 86400) * 1000 FROM n;
+        INSERT INTO outbox_request (dedup_key, action) SELECT dedup_key, 'cancel' FROM outbox ORDER BY id DESC LIMIT 600;
+        COMMIT";
+    shop.file.execute_batch(fill).unwrap();
+    let _agent = world.start();
+    wait("all are cancelled", || world.count("CANCELLED") == 600);
+    world.ends(&order, "SENT", 1);
+
+    let before = "SELECT (SELECT started_at_ms FROM attempt) < min(taken_at_ms) FROM inbox WHERE status = 'CANCELLED'";
+    assert_eq!(world.rows("inbox", before), "1");
 }

@@ -141,6 +141,17 @@ const ROWS: &[Row] = &[
         ..ROW
     },
     Row {
+        code: "TEXT_CORRECTED",
+        cause: |shop| {
+            for key in KEYS {
+                shop.log(key, &number(key), "Other words", 0);
+            }
+        },
+        // Only a message that waits is held, and the bulk resend skips one that has a correction.
+        sent_by: &[Settle, Correction, ListUpdate],
+        ..ROW
+    },
+    Row {
         code: "OTHER_REGION",
         cause: |shop| {
             let place = "region = 'AU'\ntimezone = 'Australia/Sydney'";

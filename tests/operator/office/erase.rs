@@ -315,7 +315,7 @@ fn a_shared_outbox_is_erased_and_other_agents_are_named() {
              VALUES ('{key}', 'K', '{to}', '\"PRIVATE\"', {rest})"
         ))
     };
-    let (now, later) = ("NULL, 'PENDING', NULL", "9000000000000, 'PENDING', NULL");
+    let (now, later) = ("NULL, 'PENDING', NULL", "32472144000000, 'PENDING', NULL");
     let agent = world.start();
     insert("sent", NUMBER, now);
     wait("it is sent", || server.count("SENT") == 1);

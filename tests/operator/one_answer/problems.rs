@@ -374,6 +374,7 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             scene
         }
         Expired => with_message("", &[("expires_at_ms", "1000000000000")]),
+        FarAhead => with_message("", &[("not_before_ms", "91400000000000")]),
         ToCall => {
             let world = World::with(SOLAPI);
             let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");

@@ -408,3 +408,24 @@ fn send_all_does_not_free_the_original_of_a_corrected_number() {
     assert_eq!(world.count("PENDING"), 1);
     assert_eq!(world.status(&original), "HELD");
 }
+
+#[test]
+fn cancel_all_says_that_it_frees_the_original_of_a_corrected_text() {
+    let page = Page::with(|_| {});
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let due = (world.now_ms() + 3_600_000).to_string();
+    let original = world.insert_with("a", &[("not_before_ms", &due)]);
+    world.insert_with("a", &[("not_before_ms", &due), ("payload", "'[]'")]);
+    wait("both are held", || world.count("HELD") == 2);
+
+    let question = browser.get("/cancel?show=HELD");
+    assert!(
+        question.contains("1 original leaves the hold"),
+        "{question}"
+    );
+    confirm(&browser, "/cancel?show=HELD", &question);
+    assert_eq!(
+        (world.status(&original), world.count("CANCELLED")),
+        ("PENDING".into(), 1)
+    );
+}

@@ -20,10 +20,14 @@ fn correct(world: &World, key: &str, due_in_minutes: i64) {
 }
 
 #[test]
-fn a_correction_is_alerted_early_only_if_its_original_goes_first_and_once_a_minute() {
+fn a_correction_is_alerted_early_only_if_its_original_is_due_first_and_once_a_minute() {
     let page = branch();
     let world = &page.world;
-    let alerted = || alerts(world).matches("결정하지 않으면").count();
+    let alerted = || {
+        alerts(world)
+            .matches("내용을 고친 메시지가 접수되어, 이 내용이 맞지 않을 수 있습니다")
+            .count()
+    };
     world.write("works", "");
     correct(world, "first", 60);
     world.skip(ROUND);

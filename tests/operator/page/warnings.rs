@@ -15,17 +15,28 @@ use crate::support::{SOON, World, wait};
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// Queues a message for 12:00, in a world where it is between 10:00 and 11:00.
+/// 12:00, in a world where it is between 10:00 and 11:00.
+fn noon_ms(world: &World) -> i64 {
+    (world.now_ms() / HOUR_MS + 2) * HOUR_MS
+}
+
+/// Queues a message that waits for a retry at 12:00. It is not scheduled, so a correction does not
+/// hold it.
 fn queue_for_noon(world: &World, key: &str) -> String {
-    let noon_ms = (world.now_ms() / HOUR_MS + 2) * HOUR_MS;
     let columns = [
         ("kind", "'ORDER'"),
         ("recipient", "'01020000001'"),
         ("payload", r#"'{"text": "5시에 오세요"}'"#),
-        ("not_before_ms", &noon_ms.to_string()),
     ];
+    world.exits(0, &["pause"]);
     let id = world.insert_with(key, &columns);
     wait("it is queued", || world.status(&id) == "PENDING");
+    let retry = "UPDATE inbox SET due_ms = ?2 WHERE message_id = ?1";
+    world
+        .open("inbox")
+        .execute(retry, (&id, noon_ms(world)))
+        .unwrap();
+    world.exits(0, &["resume"]);
     id
 }
 
@@ -168,7 +179,15 @@ fn nine_hours_ahead() -> Page {
         wait("it is sent", || world.status(&id) == "SENT");
     };
     send("before");
-    let id = queue_for_noon(world, "visit");
+    let noon = noon_ms(world).to_string();
+    let columns = [
+        ("kind", "'ORDER'"),
+        ("recipient", "'01020000001'"),
+        ("payload", TEXT),
+        ("not_before_ms", &noon),
+    ];
+    let id = world.insert_with("visit", &columns);
+    wait("it is queued", || world.status(&id) == "PENDING");
 
     world.set_clock_off(world.clock_off() + 9 * HOUR_MS);
     for key in ["1", "2", "3"] {

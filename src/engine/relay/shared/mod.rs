@@ -227,8 +227,9 @@ impl Membership {
         link.ingest_rows(rows, move |turn, source, arrivals| {
             turn.confirm(&confirmed)?;
 
-            let ingest =
-                |new: &Judged| turn.ingest_shared(source, &new.arrival, new.rendered.as_ref());
+            let ingest = |new: &Judged| {
+                turn.ingest_shared(source, &new.arrival, new.rendered.as_ref(), new.keeps_first)
+            };
             let ids = arrivals.iter().map(ingest).collect::<Result<_, _>>()?;
 
             turn.take_shared_reports(&reports)?;

@@ -20,6 +20,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::requests::Cancellation;
 use crate::store::inbox::record::event_group;
+use crate::store::inbox::rules::holds::corrected::waits_only_for_correction;
 use crate::store::inbox::{self, By, Filter, Record, Turn};
 use crate::store::outbox::batches::relying_on;
 
@@ -32,6 +33,8 @@ pub(super) struct Canceller<'a> {
     pub(super) is_impersonal: bool,
     /// A filter or a hold selects the messages, so one that is cancelled meanwhile is no failure.
     pub(super) is_for_selection: bool,
+    /// See [`selects_by_hold`].
+    pub(super) spares_corrected: bool,
     /// A message that is reached twice counts once.
     seen: HashSet<i64>,
     /// Cancelled messages that may have been sent before.
@@ -41,7 +44,7 @@ pub(super) struct Canceller<'a> {
     /// The ids of the held key conflicts that were left alone, by row.
     conflicts: BTreeMap<i64, String>,
     /// The held key conflicts that were cancelled.
-    pub(super) corrections: Vec<i64>,
+    pub(super) corrections: HashSet<i64>,
     /// Why the messages of a selection were held or parked.
     causes: Causes,
 }
@@ -68,11 +71,12 @@ impl<'a> Canceller<'a> {
             dry_run,
             is_impersonal: false,
             is_for_selection: false,
+            spares_corrected: false,
             seen: HashSet::new(),
             in_doubt: 0,
             started: 0,
             conflicts: BTreeMap::new(),
-            corrections: Vec::new(),
+            corrections: HashSet::new(),
             causes: Causes::default(),
         }
     }
@@ -242,6 +246,7 @@ impl<'a> Canceller<'a> {
 
     /// Cancels the targets in one turn, or predicts that in a dry run, and counts the outcomes.
     fn apply(&mut self, targets: Vec<Target>, done: &mut Changed) -> Result<(), Refusal> {
+        let targets = self.without_spared(targets)?;
         let outcomes: Vec<Vec<Reached>> = if self.dry_run || targets.is_empty() {
             let reader = self.operator.snapshot()?;
             targets
@@ -276,6 +281,21 @@ impl<'a> Canceller<'a> {
         )
     }
 
+    fn without_spared(&self, targets: Vec<Target>) -> Result<Vec<Target>, Refusal> {
+        if !self.spares_corrected {
+            return Ok(targets);
+        }
+
+        let inbox = self.operator.snapshot()?;
+        let mut meant = Vec::new();
+        for target in targets {
+            if !waits_only_for_correction(&inbox, &target.record, &self.corrections)? {
+                meant.push(target);
+            }
+        }
+        Ok(meant)
+    }
+
     fn note_relying<'k>(
         &self,
         keys: impl IntoIterator<Item = &'k str>,
@@ -303,7 +323,7 @@ impl<'a> Canceller<'a> {
             let is_target = record.id == target.record.id;
             let id = record.message.message_id.as_str();
             if effect.is_some() && record.is_held_conflict() {
-                self.corrections.push(record.id);
+                self.corrections.insert(record.id);
             }
             match effect {
                 None => {
@@ -378,6 +398,23 @@ impl<'a> Canceller<'a> {
             );
         }
     }
+}
+
+/// Whether a filter selects both versions of a key for being on hold, and not for their kind, key or
+/// number. It then does not mean an original that is held only because its text was corrected.
+pub(crate) fn selects_by_hold(filter: &Filter) -> bool {
+    let omits_queued = filter
+        .states()
+        .is_some_and(|all| !all.contains(&Status::Pending));
+    let is_of_correction =
+        |(_, reason): &(String, String)| Holds::parse(Some(reason)).has(ReasonCode::OtherContent);
+    let has_corrections = filter
+        .reasons
+        .as_ref()
+        .is_none_or(|all| all.iter().any(is_of_correction));
+
+    let is_specific = filter.kind.is_some() || filter.key.is_some() || filter.to.is_some();
+    omits_queued && has_corrections && !is_specific
 }
 
 /// The advice about the lists that have left rows to cancelled messages.

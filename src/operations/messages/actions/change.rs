@@ -27,6 +27,7 @@ use crate::operations::{Filter, Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::db::pool::Reader;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
+use crate::store::inbox::rules::line::may_go_ahead;
 use crate::store::inbox::rules::objection::{Objection, awaits_its_outbox};
 use crate::store::inbox::{Did, Move, Record};
 
@@ -91,20 +92,24 @@ impl Request for Change {
             None if self.all.is_some() => Lift::InBulk,
             None => Lift::All,
         };
-        self.run(operator, who, lift)
+        self.apply(Run::new(self, operator, who, lift), operator)
     }
 }
 
 impl Change {
-    pub(crate) fn run(
+    /// Runs one step of a bulk action of the page, which names some matches of `selection`.
+    pub(crate) fn run_as_step(
         &self,
         operator: &Operator,
         who: &str,
-        lift: Lift,
+        selection: &Filter,
     ) -> Result<Changed, Refusal> {
-        // The page names the matches of a filter.
-        let is_bulk = lift.is_in_bulk();
-        let mut run = Run::new(self, operator, who, lift);
+        let mut run = Run::new(self, operator, who, Lift::InBulk);
+        run.select(selection);
+        self.apply(run, operator)
+    }
+
+    fn apply(&self, mut run: Run<'_>, operator: &Operator) -> Result<Changed, Refusal> {
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(filter)?,
             (None, [_, ..]) => {
@@ -125,9 +130,6 @@ impl Change {
                 let missing = operator
                     .act_once_ingested(missing, source, |arrived| run.named(arrived, source))?;
                 run.named(&missing, source)?;
-                if !is_bulk {
-                    run.free_originals()?;
-                }
             }
             _ => {
                 return Err(Refusal::new(
@@ -136,6 +138,7 @@ impl Change {
                 ));
             }
         }
+        run.free_originals()?;
         Ok(run.finish())
     }
 
@@ -148,9 +151,10 @@ impl Change {
     pub(super) fn plan_hold(&self, record: &Record) -> Result<Move, Remark> {
         let fits = match record.status {
             Status::Pending => true,
+            // A fetched message can have got a rule's hold too.
             Status::Held => {
-                !record.holds().has(ReasonCode::Hold)
-                    || record.reason.as_deref() == Some(markers::FETCHED)
+                let own = record.holds().only(|code| code == ReasonCode::Hold);
+                own.is_empty() || own == Holds::parse(Some(markers::FETCHED))
             }
             _ => false,
         };
@@ -211,7 +215,20 @@ impl Change {
         }
 
         let is_late = || policy.is_late(&record.outgoing(), record.age_from_ms, clock::wall_ms());
-        if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
+        let goes_ahead = matches!(lift, Lift::All)
+            && may_go_ahead(inbox, record, clock::wall_ms()).map_err(unreadable)?;
+        if record.status == Status::Pending
+            && record.due_ms <= clock::wall_ms()
+            && !is_late()
+            && !goes_ahead
+        {
+            if record.behind && record.message.ordering_key.is_some() {
+                return Err(remark!(
+                    "ALREADY_DUE",
+                    "it is already due, and goes after an earlier message with its ordering key. Only a release by its ID lets it pass, and only scheduled ones",
+                    "이미 발송할 시각이 되었으며, 먼저 등록된 메시지 다음에 발송됩니다"
+                ));
+            }
             return Err(remark!(
                 "ALREADY_DUE",
                 "it is already due",

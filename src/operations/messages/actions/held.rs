@@ -162,6 +162,7 @@ fn change_held(
         run.skip_as(Bulk::Restored);
     }
     run.named(&ids, None)?;
+    run.free_originals()?;
     Ok(run.finish())
 }
 

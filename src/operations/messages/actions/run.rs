@@ -18,8 +18,8 @@
 
 use std::collections::HashSet;
 
-use super::apply::Changes;
-use super::cancel::Canceller;
+use super::apply::{BATCH, Changes};
+use super::cancel::{Canceller, selects_by_hold};
 use super::catch_up::Stuck;
 use super::change::{Action, Change, with_holds};
 use super::denial::unreadable;
@@ -45,9 +45,9 @@ use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Queue, Refusal, Request};
 use crate::policy::Policy;
 use crate::store::db::pool::Reader;
-use crate::store::inbox::rules::holds::corrected_number;
+use crate::store::inbox::rules::holds::corrected::{self, Decided, Freed};
 use crate::store::inbox::rules::skips::{Bulk, Failure};
-use crate::store::inbox::{self, By, Move, Record};
+use crate::store::inbox::{self, By, Move, Record, Turn};
 
 /// How many matches are looked for in SQLite outboxes.
 const IN_OUTBOXES_MAX: u32 = 1_000;
@@ -138,42 +138,58 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Frees the originals that were held for the corrections on which the named messages have
-    /// decided. This comes last, because the command may also name those originals.
+    /// Frees the originals that were held for the corrections on which the action has decided. This
+    /// comes last, because the command may also name those originals.
     pub(super) fn free_originals(&mut self) -> Result<(), Refusal> {
-        let mut decided = self.versions.released_corrections.take();
-        decided.append(&mut self.canceller.corrections);
-        if decided.is_empty() {
+        let mut decided = Decided {
+            named: Vec::new(),
+            cancelled: self.canceller.corrections.drain().collect(),
+        };
+        if self.change.all.is_none() && matches!(self.lift, Lift::All | Lift::Operators(..)) {
+            decided.named = self.versions.released_corrections.take();
+            decided.named.extend(&decided.cancelled);
+        }
+        if decided.named.is_empty() && decided.cancelled.is_empty() {
             return Ok(());
         }
 
-        let mut freed = corrected_number::freed_by(&*self.operator.read()?, &decided)?;
+        let mut freed = corrected::freed_by(&*self.operator.snapshot()?, &decided)?;
         if !self.change.dry_run && !freed.is_empty() {
-            let by = self.by.clone();
-            freed = self
-                .operator
-                .write(move |turn| turn.free_corrected(&decided, &by))?;
+            freed.clear();
+            for part in decided.in_parts(BATCH) {
+                let by = self.by.clone();
+                let write = move |turn: &Turn<'_>| turn.free_corrected(&part, &by);
+                freed.extend(self.operator.write(write)?);
+            }
         }
 
-        freed.retain(|one| {
-            corrected_number::has_no_other_hold(one) && !self.canceller.has_reached(one.id)
-        });
+        freed.retain(|one| one.has_no_other_hold() && !self.canceller.has_reached(one.record.id));
         self.changed.freed_originals = freed.len() as u32;
 
         let verb = if self.change.dry_run { "would" } else { "will" };
         let originals = match &freed[..] {
             [] => return Ok(()),
-            [one] => format!("The original, {},", one.message.message_id),
+            [one] => format!("The original, {},", one.record.message.message_id),
             many => format!("{} originals", many.len()),
         };
-        self.changed.text +=
-            &format!(" {originals} {verb} then leave the hold, and go to the uncorrected number.");
+        let how = if freed.iter().any(Freed::was_for_number) {
+            "to the uncorrected number"
+        } else {
+            "with the uncorrected text"
+        };
+        self.changed.text += &format!(" {originals} {verb} then leave the hold, and go {how}.");
         Ok(())
+    }
+
+    /// Says which filter has selected the messages.
+    pub(super) fn select(&mut self, filter: &Filter) {
+        self.canceller.spares_corrected = selects_by_hold(filter);
     }
 
     /// Applies the action to all matching messages, in the inbox and in outboxes.
     pub(super) fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
         let (operator, change) = (self.operator, self.change);
+        self.select(filter);
         self.ending_holds = EndingHolds::find(operator, change.action, &self.lift, filter)?;
         self.change_waiting(filter)?;
 

@@ -12,6 +12,7 @@ use crate::operations::messages::actions::replace;
 use crate::operations::messages::actions::resend::offers;
 use crate::operations::messages::actions::settle::{NeverReceived, may_arrive_until};
 use crate::policy::Policy;
+use crate::store::inbox::rules::line::may_go_ahead;
 use crate::store::inbox::rules::resend::Proof;
 use crate::store::inbox::rules::same_text::SameTexts;
 
@@ -94,6 +95,15 @@ impl Telling<'_> {
                         Some(_) => return all,
                     };
                     all.insert(0, choice(text, "release", " --now"));
+                } else if may_go_ahead(self.reader, self.record, clock::wall_ms()) == Ok(true) {
+                    all.insert(
+                        0,
+                        choice(
+                            "To send it before that earlier message:",
+                            "release",
+                            " --now",
+                        ),
+                    );
                 }
                 all
             }

@@ -266,6 +266,9 @@ impl Show {
         if problems.contains(&ProblemKind::ToCall) {
             next += " Its list has changed since, so it is out of date: call the customer, then use `onceward handled`.";
         }
+        if problems.contains(&ProblemKind::FarAhead) {
+            next += " That is over ten years ahead. If it is no mistake, use `onceward handled`.";
+        }
         let destination = message.destination.as_str();
         if matches!(record.status, Status::Pending | Status::Sent)
             && obstacles.is_practice(destination)

@@ -1,7 +1,7 @@
 //! Puts messages on hold. [`Holds`] defines the stored form, and `rules/holds/` says which holds a
 //! message gets.
 
-mod corrected_number;
+mod corrected;
 mod mocks;
 mod whole_list;
 

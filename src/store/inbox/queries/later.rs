@@ -5,7 +5,7 @@ use rusqlite::Connection;
 use super::overview::Load;
 use crate::store::db::{Lossy, from_row};
 
-/// The longest wait for a kind or for the clock is an hour. Rows that are due after this are not read.
+/// The longest wait for a kind, the clock or a job is an hour. Rows that are due after this are not read.
 const HELD_BACK_MAX_MS: i64 = 65 * 60_000;
 
 /// The parts of [`Load::later`].
@@ -15,6 +15,8 @@ pub(crate) struct Later {
     pub(crate) for_kind: u32,
     /// Held back because the clock is not trusted.
     pub(crate) for_clock: u32,
+    /// Held back until a job has run.
+    pub(crate) for_job: u32,
     /// All others.
     pub(crate) scheduled: u32,
     /// When the first scheduled message is due, UTC milliseconds.
@@ -46,14 +48,16 @@ impl Later {
         inbox
             .prepare_cached(
                 "SELECT count(*) FILTER (WHERE cause = 'kind') AS for_kind, count(*) FILTER (WHERE cause = 'clock') AS for_clock,
+                        count(*) FILTER (WHERE cause = 'job') AS for_job,
                         count(*) FILTER (WHERE cause IS NULL) AS scheduled, min(due_ms) FILTER (WHERE cause IS NULL) AS next_ms
                    FROM (SELECT due_ms, CASE WHEN due_ms > ?3 THEN NULL
                                              WHEN reason GLOB 'KIND_WAITS:*' THEN 'kind'
+                                             WHEN reason GLOB 'JOB_WAIT:*' THEN 'job'
                                              WHEN reason GLOB 'CLOCK:*' THEN 'clock' END AS cause
                            FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING' AND destination = ?1 AND due_ms > ?2)",
             )?
             .query_row((destination, now_ms, held_until_ms), |row| {
-                from_row!(row => Self { for_kind, for_clock, scheduled, next_ms })
+                from_row!(row => Self { for_kind, for_clock, for_job, scheduled, next_ms })
             })
     }
 
@@ -61,6 +65,7 @@ impl Later {
     pub(crate) fn add(&mut self, other: &Self) {
         self.for_kind += other.for_kind;
         self.for_clock += other.for_clock;
+        self.for_job += other.for_job;
         self.scheduled += other.scheduled;
         self.next_ms = self.next_ms.into_iter().chain(other.next_ms).min();
     }

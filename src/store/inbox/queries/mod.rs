@@ -1,6 +1,7 @@
 //! Queries for commands, the API, the page and metrics.
 
 pub(crate) mod attention;
+pub(crate) mod blocked;
 pub(crate) mod brief;
 pub(super) mod filter;
 pub(crate) mod later;

@@ -108,7 +108,7 @@ enum Stored {
 
 impl Turn<'_> {
     /// Ingests a message that a producer has just delivered. Unlike [`Turn::ingest`], it also holds
-    /// what the message makes doubtful: its original if that has another number, or itself if
+    /// what the message makes doubtful: its original if that is scheduled or has another number, or itself if
     /// another source has it. `keeps_first` is its route's rule.
     pub(crate) fn admit(
         &self,
@@ -129,7 +129,7 @@ impl Turn<'_> {
                 self.hold_as_due(&Subject::unread(source, &message), Occasion::Ingest, None)?;
             }
             (Stored::Conflict, _) | (Stored::New, Some(Role::SharedConflict)) if !keeps_first => {
-                self.hold_for_corrected_number(&id)?;
+                self.hold_for_correction(&id)?;
             }
             _ => {}
         }

@@ -7,8 +7,9 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{Occasion, ReasonCode};
 use crate::store::db::Lossy;
-use crate::store::inbox::record::behind::Behind::Requests;
+use crate::store::inbox::record::behind::Behind::{EarlierMessage, Requests};
 use crate::store::inbox::rules::holds::{Context, Subject, due};
+use crate::store::inbox::rules::line::may_go_ahead;
 use crate::store::inbox::rules::objection::{Grounds, objection};
 use crate::store::inbox::{By, Did, Record, Turn, records};
 
@@ -85,6 +86,11 @@ impl Turn<'_> {
         if before.attempts > 0 || change.destination.is_some() {
             self.prepare_cached("UPDATE inbox SET destination = coalesce(?2, destination), attempts = 0 WHERE id = ?1")?
                 .execute(params![id, change.destination])?;
+        }
+        if change.at_once && !context.is_in_bulk && may_go_ahead(self, before, self.now_ms)? {
+            let unblock =
+                format!("UPDATE inbox SET behind = behind & ~{EarlierMessage} WHERE id = ?1");
+            self.execute(&unblock, [id])?;
         }
         self.schedule_release(change, by)?;
         if !self.move_and_audit(change, by)? {

@@ -104,7 +104,7 @@ pub(crate) fn is_copy_id(id: &MessageId) -> bool {
     id.as_str().starts_with(COPY_ID_PREFIX)
 }
 
-pub(in crate::store::inbox) fn conflict_id(original: &MessageId, fingerprint: &str) -> MessageId {
+pub(crate) fn conflict_id(original: &MessageId, fingerprint: &str) -> MessageId {
     derived_id(CONFLICT_ID_PREFIX, &format!("{original} {fingerprint}"))
 }
 

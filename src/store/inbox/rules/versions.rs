@@ -244,8 +244,9 @@ pub(crate) fn correction_gone(inbox: &Connection, record: &Record) -> Result<Opt
 
     let mut others = OtherVersions::of(inbox, record)?.all;
     others.retain(|(other, standing)| {
-        // A correction gets this hold only after its release.
+        // A correction gets these holds only after its release.
         let is_chosen = other.holds().has(ReasonCode::NumberCorrected)
+            || other.holds().has(ReasonCode::TextCorrected)
             || !matches!(standing, Standing::OnHold | Standing::Failed);
         other.is_conflict() && is_chosen
     });

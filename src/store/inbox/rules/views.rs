@@ -127,6 +127,21 @@ pub(crate) fn troubled_at(
         .query_row([destination], |row| row.get(0))
 }
 
+/// The condition of `troubled_message` for a send time that is too far ahead, with these expressions
+/// for that time and for now. PostgreSQL understands it too.
+pub(crate) fn far_ahead(send_ms: &str, now_ms: &str) -> String {
+    let (_, rest) = TROUBLED_MESSAGE
+        .split_once("-- begin far_ahead")
+        .unwrap_or_default();
+    let (condition, _) = rest.split_once("-- end").unwrap_or_default();
+    format!(
+        "({})",
+        condition
+            .replace("send_ms", send_ms)
+            .replace("today_ms", now_ms)
+    )
+}
+
 /// A query for the rows of the view `troubled_message`.
 pub(in crate::store::inbox) fn troubled_messages(now_ms: i64) -> String {
     // Round to days as the view does, so that a cached statement lasts a day.

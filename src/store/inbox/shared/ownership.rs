@@ -100,12 +100,13 @@ impl Turn<'_> {
         source: &str,
         arrival: &Arrival,
         rendered: Option<&Rendered>,
+        keeps_first: bool,
     ) -> rusqlite::Result<MessageId> {
         let key = &arrival.message.dedup_key;
         let follows_corrections =
             may_have_derived(self, source, key)? && !has_key(self, source, key)?;
-        let id = self.admit(source, arrival, rendered, false)?;
-        if follows_corrections {
+        let id = self.admit(source, arrival, rendered, keeps_first)?;
+        if follows_corrections && !keeps_first {
             self.hold_for_earlier_corrections(source, key)?;
         }
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));

@@ -22,7 +22,7 @@ fn ingest(turn: &Turn<'_>, key: &str, initial: InitialStatus) {
         ordering_key: Some("x".into()),
         ..Message::for_tests(key)
     };
-    turn.ingest_shared(OWN, &Arrival { message, initial }, None)
+    turn.ingest_shared(OWN, &Arrival { message, initial }, None, false)
         .unwrap();
 }
 

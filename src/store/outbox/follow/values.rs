@@ -203,7 +203,9 @@ fn with_offset(text: &str) -> Option<i64> {
     )?;
 
     let offset = parts.get(2).map_or("Z", |offset| offset.as_str());
-    let time: Timestamp = format!("{}{offset}", &parts[1]).parse().ok()?;
+    let text = format!("{}{offset}", &parts[1]);
+    // The last day of 9999, a common "never", is past the range of `Timestamp`.
+    let time: Timestamp = text.replacen("9999-12-3", "9999-12-2", 1).parse().ok()?;
     Some(time.as_millisecond())
 }
 

@@ -2,6 +2,7 @@
 
 use tokio_postgres::types::Type;
 
+use super::early::EarlyRows;
 use super::encoding::{storable, with_keys};
 use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read};
 use crate::model::message::MessageId;
@@ -19,6 +20,7 @@ impl PostgresOutbox {
     ) -> Result<Vec<Row>, DbError> {
         let agent = &self.agent;
         let run = &self.run;
+        let early = &self.early;
         let may_claim = wanted.most > 0 && self.clocks_agree;
 
         let mut to_write = std::mem::take(&mut self.deferred);
@@ -49,7 +51,7 @@ impl PostgresOutbox {
 
             let deferred = write_changes(client, agent, &to_write, cursor).await?;
             let rows = if may_claim {
-                aside::bring_back_for(client, claim(client, agent, wanted)).await?
+                aside::bring_back_for(client, claim(client, agent, wanted, early)).await?
             } else {
                 Vec::new()
             };
@@ -67,6 +69,9 @@ impl PostgresOutbox {
         to_write.retain(|change| deferred.contains(&change.message_id));
         self.cursor = cursor;
         self.deferred = to_write;
+        if may_claim {
+            self.early.forget();
+        }
         Ok(rows)
     }
 }
@@ -209,6 +214,7 @@ async fn claim(
     client: &tokio_postgres::Client,
     agent: &String,
     wanted: &Wanted<'_>,
+    early: &EarlyRows,
 ) -> Result<Vec<Row>, tokio_postgres::Error> {
     let (kinds, destinations) = patterns(wanted.routes);
     let rows = client
@@ -235,37 +241,8 @@ async fn claim(
         let priority = rows.iter().map(|row| i64::from(row.message.priority)).max();
         rows.extend(claim_close_deadlines(client, agent, wanted, priority).await?);
     }
-    if !rows.is_empty() {
-        rows.extend(claim_corrected_numbers(client, agent).await?);
-    }
+    early.claim(client, agent, &mut rows).await?;
     Ok(rows)
-}
-
-/// Also claims the corrections that give a row of this claim another recipient, even if they are not
-/// due. The inbox can hold the original only if it has them.
-async fn claim_corrected_numbers(
-    client: &tokio_postgres::Client,
-    agent: &String,
-) -> Result<Vec<Row>, tokio_postgres::Error> {
-    // OFFSET 0 makes each original a range scan of the key's index.
-    let sql = format!(
-        "WITH chosen AS MATERIALIZED (
-           SELECT correction.id FROM onceward.outbox AS original, LATERAL (
-             SELECT id, status, recipient FROM onceward.outbox
-              WHERE dedup_key > original.dedup_key || '#0:' AND dedup_key < original.dedup_key || '#0;' OFFSET 0) AS correction
-            WHERE original.claimed_by = $1 AND original.status = 'PUBLISHING' AND onceward.all_known()
-              AND correction.status = 'PENDING' AND correction.recipient <> original.recipient),
-         free AS MATERIALIZED (
-           SELECT id FROM onceward.outbox WHERE id = ANY (ARRAY(TABLE chosen)) AND status = 'PENDING' FOR UPDATE SKIP LOCKED),
-         claimed AS (
-           UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $1, claimed_at_ms = onceward.now_ms(), is_aside = false
-            WHERE id = ANY (ARRAY(TABLE free)) RETURNING *)
-         SELECT {} FROM claimed ORDER BY id",
-        *MESSAGE
-    );
-
-    let rows = client.query_typed(&sql, &[(agent, Type::TEXT)]).await?;
-    rows.iter().map(read).collect()
 }
 
 /// Also claims the rows of at least this priority that could expire behind the backlog, so that the

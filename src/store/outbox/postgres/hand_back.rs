@@ -50,6 +50,7 @@ const PASS_ON: [&str; 2] = [
 impl SharedOutbox for PostgresOutbox {
     fn reconfigure(&mut self, settings: &Settings) {
         self.key_retention = settings.retention.keys;
+        self.lines.patience = settings.alert.backlog_age;
 
         // The registration shows the environment, and a reconciliation renews it.
         let is_production = settings.agent.is_production();

@@ -89,7 +89,7 @@ impl PostgresOutbox {
             Some(ReasonCode::Clock.with("the database's clock differs from this server's by more than five minutes. Ingestion is suspended until the \
              clocks are synchronised"))
         } else {
-            missing
+            missing.or(self.lines.notice(&mut self.server)?)
         };
 
         let permission = Permission {
@@ -100,7 +100,8 @@ impl PostgresOutbox {
             is_new: row.get("is_new"),
         };
         let waiting = if self.clocks_agree {
-            row.get::<_, i64>("rows_waiting") as u32
+            let early = self.early.find(&mut self.server, self.agents.len() == 1)?;
+            row.get::<_, i64>("rows_waiting") as u32 + early
         } else {
             0
         };

@@ -27,6 +27,7 @@ mod aside;
 mod batches;
 mod compare;
 mod drift;
+mod early;
 mod encoding;
 mod erase;
 mod exchange;
@@ -34,6 +35,7 @@ mod hand_back;
 mod insert;
 mod jobs;
 mod keys;
+mod line;
 mod look;
 mod migrate;
 mod opt_outs;
@@ -113,6 +115,8 @@ pub struct PostgresOutbox {
     clocks_agree: bool,
     request_table_exists: bool,
     next_unowned_requests: Instant,
+    early: early::EarlyRows,
+    lines: line::LineWatch,
 }
 
 impl PostgresOutbox {
@@ -144,6 +148,8 @@ impl PostgresOutbox {
             clocks_agree: true,
             request_table_exists: false,
             next_unowned_requests: clock::mono(),
+            early: early::EarlyRows::default(),
+            lines: line::LineWatch::default(),
         }
     }
 }

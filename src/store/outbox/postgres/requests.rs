@@ -53,7 +53,7 @@ impl RequestTable for PostgresOutbox {
         }
         match selection {
             Selection::Keys(keys) => self.requests_of_claimed(keys),
-            Selection::Oldest(limit) => self.oldest_requests(limit),
+            Selection::Oldest { after, limit } => self.oldest_requests(after, limit),
         }
     }
 
@@ -122,16 +122,18 @@ impl PostgresOutbox {
         self.select_own(&with_keys(&condition, 2, keys), (&keys, Type::TEXT_ARRAY))
     }
 
-    fn oldest_requests(&mut self, limit: u32) -> Result<Vec<OutboxRequest>, DbError> {
+    fn oldest_requests(&mut self, after: i64, limit: u32) -> Result<Vec<OutboxRequest>, DbError> {
         let any = "SELECT id FROM onceward.outbox_request WHERE result IS NULL ORDER BY id LIMIT 1";
         if self.server.query(any, &[])?.is_empty() {
             return Ok(Vec::new());
         }
 
         self.handle_unowned()?;
-        let keys = format!("ARRAY(SELECT dedup_key {OWN} AND result IS NULL ORDER BY id LIMIT $2)");
+        let keys = format!(
+            "ARRAY(SELECT dedup_key {OWN} AND result IS NULL AND id > $2 ORDER BY id LIMIT {limit})"
+        );
         let condition = format!("dedup_key = ANY ({keys}) AND result IS NULL");
-        self.select_own(&condition, (&i64::from(limit), Type::INT8))
+        self.select_own(&condition, (&after, Type::INT8))
     }
 
     /// Handles requests for messages that no agent owns. It runs at most once per `POLL`, because a
@@ -292,6 +294,7 @@ fn read(row: &Row) -> Result<OutboxRequest, Error> {
         awaits_ingestion: row.try_get("awaits_ingestion")?,
         last_conflict_id: None,
         replay_at_ms: None,
+        is_answered_unseen: false,
     })
 }
 

@@ -59,6 +59,7 @@ impl SharedStore for Server {
 
         let mut outbox = PostgresOutbox::new(server, agent, own, waker, settings.retention.keys);
         outbox.is_production = settings.agent.is_production();
+        outbox.lines.patience = settings.alert.backlog_age;
         outbox.opt_outs.use_index(&settings.agent);
         Box::new(outbox)
     }

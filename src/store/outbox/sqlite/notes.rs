@@ -125,7 +125,7 @@ pub(super) struct Correction {
 }
 
 /// Saves a row of `outbox_conflict` that the inbox has as `message_id`. Does nothing if the row is
-/// wiped, or if that message belongs to a row in `outbox`.
+/// wiped, if it repeats a saved one, or if that message belongs to a row in `outbox`.
 pub(super) fn keep_correction(
     file: &OutboxFile,
     conflict: i64,
@@ -145,7 +145,7 @@ pub(super) fn keep_correction(
 
     let json = serde_json::json!(Stored::of(row)).to_string();
     let mut insert = file.prepare_cached(
-        "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('correction:' || ?1, ?2)",
+        "INSERT OR IGNORE INTO outbox_meta (key, value) VALUES ('correction:' || ?1, ?2)",
     )?;
     insert.execute(params![message_id, json])?;
     Ok(())

@@ -7,7 +7,7 @@
 //! - **An answer commits together with the change of its row** (`revise.rs`).
 
 use rusqlite::types::Value;
-use rusqlite::{Row, params};
+use rusqlite::{Row, params, params_from_iter};
 
 use super::adopt::Position;
 use super::exchange::begin_write;
@@ -157,20 +157,20 @@ fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<O
         return Ok(Vec::new());
     }
 
-    let (keys, value): (_, Value) = match selection {
-        Selection::Oldest(limit) => (
-            "SELECT dedup_key FROM outbox_request WHERE result IS NULL ORDER BY id LIMIT ?1",
-            limit.into(),
+    let (keys, values): (_, Vec<Value>) = match selection {
+        Selection::Oldest { after, limit } => (
+            "SELECT dedup_key FROM outbox_request WHERE result IS NULL AND id > ?1 ORDER BY id LIMIT ?2",
+            vec![after.into(), limit.into()],
         ),
         Selection::Keys(keys) => (
             "SELECT value FROM json_each(?1)",
-            serde_json::Value::from(keys).to_string().into(),
+            vec![serde_json::Value::from(keys).to_string().into()],
         ),
     };
 
     // `+id` keeps SQLite from scanning the whole table in id order to avoid a sort.
     file.prepare_cached(&format!("{SELECT} AND dedup_key IN ({keys}) ORDER BY +id"))?
-        .query_map([value], |row| read(file, row))?
+        .query_map(params_from_iter(values), |row| read(file, row))?
         .collect()
 }
 
@@ -207,6 +207,7 @@ fn read(file: &OutboxFile, row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
         action: RequestedAction::parse(&text("action")?, row.lossy("not_before_ms")?),
         awaits_ingestion: row.get("awaits_ingestion")?,
         last_conflict_id: row.lossy("last_conflict_id")?,
+        is_answered_unseen: file.is_mirror(),
     })
 }
 

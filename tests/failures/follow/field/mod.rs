@@ -177,10 +177,13 @@ fn a_unique_key_beside_the_column_action_is_refused_unless_the_table_is_followed
 
 #[test]
 fn a_repeat_that_differs_is_reported_unless_its_route_keeps_the_first() {
-    let reported = "VISIT:41|not_before_ms\nVISIT:42|not_before_ms\nb|payload";
+    let reported = "VISIT:41|dedup_key\nVISIT:42|not_before_ms\nb|payload";
     side_by_side(
-        [("", reported), ("on_conflict = 'keep_first'", "b|payload")],
-        |(option, expected)| {
+        [
+            ("", reported, "HELD"),
+            ("on_conflict = 'keep_first'", "b|payload", "SENT"),
+        ],
+        |(option, expected, moved)| {
             let shop = Shop::new(with_route(option), "WAL");
             shop.add(0, &[]);
             let _agent = shop.start();
@@ -217,7 +220,9 @@ fn a_repeat_that_differs_is_reported_unless_its_route_keeps_the_first() {
             );
             shop.order("last");
 
-            shop.expect("VISIT:=CANCELLED VISIT:=SENT a=PENDING b=PENDING last=SENT");
+            shop.expect(&format!(
+                "VISIT:=CANCELLED VISIT:={moved} a=PENDING b=PENDING last=SENT"
+            ));
             assert_eq!(shop.unused(), expected);
             assert!(shop.exits(0, &["status"]).contains("source shop"));
             shop.exits(0, &["handled", "b"]);

@@ -88,6 +88,7 @@ fn no_version_is_promised_that_an_opt_out_blocks() {
     let original = schedule(world, "visit", "0001");
     let correction = correct(world, "visit", "0001");
     let cancel = format!("/cancel?id={correction}");
+    world.exits(0, &["release", &original, "--yes"]);
     assert_has(&browser.get(&cancel), &["will still go"]);
 
     world.exits(0, &["suppress", "add", "01020000001"]);

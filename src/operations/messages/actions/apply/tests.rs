@@ -1,10 +1,9 @@
 //! What becomes of a plan if its message changes before the plan is written.
 
-use crate::operations::messages::actions::lift::Lift;
 use crate::operations::messages::actions::tests::{
     HELD, RESTORED, SENT, at_desk, every, held_by, named, release, resend, resend_all,
 };
-use crate::operations::{Action, Change, Held, Replace};
+use crate::operations::{Action, Change, Filter, Held, Replace};
 use crate::store::tests::{put_in_doubt, select};
 
 const CANCELLED: &str = "status = 'CANCELLED', reason = 'WITHDRAWN: by the application'";
@@ -64,7 +63,8 @@ fn a_cancellation_after_the_selection_fails_only_an_action_that_named_the_messag
         assert_eq!((done.changed, done.left), (1, 0));
 
         desk.add("before-the-plan", &[CANCELLED]);
-        let done = release("before-the-plan").run(&desk.operator, "test", Lift::InBulk);
+        let done =
+            release("before-the-plan").run_as_step(&desk.operator, "test", &Filter::default());
         assert_eq!(done.unwrap().left, 0);
         desk.refuses(release("before-the-plan"), "ended without being sent");
 

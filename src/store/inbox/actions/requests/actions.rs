@@ -1,7 +1,7 @@
 //! Cancels and reschedules the messages of an event, for every interface: `outbox_request`,
 //! commands, the API and the page.
 
-use super::Decision;
+use super::{Decision, OutboxRequest, RequestedAction};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
@@ -49,8 +49,22 @@ pub(super) struct NewTime {
 }
 
 impl Turn<'_> {
-    /// The messages that a row of `outbox_request` covers. A shared outbox gives each of its own
-    /// key conflicts a request.
+    /// The messages that a row of `outbox_request` covers.
+    pub(super) fn messages_of(
+        &self,
+        source: &str,
+        request: &OutboxRequest,
+    ) -> rusqlite::Result<Vec<Record>> {
+        match request.action {
+            Some(RequestedAction::Reschedule { .. }) => {
+                event_group::members(self, source, &request.dedup_key)
+            }
+            _ => self.messages_of_key(source, &request.dedup_key),
+        }
+    }
+
+    /// The messages that a cancellation covers. A shared outbox gives each of its own key conflicts
+    /// another one.
     pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
         event_group::members_where(self, source, key, |role| role != Role::SharedConflict)
     }

@@ -50,6 +50,8 @@ pub struct OutboxRequest {
     /// When the request was made, or `i64::MAX` if that is unknown. Set only for a replay: a
     /// followed table has the request from a history that this agent lacks.
     pub(crate) replay_at_ms: Option<i64>,
+    /// It is from a followed table, whose application gets no answer.
+    pub(crate) is_answered_unseen: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -128,7 +130,7 @@ impl Turn<'_> {
         for request in requests {
             let decision = match self.earlier_decision(source, request)? {
                 None => {
-                    let messages = self.messages_of_key(source, &request.dedup_key)?;
+                    let messages = self.messages_of(source, request)?;
                     self.decide(source, request, &messages)?
                 }
                 stored => stored,
@@ -168,12 +170,11 @@ impl Turn<'_> {
             // A key conflict inserted after the cancellation is probably a replacement, so it stays
             // HELD for review.
             let came_later = |message_id: &MessageId| {
-                ingested
-                    .iter()
-                    .zip(conflict_ids)
-                    .any(|(id, conflict)| id == message_id && *conflict > request.last_conflict_id)
+                let mut rows = ingested.iter().zip(conflict_ids);
+                rows.find(|(id, _)| *id == message_id)
+                    .is_some_and(|(_, conflict)| *conflict > request.last_conflict_id)
             };
-            let mut messages = self.messages_of_key(source, &request.dedup_key)?;
+            let mut messages = self.messages_of(source, request)?;
             messages.retain(|Record { message, .. }| {
                 message.dedup_key == request.dedup_key || !came_later(&message.message_id)
             });
@@ -281,6 +282,12 @@ impl Turn<'_> {
                 let Some(decision) = self.reschedule_to(messages, new_time, &by)? else {
                     return Ok(None);
                 };
+                if request.is_answered_unseen && matches!(decision, Decision::Refused(_)) {
+                    // The old time is wrong now, and nobody else would learn of that.
+                    let ids = Vec::from_iter(messages.iter().map(|record| record.id));
+                    let why = "a later row reschedules it past its deadline. Cancel it, and insert a new message with a new key";
+                    self.hold(&ids, &ReasonCode::RowChanged.with(why))?;
+                }
                 decision
             }
         };

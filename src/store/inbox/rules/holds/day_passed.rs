@@ -1,4 +1,6 @@
 //! Holds a "see you tomorrow" that an outage, or the quiet hours after it, would deliver on a later day.
+//! A word for today counts only in a scheduled message, because "your order has shipped today" is still
+//! worth sending late.
 //!
 //! The words are only a guess, so the message does not expire. A deadline says exactly how late it may
 //! go, and a list gives one to such a text itself.
@@ -15,7 +17,6 @@ use crate::policy::lateness;
 use crate::store::inbox::Fact;
 use crate::store::inbox::history::time_changes::time_changes;
 use crate::store::inbox::record::event_group::Lineage;
-use crate::store::inbox::record::relation::is_copy_id;
 use crate::store::inbox::record::{age, list_keys};
 
 pub(super) fn due(
@@ -59,8 +60,7 @@ pub(in crate::store::inbox) fn missed_time(
     let message = &*subject.message;
     let has_own_rule =
         message.expires_at_ms.is_some() || message.dedup_key.starts_with(list_keys::PREFIX);
-    let may_apply = !has_own_rule && (is_scheduled(message) || is_copy_id(&message.message_id));
-    let (Some(settings), true) = (context.settings, may_apply) else {
+    let (Some(settings), false) = (context.settings, has_own_rule) else {
         return Ok(None);
     };
 
@@ -74,16 +74,17 @@ pub(in crate::store::inbox) fn missed_time(
         return Ok(None);
     }
 
-    // For a reminder, `find` leaves out the words for today.
     let texts = render::final_texts(settings, message);
-    if !texts
-        .iter()
-        .any(|one| DayWords::find(&one.text, true).is_some())
-    {
+    let names_a_day = |skips_today| {
+        texts
+            .iter()
+            .any(|one| DayWords::find(&one.text, skips_today).is_some())
+    };
+    if !names_a_day(false) {
         return Ok(None);
     }
     let lineage = Lineage::of(inbox, &*subject.record(inbox)?)?;
-    if !is_scheduled(message) && !is_scheduled(&lineage.first().message) {
+    if !names_a_day(true) && !is_scheduled(message) && !is_scheduled(&lineage.first().message) {
         return Ok(None);
     }
 

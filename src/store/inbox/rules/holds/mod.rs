@@ -9,7 +9,7 @@
 //! 2. Write the rule in a file here, and name it in [`due`].
 //! 3. `tests/messages/walk/` tries every way past a hold, and fails until this one has its row there.
 
-pub(crate) mod corrected_number;
+pub(crate) mod corrected;
 pub(in crate::store::inbox) mod day_passed;
 pub(in crate::store::inbox) mod mocks;
 mod other_lists;
@@ -119,7 +119,7 @@ pub(crate) fn due(
             Rule::WholeList => holds.extend(whole_list::due(inbox, subject, occasion)?),
             Rule::OtherSources => holds.extend(other_sources::due(context, subject, occasion)?),
             Rule::Mocks => holds.extend(mocks::due(context, subject, occasion)?),
-            Rule::CorrectedNumber => holds.extend(corrected_number::due(inbox, subject)?),
+            Rule::CorrectedNumber => holds.extend(corrected::due(inbox, subject)?),
             Rule::OtherRegion => holds.extend(other_region::due(context, subject, occasion)?),
             Rule::DayPassed => holds.extend(day_passed::due(context, subject, occasion)?),
         }

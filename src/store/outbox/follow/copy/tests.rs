@@ -431,7 +431,15 @@ fn a_row_that_may_be_a_cancellation_holds_its_message() {
             .starts_with("invalid ROW_CHANGED, padded ROW_CHANGED, renamed ROW_CHANGED")
     );
     assert_eq!(
-        shop.mirror.ignored().unwrap().unwrap().disputed_keys,
+        Vec::from_iter(
+            shop.mirror
+                .ignored()
+                .unwrap()
+                .unwrap()
+                .disputed
+                .into_iter()
+                .map(|(_, key)| key)
+        ),
         ["invalid", "padded", "renamed"]
     );
 }

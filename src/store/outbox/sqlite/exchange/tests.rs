@@ -62,7 +62,12 @@ fn cancel(application: &Connection, key: &str) {
 }
 
 fn requests(outbox: &mut SqliteOutbox) -> Vec<OutboxRequest> {
-    outbox.unanswered(Selection::Oldest(10)).unwrap()
+    outbox
+        .unanswered(Selection::Oldest {
+            after: 0,
+            limit: 10,
+        })
+        .unwrap()
 }
 
 /// Whether the relay's last commit was synced.
