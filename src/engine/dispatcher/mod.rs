@@ -26,7 +26,6 @@ mod failover;
 mod feed_signal;
 mod finish;
 mod gates;
-mod gather;
 mod housekeeping;
 mod opt_outs;
 mod outcome;
@@ -52,7 +51,6 @@ use crossbeam_channel::{Receiver, Sender, unbounded};
 use self::epoch::Epoch;
 pub(crate) use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, WriteError};
 use self::failover::Failover;
-use self::gather::Gathering;
 use self::housekeeping::Housekeeping;
 use self::opt_outs::OptOutSync;
 pub(crate) use self::opt_outs::SyncError;
@@ -141,8 +139,6 @@ pub struct Dispatcher {
     jobs_awaited_since: Option<Instant>,
     /// When the next turn runs, unless an event comes first.
     next_turn: Instant,
-    /// The requests for which the next turn waits.
-    gathering: Option<Gathering>,
 }
 
 impl Dispatcher {
@@ -208,7 +204,6 @@ impl Dispatcher {
             reloaded: None,
             jobs_awaited_since: Some(handle.started),
             next_turn: mono,
-            gathering: None,
         };
 
         if !sends {
@@ -220,10 +215,6 @@ impl Dispatcher {
     /// Runs until [`Event::End`].
     pub fn run(mut self) {
         loop {
-            if let Some(gathering) = self.gathering.take() {
-                gathering.wait();
-            }
-
             let wait = self.next_turn.saturating_duration_since(clock::mono());
             let first = channel::receive_within(&self.events, wait);
 

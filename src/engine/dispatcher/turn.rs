@@ -3,11 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::Sender;
-
 use super::Suspension;
 use super::epoch::Epoch;
-use super::gather::Gathering;
 use super::plan::{Claim, Plan, Planner};
 use super::trouble::UncertainCommit;
 use super::{Dispatcher, Event, FinishedRequest, Job, housekeeping, pause_gate, recovery};
@@ -217,10 +214,6 @@ impl Dispatcher {
         self.stored_states = plan.stored_states;
         self.leases = plan.leases;
 
-        let turn_time = clock::mono().saturating_duration_since(mono);
-        let (gathering, in_flight) = Gathering::after(&events, turn_time).unzip();
-        self.gathering = gathering;
-
         if plan.status_changed {
             self.wakers.wake_all();
             self.handle.feed.notify();
@@ -233,7 +226,7 @@ impl Dispatcher {
 
         for claim in plan.claims {
             let at = claim.destination;
-            self.hand_out(at, self.job_for(claim, mono, in_flight.clone()));
+            self.hand_out(at, self.job_for(claim, mono));
         }
         for (at, job) in plan.jobs {
             self.hand_out(at, job);
@@ -268,7 +261,7 @@ impl Dispatcher {
 
     /// Turns a committed claim into a job. Its [`Sending`] is what an adapter needs to make a
     /// request, and brings the outcome back as an event.
-    fn job_for(&self, claim: Claim, began: Instant, in_flight: Option<Sender<()>>) -> Job {
+    fn job_for(&self, claim: Claim, began: Instant) -> Job {
         let events = self.handle.events.clone();
         let destination = claim.destination;
         let id = claim.waiting.id;
@@ -285,7 +278,6 @@ impl Dispatcher {
                 attempt,
                 finished,
             }));
-            drop(in_flight);
         };
 
         let mut sending = Sending::committed(message.message_id.clone(), report);
