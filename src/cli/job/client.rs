@@ -198,8 +198,19 @@ pub(super) fn bare_sqlite3(is_strict: bool) -> Result<Command, Refusal> {
     Ok(command)
 }
 
-pub(super) fn sqlite3(file: &JobFile, is_strict: bool) -> Result<Command, Refusal> {
+/// Makes sqlite3 print control characters as they are stored. Older clients do that anyway, and
+/// refuse the option.
+pub(super) const NO_ESCAPES: [&str; 2] = ["-escape", "off"];
+
+pub(super) fn sqlite3(
+    file: &JobFile,
+    is_strict: bool,
+    can_escape: bool,
+) -> Result<Command, Refusal> {
     let mut command = bare_sqlite3(is_strict)?;
+    if can_escape {
+        command.args(NO_ESCAPES);
+    }
     if file.prints() == Prints::Lines {
         command.args(["-list", "-noheader", "-nullvalue", "NULL"]);
     } else {

@@ -5,10 +5,13 @@
 //! off for a query with double quotes. Any other keeps the default, on which the application's views
 //! may rely. A client before 3.29 lacks the option, and runs only those other queries.
 //!
+//! Since 3.52, sqlite3 prints the byte 1 as `^A`, which would turn a consent into an unknown word. So
+//! that is turned off where the client has the option.
+//!
 //! Since 3.53, sqlite3 prints more digits of a fraction, which can change keys. A run tells the agent
 //! how its client prints one.
 
-use std::process::Stdio;
+use std::process::{Command, Output, Stdio};
 
 use super::file::JobFile;
 use super::program;
@@ -30,7 +33,7 @@ pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
         return Ok(run);
     }
 
-    let command = client::sqlite3(file, has_double_quotes)?;
+    let command = client::sqlite3(file, has_double_quotes, can_escape()?)?;
     let ended = program::run(command, file.prints(), file.overdue.min(TIMEOUT_MAX));
     let has_unknown_name = ended.errors.contains("no such column");
 
@@ -46,12 +49,7 @@ pub(super) fn run(name: &str, file: &JobFile) -> Result<JobRun, Refusal> {
 
 /// Whether the client has the option for strict quoting, and how it prints a fraction.
 fn probe() -> Result<(bool, Option<String>), Refusal> {
-    let mut command = client::bare_sqlite3(true)?;
-    command.args([":memory:", FRACTION_QUERY]);
-    let output = command
-        .stdin(Stdio::null())
-        .output()
-        .map_err(|error| Refusal::new(Kind::Io, format!("cannot run sqlite3: {error}")))?;
+    let output = ask(client::bare_sqlite3(true)?.args([":memory:", FRACTION_QUERY]))?;
 
     // An old client reports the option as unknown, and continues.
     let lacks_option = String::from_utf8_lossy(&output.stderr).contains("unknown dbconfig");
@@ -60,4 +58,19 @@ fn probe() -> Result<(bool, Option<String>), Refusal> {
         !lacks_option,
         Some(fraction).filter(|text| text.parse::<f64>().is_ok()),
     ))
+}
+
+fn can_escape() -> Result<bool, Refusal> {
+    let mut command = client::bare_sqlite3(false)?;
+    command
+        .args(client::NO_ESCAPES)
+        .args([":memory:", "VALUES (1)"]);
+    Ok(ask(&mut command)?.status.success())
+}
+
+fn ask(command: &mut Command) -> Result<Output, Refusal> {
+    command
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| Refusal::new(Kind::Io, format!("cannot run sqlite3: {error}")))
 }

@@ -1,5 +1,6 @@
 //! Jobs with `[opt_outs]`.
 
+use std::path::Path;
 use std::time::Duration;
 
 use rusqlite::Connection;
@@ -23,7 +24,11 @@ fn write_job(shop: &Shop, login: &str) {
 }
 
 fn on_sqlite() -> (Shop, Connection) {
-    let shop = Shop::new(&programs::find("sqlite3"));
+    with_client(&programs::find("sqlite3"))
+}
+
+fn with_client(sqlite3: &Path) -> (Shop, Connection) {
+    let shop = Shop::new(sqlite3);
     let path = shop.world.path("shop.db");
     let database = Connection::open(&path).unwrap();
     database.execute_batch(MEMBERS).unwrap();
@@ -236,6 +241,22 @@ fn an_invalid_number_stops_no_other_and_is_reported_once() {
             .rows("inbox", "SELECT count(*) FROM unused_input"),
         "0"
     );
+}
+
+#[test]
+#[ignore = "needs sqlite3"]
+fn a_consent_in_bytes_is_read_from_an_old_client_and_from_one_that_escapes_them() {
+    let newest = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tools/sqlite/bin/sqlite3");
+    assert!(newest.exists(), "run `.ci/install tests`");
+
+    for client in [programs::find("sqlite3"), newest] {
+        let (shop, database) = with_client(&client);
+        let bytes = "UPDATE members SET sms_consent = iif(sms_consent = 'Y', x'01', x'00')";
+        database.execute_batch(bytes).unwrap();
+
+        shop.job(0, &JOB);
+        assert_eq!(opt_outs(&shop), "0001|ADVERTISING|withdrawals");
+    }
 }
 
 #[test]
