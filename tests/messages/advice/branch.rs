@@ -131,6 +131,11 @@ impl Branch {
         self.agent = Some(self.world.start());
     }
 
+    pub fn restart(&mut self) {
+        self.agent.take().unwrap().stop();
+        self.agent = Some(self.world.start());
+    }
+
     fn add_holds(&self) {
         let repeated = self.customer("");
         self.reaches(&self.order("by:first", &repeated, "Same"), "DELIVERED");

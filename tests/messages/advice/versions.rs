@@ -136,7 +136,10 @@ fn a_restore_does_not_send_an_original_whose_correction_waits() {
         &branch.world.rows("inbox", customer),
         "Corrected",
     );
+    branch.reaches(&original, "HELD");
     branch.run(&format!("onceward release {original} --yes"));
+    // A stop writes the release back. Otherwise the backup's mirror could still have the hold.
+    branch.restart();
     branch.run("onceward backup backup");
     branch.restore();
 
