@@ -9,6 +9,7 @@ use super::reach::Context;
 use super::unused::Unused;
 use crate::config::{DestinationSettings, Settings};
 use crate::lists::explain;
+use crate::model::message::Class;
 use crate::model::recipient::{self, RecipientError};
 use crate::model::unused::{OPT_OUTS, UnusedInput};
 use crate::operations::opt_outs::{Covers, ImportOptOuts};
@@ -22,7 +23,13 @@ const BATCH_RECIPIENTS: usize = 10_000;
 /// Maximum bytes of recipients per request. Even fully escaped, they fit into the API's body limit.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 8;
 
+/// The value of a `--class` that is not given. An empty one means all messages.
+const NO_CLASS: &str = "unset";
+
 #[derive(clap::Args)]
+#[command(mut_arg("class", |class| class.default_value(NO_CLASS).help(
+    "Only TRANSACTIONAL or ADVERTISING, or `all` [default: ADVERTISING if --where names a column about advertising, and otherwise all]"
+)))]
 #[command(after_help = "\
 The encoding, separator, heading row and phone column are detected. Rejected rows are listed and cause exit code 65; all other \
 rows are still imported. Importing a file again is safe.
@@ -101,9 +108,17 @@ fn import(
         errln!("Warning: {}.", explain(warning));
     }
 
+    let mut covers = args.covers;
+    let is_narrowed = covers.class == NO_CLASS && list.selects_by_advertising();
+    if is_narrowed {
+        covers.class = Class::Advertising.as_str().to_owned();
+    } else if covers.class == NO_CLASS {
+        covers.class.clear();
+    }
+
     let request = ImportOptOuts {
         recipients: Vec::new(),
-        covers: args.covers,
+        covers,
         note: args.note,
         dry_run: args.dry_run,
     };
@@ -115,12 +130,39 @@ fn import(
     import.print_summary();
     result?;
 
+    outln!("Scope: {}.", in_words(&import.request.covers));
+    if is_narrowed {
+        outln!(
+            "That is because the condition is about advertising. To block all messages, import the file again with --class all."
+        );
+    }
+
     if import.rejected > 0 {
         note("some rows were rejected, so their opt-outs are missing");
         Err(Refusal::new(Kind::BadData, ""))
     } else {
         Ok(())
     }
+}
+
+/// Which messages a valid scope blocks.
+fn in_words(scope: &Covers) -> String {
+    let mut text = match Class::parse(&scope.class.trim().to_ascii_uppercase()) {
+        Some(Class::Advertising) => "only advertising",
+        Some(Class::Transactional) => "only transactional messages",
+        None => "all messages",
+    }
+    .to_owned();
+
+    for (name, value) in [
+        ("on the channel", &scope.channel),
+        ("to the destination", &scope.destination),
+    ] {
+        if !["", "all"].contains(&value.trim().to_ascii_lowercase().as_str()) {
+            text += &format!(" {name} {}", value.trim());
+        }
+    }
+    text
 }
 
 /// Whether the opt-outs can apply to a destination whose recipients need not be phone numbers.

@@ -158,6 +158,13 @@ impl<'a> List<'a> {
         warnings
     }
 
+    /// Whether the conditions select customers by what they say about advertising, and not about all texts.
+    pub(crate) fn selects_by_advertising(&self) -> bool {
+        let meanings = || self.sheets.iter().flat_map(|sheet| sheet.meanings.values());
+        meanings().any(|meaning| meaning.is_about_advertising)
+            && meanings().all(|meaning| meaning.is_about_advertising || !meaning.asks)
+    }
+
     /// Whether a column that is not read may hold phone numbers.
     pub(crate) fn has_unread_numbers(&self) -> bool {
         self.sheets.iter().any(SelectedSheet::has_unread_numbers)

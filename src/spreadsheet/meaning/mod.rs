@@ -49,7 +49,7 @@ pub(crate) struct Meaning<'a> {
     /// The heading plainly asks for consent.
     is_consent: bool,
     /// A yes or a no in this column says whether the customer wants messages.
-    asks: bool,
+    pub(crate) asks: bool,
     /// A yes refuses, as under `Opted out`.
     is_opposite: bool,
     pub(crate) is_about_advertising: bool,

@@ -127,6 +127,35 @@ fn import(world: &World, heading: &str, values: [&str; 2], flags: &[&str], code:
 }
 
 #[test]
+fn an_import_by_a_column_about_advertising_blocks_only_that_and_each_names_its_scope() {
+    let cases = [
+        ("Marketing consent", "N", &[][..], "ADVERTISING"),
+        ("광고수신거부", "Y", &[], "ADVERTISING"),
+        ("Marketing consent", "N", &["--class=all"], ""),
+        ("Marketing consent", "N", &["--class="], ""),
+        ("SMS consent", "N", &[], ""),
+    ];
+    for (heading, refusal, flags, class) in cases {
+        let world = World::new();
+        let condition = format!("--where={heading}={refusal}");
+        let flags = [&[condition.as_str()], flags].concat();
+        let said = import(&world, heading, ["Y", "N"], &flags, 0);
+
+        assert_eq!(
+            world.rows("outbox", "SELECT '<' || class FROM suppress"),
+            format!("<{class}")
+        );
+        let scope = if class.is_empty() {
+            "Scope: all messages."
+        } else {
+            "Scope: only advertising."
+        };
+        assert!(said.contains(scope), "{said}");
+        assert_eq!(said.contains("--class all"), !class.is_empty(), "{said}");
+    }
+}
+
+#[test]
 fn an_import_of_opt_outs_refuses_a_column_with_both_answers() {
     let status = ["subscribed", "unsubscribed"];
     let cases = [
