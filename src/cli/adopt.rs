@@ -60,10 +60,11 @@ pub(super) fn run(path: &Path, args: &AdoptArgs) -> Result<(), Refusal> {
 }
 
 /// Lists the steps that must come first, and asks whether to continue. A script needs `--yes` only
-/// while a snapshot that is ahead has suspended sending, because that snapshot may have opt-outs.
+/// if it gives up an off-site snapshot that is ahead, because that snapshot may have opt-outs.
 fn confirm_earlier_steps(context: &Context, yes: bool) -> Result<(), Refusal> {
     let is_script = !io::stdin().is_terminal() || !io::stderr().is_terminal();
-    if is_script && !revert::is_suspending(&context.settings) {
+    let settings = &context.settings;
+    if is_script && !revert::is_suspending(settings) && !before_adopt::has_found_later(settings) {
         return Ok(());
     }
 

@@ -47,6 +47,12 @@ pub(crate) fn compare(settings: &Settings) -> Result<Option<String>, Refusal> {
     }
 }
 
+/// Whether the off-site copy is known to have a snapshot that is later than these databases.
+pub(crate) fn has_found_later(settings: &Settings) -> bool {
+    let record = Record::read_or_begin(&settings.agent.state_dir);
+    !record.namesakes.is_empty() && record.namesakes_settled_in.is_some()
+}
+
 /// When the restored backup was made, unless the server has a branch, or has been warned.
 fn uncompared_backup_ms(state_dir: &Path) -> Result<Option<i64>, Refusal> {
     let record = Record::read_or_begin(state_dir);

@@ -31,7 +31,8 @@ fn stored(world: &World) -> String {
 #[track_caller]
 fn settle_namesake(world: &World) -> String {
     let said = world.exits(1, &["backup", "--offsite"]);
-    world.exits(0, &["adopt"]);
+    world.exits(64, &["adopt"]);
+    world.exits(0, &["adopt", "--yes"]);
     said
 }
 
