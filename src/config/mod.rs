@@ -10,6 +10,7 @@
 
 mod abroad;
 mod intact;
+pub(crate) mod job_file;
 mod lines;
 mod references;
 mod reread;

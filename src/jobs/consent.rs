@@ -42,7 +42,9 @@ pub(super) struct Answers {
     pub(super) has_consent_column: bool,
     pub(super) refusing: Vec<String>,
     pub(super) agreeing: Vec<String>,
-    /// Only those of the rows that refuse.
+    /// The numbers in the rows without a flag.
+    pub(super) unflagged: Vec<String>,
+    /// Only those of the rows that do not agree.
     pub(super) invalid: Invalid,
     /// Each word that is neither yes nor no, with its first row.
     pub(super) unknown: Vec<(String, u32)>,
@@ -85,32 +87,33 @@ impl Answers {
             let Some(text) = row.text_in(phone) else {
                 continue;
             };
-            let agrees = match consent.map(|column| row.text_in(column)) {
-                None => false,
-                Some(None) if *is_empty_a_no => false,
-                Some(None) => {
-                    answers.empty += 1;
-                    continue;
-                }
-                Some(Some(word)) => answers.is_yes(word, place),
+            let answer = match consent.map(|column| row.text_in(column)) {
+                None => Some(Answer::No),
+                Some(None) if *is_empty_a_no => Some(Answer::No),
+                Some(None) => None,
+                Some(Some(word)) => Some(answers.meaning(word, place)),
             };
+            answers.empty += u32::from(answer.is_none());
 
             for finding in numbers_in(text, region) {
-                match finding {
-                    Finding::Recipient(number) if agrees => answers.agreeing.push(number),
-                    Finding::Recipient(number) => answers.refusing.push(number),
-                    Finding::Rejected(why) if !agrees => {
+                match (finding, answer) {
+                    (Finding::Recipient(number), Some(Answer::Yes)) => {
+                        answers.agreeing.push(number)
+                    }
+                    (Finding::Recipient(number), Some(_)) => answers.refusing.push(number),
+                    (Finding::Recipient(number), None) => answers.unflagged.push(number),
+                    (Finding::Rejected(why), _) if answer != Some(Answer::Yes) => {
                         answers.invalid.add(Some(place), text, &why)
                     }
-                    Finding::Rejected(_) | Finding::Skipped | Finding::Excluded => {}
+                    _ => {}
                 }
             }
         }
         Ok(answers)
     }
 
-    /// Whether a word gives consent. Notes one that is unknown.
-    fn is_yes(&mut self, word: &str, row: u32) -> bool {
+    /// An unknown word is a no, and is noted.
+    fn meaning(&mut self, word: &str, row: u32) -> Answer {
         let answer = match word {
             // MySQL prints a BIT as its byte.
             "\0" => Some(Answer::No),
@@ -122,6 +125,6 @@ impl Answers {
         if answer.is_none() && !is_noted && self.unknown.len() < UNKNOWN_MAX {
             self.unknown.push((word.to_owned(), row));
         }
-        answer == Some(Answer::Yes)
+        answer.unwrap_or(Answer::No)
     }
 }

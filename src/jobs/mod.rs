@@ -7,7 +7,9 @@
 
 mod cancellations;
 mod consent;
+mod difference;
 mod large;
+mod left_behind;
 mod lines;
 mod list;
 mod opt_outs;

@@ -1,14 +1,18 @@
-//! A run of a job with `[opt_outs]`. `consent.rs` reads its answers, and `refusals.rs` follows them.
+//! A run of a job with `[opt_outs]`. `consent.rs` reads its answers, `difference.rs` compares them with
+//! its refusals, and `refusals.rs` adds the new ones.
 //!
-//! Refusals are not replicated. With a shared outbox, the run therefore adds ordinary opt-outs, and
+//! Refusals are not replicated. Beside other agents, the run therefore adds ordinary opt-outs, and
 //! never changes or lifts one. Either way, a run without news writes none.
 
+use std::collections::HashSet;
 use std::sync::PoisonError;
 
 use serde::{Deserialize, Serialize};
 
-use super::consent::Answers;
-use super::refusals::{self, Difference};
+use super::consent::{Answers, Invalid};
+use super::difference::Difference;
+use super::left_behind::{self, LeftBehind};
+use super::refusals;
 use super::run::{Findings, Run, digest_of};
 use super::{JobRun, Succeeded};
 use crate::base::clock;
@@ -20,7 +24,8 @@ use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, Operator, Refusal, Request};
 use crate::spreadsheet::table::exact::Format;
 use crate::store::inbox::jobs;
-use crate::store::inbox::opt_outs::refusals::RefusingJob;
+use crate::store::inbox::opt_outs::refusals::{RefusingJob, exclude_others};
+use crate::store::outbox::suppress::rows::note_of_job;
 
 /// A later run raises an alert if it adds more refusals than this, and more than there were.
 const ADDED_MAX: u32 = 100;
@@ -47,12 +52,13 @@ pub(crate) struct OptOutsReport {
     pub(crate) unconfirmed: Option<u32>,
     pub(crate) known: u32,
     pub(crate) invalid: u32,
-    /// The numbers with a yes, and the rows without a flag.
+    /// The numbers with a no, those with a yes, and the rows without a flag.
+    pub(crate) refusing: u32,
     pub(crate) agreeing: u32,
     pub(crate) empty: u32,
     /// The invalid cells, masked. A run omits those that it has reported before.
     pub(crate) errors: Vec<String>,
-    /// What `suppress import` says about the new numbers.
+    /// What `suppress import` says about the new numbers, and whom this job's opt-outs block in vain.
     pub(crate) warnings: Vec<String>,
 }
 
@@ -61,6 +67,8 @@ struct Added {
     answers: Answers,
     difference: Difference,
     job: RefusingJob,
+    scope: Covers,
+    left_behind: Vec<LeftBehind>,
     report: OptOutsReport,
 }
 
@@ -70,7 +78,7 @@ impl Request for OptOutJob {
     type Answer = Succeeded<OptOutsReport>;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal> {
-        let _only_change = refusals::exclude_others();
+        let _only_change = exclude_others();
 
         // This can take seconds, and may be repeated, so other jobs need not wait for it.
         let added = match &self.run.output {
@@ -95,7 +103,12 @@ impl Request for OptOutJob {
                 run.job.last_new_ms = Some(clock::wall_ms());
             }
             run.findings = findings(&added.answers);
+            run.setup.scope = Some(added.scope);
             added.report.errors = report_once(run, &added.answers);
+            added
+                .report
+                .warnings
+                .extend(name_once(run, &added.left_behind));
             Ok(added.report)
         })
     }
@@ -105,7 +118,7 @@ impl OptOutJob {
     fn add(&self, operator: &Operator, output: &[u8], who: &str) -> Result<Added, Refusal> {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let name = &self.run.name;
-        let is_shared = !operator.settings.sources.is_empty();
+        let is_shared = jobs::shared::has_peers(&*operator.read()?)?;
         let scope = opt_outs::scope::checked(&self.covers, operator)?;
         let output = if self.is_outdated(operator)? {
             &[]
@@ -115,40 +128,21 @@ impl OptOutJob {
         let mut answers = Answers::read(output, self.format, operator.settings.agent.region)?;
         let mut difference = Difference::of(operator, name, &answers, &scope)?;
 
-        let selected = answers.refusing.len();
-        let mut request = ImportOptOuts {
-            recipients: std::mem::take(&mut difference.new),
-            covers: scope.clone(),
-            note: Some(opt_outs::note_of_job(name, self.note.as_deref())),
-            dry_run: self.dry_run,
-        };
-        let mut done = OptOutsChanged::default();
-        if is_shared {
-            let refusing = std::mem::take(&mut answers.refusing);
-            request.recipients = opt_outs::without_known(operator, refusing, &scope)?;
-            done = request.answer(operator, who)?;
-        } else {
-            let valid = request.validate(&scope, &operator.settings, &mut done);
-            done.changed = valid.len() as u32;
-            if !self.dry_run {
-                refusals::add(operator, name, &valid, &scope, who)?;
-            }
-        }
-        for (index, why) in &done.bad {
-            answers.invalid.add(None, &request.recipients[*index], why);
-        }
+        let invalid_cells = answers.invalid.count;
+        let new = std::mem::take(&mut difference.new);
+        let (imports, warnings) = self.imports(operator, new, is_shared, &mut answers.invalid)?;
+        let rejected = (answers.invalid.count - invalid_cells) as usize;
 
+        let new: usize = imports.iter().map(|import| import.recipients.len()).sum();
         let mut report = OptOutsReport {
-            new: done.changed,
-            known: (selected - done.bad.len()) as u32 - done.changed,
+            new: new as u32,
+            known: (difference.selected - rejected - new) as u32,
             invalid: answers.invalid.count,
+            refusing: answers.refusing.len() as u32,
             agreeing: answers.agreeing.len() as u32,
             empty: answers.empty,
             ..OptOutsReport::default()
         };
-        if done.changed > 0 {
-            report.warnings = done.warnings;
-        }
 
         let before = if is_shared {
             report.known.max(difference.stored)
@@ -156,18 +150,77 @@ impl OptOutJob {
             difference.stored
         };
         let has_doubled = report.new > before.max(ADDED_MAX);
-        let job = self.note_additions(operator, has_doubled)?;
+        let job = self.store_guards(operator, &difference, has_doubled)?;
         if difference.needs_person(&job, has_doubled, self.confirmed) {
             report.unconfirmed = Some(difference.ending());
         } else {
             report.ended = difference.ending();
         }
+
+        if !imports.is_empty() {
+            report.warnings = match (self.dry_run, is_shared) {
+                (true, _) => warnings,
+                (false, true) => publish(operator, imports, who)?,
+                (false, false) => {
+                    refusals::note(operator, name, &scope)?;
+                    for import in imports {
+                        refusals::add(operator, name, &import.recipients, &import.covers, who)?;
+                    }
+                    warnings
+                }
+            };
+            let mut seen = HashSet::new();
+            report
+                .warnings
+                .retain(|warning| seen.insert(warning.clone()));
+        }
+
+        // An inverted query would name those who refuse.
+        let mut left_behind = Vec::new();
+        if report.unconfirmed.is_none() && !has_doubled {
+            left_behind = LeftBehind::find(operator, name, &difference.agreeing)?;
+        }
         Ok(Added {
             answers,
             difference,
             job,
+            scope,
+            left_behind,
             report,
         })
+    }
+
+    /// The valid numbers that must be added in each scope, and what `suppress import` says about them.
+    fn imports(
+        &self,
+        operator: &Operator,
+        new: Vec<(Covers, Vec<String>)>,
+        is_shared: bool,
+        invalid: &mut Invalid,
+    ) -> Result<(Vec<ImportOptOuts>, Vec<String>), Refusal> {
+        let mut checked = OptOutsChanged::default();
+        let mut imports = Vec::new();
+        for (covers, mut recipients) in new {
+            if is_shared {
+                recipients = opt_outs::without_known(operator, recipients, &covers)?;
+            }
+            let mut import = ImportOptOuts {
+                recipients,
+                covers,
+                note: Some(note_of_job(&self.run.name, self.note.as_deref())),
+                dry_run: false,
+            };
+
+            let valid = import.validate(&import.covers, &operator.settings, &mut checked);
+            for (index, why) in checked.bad.drain(..) {
+                invalid.add(None, &import.recipients[index], &why);
+            }
+            if !valid.is_empty() {
+                import.recipients = valid;
+                imports.push(import);
+            }
+        }
+        Ok((imports, checked.warnings))
     }
 
     /// Whether a later run has succeeded since this one began, or the refusals were forgotten since.
@@ -183,24 +236,39 @@ impl OptOutJob {
         Ok(is_overtaken && (job.failure.is_none() || !refusing.awaited_scopes.is_empty()))
     }
 
-    /// Stores the job's note, and whether a later run `has_doubled` its refusals.
-    fn note_additions(
+    /// Stores the job, its note, and what speaks against its query. That comes before any refusal, because
+    /// the next run could not see it again after a kill.
+    fn store_guards(
         &self,
         operator: &Operator,
+        difference: &Difference,
         has_doubled: bool,
     ) -> Result<RefusingJob, Refusal> {
-        let stored = RefusingJob::named(&*operator.read()?, &self.run.name)?;
+        let name = self.run.name.clone();
+        let stored = RefusingJob::named(&*operator.read()?, &name)?;
+        let record = jobs::named(&*operator.read()?, &name)?;
         let is_first = stored
             .as_ref()
-            .is_none_or(|job| !job.awaited_scopes.is_empty());
+            .is_none_or(|job| !job.awaited_scopes.is_empty())
+            || record
+                .as_ref()
+                .is_some_and(|job| job.last_success_ms().is_none());
 
         let mut job = stored.clone().unwrap_or_default();
         job.note.clone_from(&self.note);
         if has_doubled && !is_first {
             job.doubled_at_ms = Some(clock::wall_ms());
         }
-        if !self.dry_run && stored.as_ref() != Some(&job) {
-            self.store(operator, job.clone())?;
+        if job.unconfirmed.is_none() && difference.needs_person(&job, has_doubled, self.confirmed) {
+            job.unconfirmed = Some(difference.ending());
+        }
+
+        if !self.dry_run && (record.is_none() || stored.as_ref() != Some(&job)) {
+            let (guards, overdue_ms) = (job.clone(), self.run.overdue_ms);
+            operator.write(move |turn| {
+                turn.introduce_job(&name, overdue_ms)?;
+                turn.store_refusing_job(&name, &guards)
+            })?;
         }
         Ok(job)
     }
@@ -208,7 +276,9 @@ impl OptOutJob {
     /// Ends the refusals that may end. With that, the job has read all of its refusals.
     fn end(&self, operator: &Operator, added: &Added, who: &str) -> Result<(), Refusal> {
         let report = &added.report;
-        if report.new + report.known + report.agreeing == 0 && !added.job.awaited_scopes.is_empty()
+        if report.new + report.known + report.agreeing == 0
+            && !added.job.awaited_scopes.is_empty()
+            && opt_outs::has_had_refusals(operator, &self.run.name)?
         {
             let text = "its query has returned no valid answer, so it cannot have read its refusals again. Correct the query";
             return Err(Refusal::new(Kind::No, text));
@@ -224,14 +294,10 @@ impl OptOutJob {
             ..added.job.clone()
         };
         if job != added.job {
-            self.store(operator, job)?;
+            let name = self.run.name.clone();
+            operator.write(move |turn| turn.store_refusing_job(&name, &job))?;
         }
         Ok(())
-    }
-
-    fn store(&self, operator: &Operator, job: RefusingJob) -> Result<(), Refusal> {
-        let name = self.run.name.clone();
-        operator.write(move |turn| turn.store_refusing_job(&name, &job))
     }
 
     fn preview(
@@ -242,8 +308,10 @@ impl OptOutJob {
         let Added {
             answers,
             mut report,
+            left_behind,
             ..
         } = added;
+        report.warnings.extend(left_behind::explain(&left_behind));
         for (masked, why) in answers.invalid.cells.values() {
             report.errors.push(format!("{masked}: {why}"));
         }
@@ -263,6 +331,35 @@ impl OptOutJob {
         let job = jobs::named(&*operator.read()?, &self.run.name)?;
         Ok(findings(&answers).preview(job.as_ref(), report))
     }
+}
+
+/// Adds ordinary opt-outs, and returns the warnings.
+fn publish(
+    operator: &Operator,
+    imports: Vec<ImportOptOuts>,
+    who: &str,
+) -> Result<Vec<String>, Refusal> {
+    let mut warnings = Vec::new();
+    for import in imports {
+        warnings.extend(import.answer(operator, who)?.warnings);
+    }
+    Ok(warnings)
+}
+
+/// Records the members who are blocked in vain, and names those that are new.
+fn name_once(run: &mut Run<'_>, all: &[LeftBehind]) -> Vec<String> {
+    let cause = format!(
+        "is yes, but an opt-out from an earlier run still blocks that member, so see `sudo onceward job {} --dry-run`",
+        run.job.name
+    );
+    for one in all {
+        let input = UnusedInput::new(&run.origin(), None, CONSENT, &cause);
+        run.invalid.insert(one.digest(), input);
+    }
+    left_behind::explain(
+        all.iter()
+            .filter(|one| !run.reported.contains(&one.digest())),
+    )
 }
 
 /// Records the invalid numbers and the unknown words, and describes those that are new. A word is

@@ -1,155 +1,29 @@
-//! Adds, ends and forgets the refusals of a job of opt-outs.
+//! Adds and forgets the refusals of a job of opt-outs.
 //!
-//! # Invariants
+//! # Invariant
 //!
-//! - **Only a written yes ends a refusal,** or another refusal of that number which replaces it. A
-//!   query that loses rows ends none.
-//! - **A run that would end many ends none, and nor does a later one,** until a person confirms
-//!   their number. An inverted query could otherwise end them a few at a time.
-//! - **Messages wait while refusals are forgotten** (`first_run::lacks_refusals`).
-
-use std::collections::{HashMap, HashSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+//! **Messages wait while refusals are forgotten** (`first_run::lacks_refusals`).
 
 use serde::{Deserialize, Serialize};
 
-use super::consent::Answers;
 use super::run::Run;
+use crate::base::kill;
 use crate::model::recipient;
-use crate::operations::opt_outs::{Covers, Origin};
+use crate::operations::opt_outs::Covers;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
 use crate::store::inbox::{By, Did, jobs};
 use crate::store::outbox::suppress::refusing_jobs;
 
-/// The most refusals that a run ends without a person.
-const ENDED_MAX: u32 = 50;
-const ROWS_PER_TURN: usize = 1_000;
+pub(super) const ROWS_PER_TURN: usize = 1_000;
 
-/// Held from a comparison with the stored refusals until its last write.
-pub(super) fn exclude_others() -> MutexGuard<'static, ()> {
-    static CHANGING: Mutex<()> = Mutex::new(());
-    CHANGING.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// A stored row that is to be deleted.
-#[derive(Clone)]
-struct Ending {
-    id: i64,
-    /// The masked number. `None` if that frees nobody: in the further rows of an ambiguous number,
-    /// and if a wider refusal replaces the row.
-    masked: Option<String>,
-}
-
-/// How a run's answers differ from the job's refusals.
-pub(super) struct Difference {
-    /// The number of refusals before the run.
-    pub(super) stored: u32,
-    /// The numbers that refuse, and have no refusal with the run's scope. Each is there once.
-    pub(super) new: Vec<String>,
-    endings: Vec<Ending>,
-}
-
-impl Difference {
-    pub(super) fn of(
-        operator: &Operator,
-        job: &str,
-        answers: &Answers,
-        scope: &Covers,
-    ) -> Result<Self, Refusal> {
-        let region = operator.settings.agent.region;
-        let phone_of = |text: &String| recipient::keys(text, region).into_iter().next();
-        let agreeing = HashSet::<String>::from_iter(answers.agreeing.iter().filter_map(phone_of));
-
-        // For each number that refuses, its place among the answers, until it turns out to be known.
-        let mut refusing = HashMap::new();
-        for (at, text) in answers.refusing.iter().enumerate() {
-            refusing.extend(phone_of(text).map(|phone| (phone, Some(at))));
-        }
-
-        let names = Origin::names(operator)?;
-        let mut stored = 0;
-        let mut endings = Vec::new();
-        refusals::for_each(&*operator.read()?, job, |refusal| {
-            stored += u32::from(refusal.is_main);
-            let mut is_widened = false;
-            let ends = match refusing.get_mut(&refusal.phone) {
-                Some(place) if refusal.scope.is_same(scope) => {
-                    *place = None;
-                    false
-                }
-                // The job's file has another scope now.
-                Some(_) => {
-                    let destination = names.current(&refusal.scope.destination).to_owned();
-                    is_widened = scope.includes(&Covers {
-                        destination,
-                        ..refusal.scope.clone()
-                    });
-                    answers.has_consent_column
-                }
-                None => agreeing.contains(&refusal.phone),
-            };
-
-            if ends {
-                let masked = || words::masked(&recipient::stored_form(&refusal.phone, region));
-                endings.push(Ending {
-                    id: refusal.id,
-                    masked: (refusal.is_main && !is_widened).then(masked),
-                });
-            }
-        })?;
-
-        let mut places = Vec::from_iter(refusing.into_values().flatten());
-        places.sort_unstable();
-        let new = places
-            .into_iter()
-            .map(|at| answers.refusing[at].clone())
-            .collect();
-        Ok(Self {
-            stored,
-            new,
-            endings,
-        })
-    }
-
-    pub(super) fn ending(&self) -> u32 {
-        self.endings
-            .iter()
-            .filter(|row| row.masked.is_some())
-            .count() as u32
-    }
-
-    /// Whether a person must confirm the endings first. `confirmed` is the number that one has agreed to.
-    pub(super) fn needs_person(
-        &self,
-        job: &RefusingJob,
-        has_doubled: bool,
-        confirmed: Option<u32>,
-    ) -> bool {
-        let seems_inverted = has_doubled && 2 * self.ending() > self.stored;
-        match confirmed {
-            Some(count) => self.ending() > count,
-            None => self.ending() > ENDED_MAX || seems_inverted || job.unconfirmed.is_some(),
-        }
-    }
-
-    pub(super) fn end(&self, operator: &Operator, job: &str, who: &str) -> Result<(), Refusal> {
-        for rows in self.endings.chunks(ROWS_PER_TURN) {
-            let rows = rows.to_vec();
-            let by = By::new(who, Did::OptIn, Some(format!("job {job}")));
-            operator.write(move |turn| {
-                for row in &rows {
-                    turn.delete_refusal(row.id)?;
-                    if let Some(masked) = &row.masked {
-                        turn.audit(&by, masked, None, None)?;
-                    }
-                }
-                Ok(())
-            })?;
-        }
-        Ok(())
-    }
+/// Notes in `outbox.db` that the job has refusals. Call it before adding any.
+pub(super) fn note(operator: &Operator, job: &str, scope: &Covers) -> Result<(), Refusal> {
+    let (name, scope) = (job.to_owned(), scope.clone());
+    Ok(operator
+        .outbox
+        .write(1, move |tx| refusing_jobs::note(tx, &name, &scope))?)
 }
 
 pub(super) fn add(
@@ -159,15 +33,6 @@ pub(super) fn add(
     scope: &Covers,
     who: &str,
 ) -> Result<(), Refusal> {
-    if numbers.is_empty() {
-        return Ok(());
-    }
-
-    let (name, noted) = (job.to_owned(), scope.clone());
-    operator
-        .outbox
-        .write(1, move |tx| refusing_jobs::note(tx, &name, &noted))?;
-
     let region = operator.settings.agent.region;
     for numbers in numbers.chunks(ROWS_PER_TURN) {
         let target = match numbers {
@@ -185,6 +50,7 @@ pub(super) fn add(
             turn.audit(&by, &target, None, None)
         })?;
         operator.running()?.note_new_refusals();
+        let _ = kill::point("job-after-refusals");
     }
     Ok(())
 }
@@ -204,7 +70,7 @@ impl Request for ForgetRefusals {
     type Answer = String;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
-        let _only_change = exclude_others();
+        let _only_change = refusals::exclude_others();
         let _no_run = Run::exclude_others();
         let name = &self.job;
         let job = jobs::named(&*operator.read()?, name)?;
@@ -214,7 +80,7 @@ impl Request for ForgetRefusals {
         let mut scopes = Vec::<Covers>::new();
         refusals::for_each(&*operator.read()?, name, |refusal| {
             ids.push(refusal.id);
-            count += u32::from(refusal.is_main);
+            count += u32::from(refusal.is_main());
             if !scopes.iter().any(|scope| scope.is_same(&refusal.scope)) {
                 scopes.push(refusal.scope);
             }
@@ -230,7 +96,7 @@ impl Request for ForgetRefusals {
             let consequence = match job {
                 Some(_) => {
                     "Their messages wait for its next run. That run cannot bring back the refusal of a member whose row is \
-                            gone or whose flag is empty, so she gets messages again."
+                            gone, so she gets messages again."
                 }
                 None => "The job was removed, so those customers get messages again.",
             };
@@ -266,7 +132,7 @@ impl Request for ForgetRefusals {
 pub(super) fn retire(operator: &Operator, job: &str) -> Result<u32, Refusal> {
     let mut count = 0;
     refusals::for_each(&*operator.read()?, job, |refusal| {
-        count += u32::from(refusal.is_main)
+        count += u32::from(refusal.is_main())
     })?;
     if count == 0 {
         let name = job.to_owned();

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{channel, opt_out_validity};
-use crate::config::Settings;
+use crate::config::{Settings, job_file};
 use crate::model::content::{self, Native};
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
@@ -41,6 +41,17 @@ pub struct OptOut {
     #[serde(skip)]
     #[arg(skip)]
     pub job: Option<String>,
+}
+
+impl From<&job_file::OptOuts> for OptOut {
+    fn from(options: &job_file::OptOuts) -> Self {
+        Self {
+            destination: options.dest.clone(),
+            channel: options.channel.clone(),
+            class: options.class.clone().unwrap_or_default(),
+            job: None,
+        }
+    }
 }
 
 /// In the reason of a skipped message, the words before the name of the job that refuses it.
@@ -132,6 +143,15 @@ impl OptOut {
             && (self.class.is_empty() || self.class == other.class)
             && (self.covers_all_channels()
                 || channel::normalize(&self.channel) == channel::normalize(&other.channel))
+    }
+
+    /// The part of this scope that is advertising, if it has any.
+    pub(crate) fn only_advertising(&self) -> Option<Self> {
+        let advertising = Self {
+            class: Class::Advertising.as_str().to_owned(),
+            ..self.clone()
+        };
+        self.includes(&advertising).then_some(advertising)
     }
 
     /// Whether both are spellings of the same scope.

@@ -30,10 +30,13 @@ mod older_application;
 mod one_token;
 #[path = "../support/one_token_vendor.rs"]
 mod one_token_vendor;
+#[path = "../support/postgres.rs"]
+mod postgres;
 mod proxy;
 mod replaced;
 mod retention;
 mod second_thoughts;
+mod sign_ups;
 mod slips;
 #[path = "../support/mod.rs"]
 mod support;

@@ -85,7 +85,7 @@ fn a_coupon_goes_exactly_to_the_members_who_agree() {
             let member = dice.u32(MEMBERS);
             println!("{step:?} {member}");
             shop.take(step, member);
-            shop.judge(&shop.advertise("after"));
+            shop.advertise_after_a_step();
             shop.steps += 1;
         }
     }
@@ -229,7 +229,28 @@ impl Shop {
             .collect()
     }
 
-    /// Coupons that are due must wait for the run. Those that a refusal stops at once stay SKIPPED.
+    /// The coupons that the job refuses wait for a run, which here reads the flags of the last one.
+    fn advertise_after_a_step(&self) {
+        let coupons = self.advertise("after");
+        let count = |condition: &str| {
+            let sql = format!(
+                "SELECT count(*) FROM inbox WHERE dedup_key GLOB 'after:{}:*' AND ({condition})",
+                self.steps
+            );
+            self.world.ask("inbox", &sql)
+        };
+        let waits = "reason GLOB 'JOB_WAIT:*'";
+        wait("each waits or has ended", || {
+            count(&format!("status IN ('SENT', 'SKIPPED') OR {waits}")) == Some(MEMBERS.end)
+        });
+
+        if count(waits) != Some(0) {
+            run(&self.world, &["withdrawals"]);
+        }
+        self.judge(&coupons);
+    }
+
+    /// Coupons that are due must wait for the run. Those that an opt-out stops at once stay SKIPPED.
     fn advertise_before_a_run(&mut self) {
         let coupons = self.advertise("before");
         let settled = format!(

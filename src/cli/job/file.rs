@@ -15,9 +15,9 @@ use crate::base::text::invisible;
 use crate::base::text::lines::read_file;
 use crate::base::text::pattern::captures;
 use crate::base::user;
+use crate::config::job_file::{self, OptOuts};
 use crate::config::{JOBS_FOLDER, Secret, Settings};
 use crate::lists::ListOptions;
-use crate::operations::opt_outs::Covers;
 use crate::operations::{Kind, Refusal};
 use crate::settings::secret::{Reading, Secrets};
 
@@ -40,30 +40,6 @@ pub(super) enum Selects {
     /// A list, with the options in `[reminders]`.
     Reminders(Box<ListOptions>),
     OptOuts(OptOuts),
-}
-
-/// `[opt_outs]`: the scope and the note of `suppress import`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct OptOuts {
-    /// Required, because leaving it out by mistake would block order messages too.
-    class: Option<String>,
-    #[serde(default)]
-    channel: String,
-    #[serde(default)]
-    dest: String,
-    pub(super) note: Option<String>,
-}
-
-impl OptOuts {
-    pub(super) fn covers(&self) -> Covers {
-        Covers {
-            destination: self.dest.clone(),
-            channel: self.channel.clone(),
-            class: self.class.clone().unwrap_or_default(),
-            job: None,
-        }
-    }
 }
 
 pub(super) struct Database {
@@ -169,8 +145,7 @@ impl JobFile {
 
 /// Splits a job's file into its header and its query.
 fn split(text: &str) -> Result<(Header, String), String> {
-    let Some(comment) = captures!(r"(?s)^\s*/\*(.*?)\*/", text).and_then(|found| found.get(1))
-    else {
+    let Some(comment) = job_file::comment(text) else {
         return Err(
             "must begin with a comment between /* and */ that names the database. See `onceward job --help`"
                 .into(),

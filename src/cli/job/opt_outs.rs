@@ -2,11 +2,12 @@
 
 use std::io::{IsTerminal, stdin};
 
-use super::file::{JobFile, OptOuts};
+use super::file::JobFile;
 use super::{Job, TIMEOUT_MAX, client, print_warnings, program, submit};
 use crate::cli::input;
 use crate::cli::print::{self, errln, outln};
 use crate::cli::reach::Context;
+use crate::config::job_file::OptOuts;
 use crate::jobs::{JobRun, OptOutJob, OptOutsReport};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
@@ -51,7 +52,7 @@ impl Job<'_> {
         let mut request = OptOutJob {
             run,
             format,
-            covers: options.covers(),
+            covers: options.into(),
             note: options.note.clone(),
             dry_run: self.dry_run,
             confirmed: None,
@@ -111,9 +112,9 @@ fn print_report(report: &OptOutsReport, request: &OptOutJob) {
         report.invalid
     );
     if request.dry_run {
-        let refusing = report.new + report.known;
         outln!(
-            "In the result: {refusing} refuse, {} agree, {} have no flag.",
+            "In the result: {} refuse, {} agree, {} have no flag. Without a flag, a member gets no advertising.",
+            report.refusing,
             report.agreeing,
             report.empty
         );

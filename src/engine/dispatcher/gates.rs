@@ -17,6 +17,7 @@
 //!   outbox.
 //! - If a hold can meet a list, `src/lists/preview/forecast.rs` predicts it.
 
+use std::slice;
 use std::time::{Duration, Instant};
 
 use super::failover::Placement;
@@ -27,9 +28,10 @@ use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{Occasion, ReasonCode};
-use crate::policy::{Stage, Verdict, wait_for_clock};
+use crate::policy::{Stage, Verdict, consent, wait_for_clock};
 use crate::store::inbox::doubt::restore;
 use crate::store::inbox::jobs::first_run;
+use crate::store::inbox::jobs::refused::Refused;
 use crate::store::inbox::record::age;
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::rules::holds::Subject;
@@ -366,7 +368,7 @@ fn keeps_its_number(
 }
 
 /// Skips the message if its recipient has opted out. If the opt-out covers only the fallback, moves
-/// the message back instead.
+/// the message back instead. A job's refusal may have to be read again first.
 fn not_opted_out(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
@@ -375,10 +377,28 @@ fn not_opted_out(
         return Ok(Decision::Pass);
     };
 
-    match planner.return_to_origin(&candidate.waiting)? {
-        Placement::Moved => Ok(Decision::Recorded),
-        Placement::Stays => Ok(Decision::End(Status::Skipped, reason)),
+    if let Placement::Moved = planner.return_to_origin(&candidate.waiting)? {
+        return Ok(Decision::Recorded);
     }
+
+    let Waiting { id, message, .. } = &candidate.waiting;
+    let settings = planner.rules.policy.settings();
+    let mut covering = opt_outs::of_recipient(planner.turn, message, planner.region)?;
+    covering.retain(|one| consent::judge_at(settings, slice::from_ref(one), message).is_some());
+
+    let running = planner
+        .mono
+        .saturating_duration_since(planner.jobs_awaited_since);
+    let refused = Refused {
+        message,
+        taken_at_ms: planner.turn.taken_at_ms(*id)?,
+        started_ms: planner.now.ms - clock::ms(running),
+        now_ms: planner.now.ms,
+    };
+    Ok(match refused.wait(planner.turn, &covering)? {
+        Some((until_ms, reason)) => Decision::Postpone { until_ms, reason },
+        None => Decision::End(Status::Skipped, reason),
+    })
 }
 
 /// Checks the send time, the deadline, lateness, the hours for advertising, and the allowed

@@ -117,8 +117,12 @@ impl Link {
 
     fn opt_outs_of(&self, rows: &[Row]) -> rusqlite::Result<Vec<Vec<OptOut>>> {
         let region = self.context.dispatcher.opt_outs.region;
-        rows.iter()
-            .map(|row| inbox::opt_outs::of_recipient(&self.inbox, &row.message, region))
-            .collect()
+        let of_row = |row: &Row| {
+            let mut found = inbox::opt_outs::of_recipient(&self.inbox, &row.message, region)?;
+            // A job's refusal is judged only when the message is due.
+            found.retain(|one| one.job.is_none());
+            Ok(found)
+        };
+        rows.iter().map(of_row).collect()
     }
 }

@@ -150,7 +150,12 @@ impl Worker {
             }
         };
         if let Some(reason) = consent::judge_at(self.policy.settings(), &opt_outs, message) {
-            return Err(not_sent(NotSentKind::NotAllowed, reason));
+            // The next claim decides whether a job's refusal is final.
+            let kind = match consent::refusing_job(&reason) {
+                Some(_) => NotSentKind::Postponed,
+                None => NotSentKind::NotAllowed,
+            };
+            return Err(not_sent(kind, reason));
         }
 
         let now = clock::now();

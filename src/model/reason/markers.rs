@@ -6,6 +6,8 @@ pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that 
 /// Holds a message that was fetched from a shared outbox, until the action that fetched it is
 /// applied.
 pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";
+/// A `GLOB` pattern for the reason of a message that a job refuses, and that waits for its next run.
+pub(crate) const WAITS_FOR_FLAG: &str = "JOB_WAIT: the job *";
 /// The detail of HOLD and CANCEL when the operator wrote no note.
 pub(crate) const NO_NOTE: &str = "no reason given";
 /// The audit note of an outcome that was settled on the page.

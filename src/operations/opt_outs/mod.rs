@@ -7,6 +7,7 @@
 mod add;
 mod lift;
 mod list;
+mod lost;
 mod of_jobs;
 mod origin;
 mod remove;
@@ -23,7 +24,8 @@ pub(crate) use self::add::ImportOptOuts;
 pub(crate) use self::lift::Lifting;
 pub use self::list::ListOptOuts;
 pub(crate) use self::list::OptOutPage;
-pub(crate) use self::of_jobs::{await_lost_refusals, note_of_job, way_to_end, without_known};
+pub(crate) use self::lost::{await_lost_refusals, has_had_refusals};
+pub(crate) use self::of_jobs::{way_to_end, without_known};
 pub(crate) use self::origin::Origin;
 pub use self::remove::RemoveOptOuts;
 use crate::base::text::remark::Remark;

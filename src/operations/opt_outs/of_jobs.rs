@@ -1,31 +1,21 @@
 //! What the commands know about jobs of opt-outs: their own refusals, and the ordinary opt-outs that
-//! they add with a shared outbox, whose notes name the job.
+//! they add beside other agents, whose notes name the job.
 
 use std::collections::{BTreeSet, HashSet};
 
 use rusqlite::Connection;
 
-use super::{Covers, Listed, find, in_outbox};
+use super::{Covers, Listed, find};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::jobs;
 use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
-use crate::store::outbox::suppress::refusing_jobs;
-use crate::store::outbox::suppress::rows::JOB_NOTE;
 
 /// The number of recipients that are looked up at a time.
 const BATCH: usize = 10_000;
 /// Subtracted from a refusal's id in the list, where the refusals follow all opt-outs.
 const LISTED_BELOW: i64 = 1 << 50;
-
-/// Such as `job:withdrawals`, followed by a space and the job's own note.
-pub(crate) fn note_of_job(job: &str, note: Option<&str>) -> String {
-    match note {
-        Some(note) => format!("{JOB_NOTE}{job} {note}"),
-        None => format!("{JOB_NOTE}{job}"),
-    }
-}
 
 /// The numbers that have no opt-out with this scope, each once. That of an erased customer counts,
 /// so that her number is not stored again.
@@ -120,21 +110,4 @@ pub(super) fn remarks(operator: &Operator, recipients: &[String]) -> Result<Vec<
         names.extend(found.into_iter().filter_map(|refusal| refusal.scope.job));
     }
     names.iter().map(|name| way_to_end(&inbox, name)).collect()
-}
-
-/// Makes messages wait for each job whose refusals may be lost. Returns a line about each.
-pub(crate) fn await_lost_refusals(operator: &Operator) -> Result<String, Refusal> {
-    let noted = in_outbox(operator, refusing_jobs::all)?;
-    let started = operator.running()?.started;
-    operator.write(move |turn| {
-        let mut lines = String::new();
-        for (name, scope) in &noted {
-            if turn.await_lost_refusals(name, scope, started)? {
-                lines += &format!(
-                    "Messages that the job {name} may refuse wait for its next run. If it is retired, run `onceward source remove --job {name}`.\n"
-                );
-            }
-        }
-        Ok(lines)
-    })
 }

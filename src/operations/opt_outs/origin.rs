@@ -67,8 +67,8 @@ pub(super) fn ways_back(
         }
     }
 
-    // Only with a shared outbox do jobs add opt-outs.
-    if operator.settings.sources.is_empty() {
+    // Only beside other agents do jobs add opt-outs.
+    if !jobs::shared::has_peers(&*operator.read()?)? {
         return Ok(remarks);
     }
 

@@ -7,6 +7,7 @@ use super::OwnFiles;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use, dropped_sync};
+use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::opt_outs::reported::ReportedOptOut;
 use crate::store::outbox::sqlite::put::force_sync_on_commit;
 use crate::store::outbox::suppress::{BATCH, rows};
@@ -22,18 +23,26 @@ pub(super) fn copy_reported(
         return Ok(());
     }
 
-    copy(&OUTBOX.open(&files.outbox, Use::Own)?, &batch)
-        .map_err(|error| DbError::new(&files.outbox, error))?;
+    store(
+        files,
+        &Vec::from_iter(batch.iter().map(ReportedOptOut::row)),
+    )?;
 
     // The dispatcher reports its own failure, and the next round repeats the copy.
     let _ = dispatcher.write(move |turn| turn.mark_opt_outs_copied(&batch));
     Ok(())
 }
 
-fn copy(outbox: &Connection, batch: &[ReportedOptOut]) -> rusqlite::Result<()> {
+/// Adds opt-outs durably.
+pub(super) fn store(files: &OwnFiles, batch: &[OptOutRow]) -> Result<(), DbError> {
+    insert(&OUTBOX.open(&files.outbox, Use::Own)?, batch)
+        .map_err(|error| DbError::new(&files.outbox, error))
+}
+
+fn insert(outbox: &Connection, batch: &[OptOutRow]) -> rusqlite::Result<()> {
     let tx = Transaction::new_unchecked(outbox, TransactionBehavior::Immediate)?;
     for opt_out in batch {
-        rows::insert(&tx, &opt_out.row())?;
+        rows::insert(&tx, opt_out)?;
     }
 
     force_sync_on_commit(&tx)?;

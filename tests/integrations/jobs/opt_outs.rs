@@ -106,7 +106,7 @@ fn a_member_who_withdraws_gets_no_coupon_even_after_a_stop() {
 
     enqueue(&shop, "order", 3, &[]);
     let waiting =
-        "SELECT count(*) FROM inbox WHERE status = 'PENDING' AND reason GLOB '*first run*'";
+        "SELECT count(*) FROM inbox WHERE status = 'PENDING' AND reason GLOB 'JOB_WAIT:*'";
     shop.world.hurry("only the order has gone", || {
         shop.texts() == ["order 3"] && shop.world.ask("inbox", waiting) == Some(2)
     });
@@ -137,6 +137,7 @@ fn a_member_who_agrees_gets_the_next_coupon_unless_she_has_refused_by_phone() {
         let sql =
             format!("SELECT status FROM inbox WHERE dedup_key GLOB '{name}*' ORDER BY dedup_key");
         wait(expected, || {
+            shop.job(0, &JOB);
             shop.world.rows("inbox", &sql).replace('\n', " ") == expected
         });
     };

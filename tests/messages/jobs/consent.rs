@@ -10,11 +10,11 @@ use super::members::{coupon, job_command, number, run, set_flags, write_job};
 use super::problems;
 use crate::support::{Agent, World, programs, reason, wait};
 
-const JOB: [&str; 1] = ["withdrawals"];
+pub(super) const JOB: [&str; 1] = ["withdrawals"];
 const FORGET: [&str; 4] = ["suppress", "remove", "--job=withdrawals", "--yes"];
 const REMOVE: [&str; 4] = ["source", "remove", "--job", "withdrawals"];
 
-fn shop() -> (World, Agent) {
+pub(super) fn shop() -> (World, Agent) {
     let world = World::new();
     world.set_time_of_day(10);
     write_job(&world, "withdrawals", "ADVERTISING");
@@ -23,38 +23,48 @@ fn shop() -> (World, Agent) {
 }
 
 #[track_caller]
-fn read<'a>(world: &World, flags: impl IntoIterator<Item = (u32, &'a str)>) -> String {
+pub(super) fn read<'a>(world: &World, flags: impl IntoIterator<Item = (u32, &'a str)>) -> String {
     set_flags(world, flags);
     run(world, &JOB)
 }
 
 /// Members 1 to 200, of whom these refuse.
-fn refusing(members: std::ops::RangeInclusive<u32>) -> impl Iterator<Item = (u32, &'static str)> {
+pub(super) fn refusing(
+    members: std::ops::RangeInclusive<u32>,
+) -> impl Iterator<Item = (u32, &'static str)> {
     (1..=200).map(move |id| (id, if members.contains(&id) { "N" } else { "Y" }))
 }
 
-fn refused(world: &World) -> String {
+pub(super) fn refused(world: &World) -> String {
     let sql =
         "SELECT CAST(substr(phone, -4) AS INTEGER) FROM v_opt_out WHERE job IS NOT NULL ORDER BY 1";
     world.rows("inbox", sql).replace('\n', " ")
 }
 
-fn count(world: &World) -> i64 {
+pub(super) fn count(world: &World) -> i64 {
     world
         .ask("inbox", "SELECT count(*) FROM v_opt_out")
         .unwrap()
 }
 
 #[track_caller]
-fn waits_for_the_job(world: &World, id: &str) {
+pub(super) fn waits_for_the_job(world: &World, id: &str) {
     wait("it waits for the job", || {
         let sql = format!("SELECT reason GLOB 'JOB_WAIT:*' FROM inbox WHERE message_id = '{id}'");
         world.ask("inbox", &sql) == Some(true)
     });
 }
 
+/// The message waits for the job, whose next run skips it.
 #[track_caller]
-fn assert_has(text: &str, part: &str) {
+fn is_skipped_by_a_run(world: &World, id: &str) {
+    waits_for_the_job(world, id);
+    run(world, &JOB);
+    world.ends(id, "SKIPPED", 0);
+}
+
+#[track_caller]
+pub(super) fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "{text}");
 }
 
@@ -77,13 +87,13 @@ fn only_a_yes_ends_a_refusal() {
     ];
     set_flags(&world, flags);
     let said = run(&world, &["withdrawals", "--dry-run"]);
-    assert_has(&said, "1 refusal would be added, 3 would be ended");
+    assert_has(&said, "2 refusals would be added, 3 would be ended");
     assert_has(&said, "\"maybe\" is neither yes nor no");
     assert_has(&said, "4 refuse, 4 agree, 2 have no flag");
     assert_eq!(count(&world), 8);
 
     let said = run(&world, &JOB);
-    assert_eq!(refused(&world), "4 5 6 7 8 10");
+    assert_eq!(refused(&world), "4 5 6 7 8 9 10");
     assert_eq!(said.matches("neither yes nor no").count(), 1, "{said}");
     assert!(!said.contains("maybe"), "{said}");
     let audit = "SELECT target, note FROM audit WHERE did = 'OPT_IN' ORDER BY 1 LIMIT 1";
@@ -95,7 +105,7 @@ fn only_a_yes_ends_a_refusal() {
     assert_eq!(run(&world, &JOB).lines().count(), 1);
     read(&world, []);
     assert_eq!(world.rows("inbox", writes), before);
-    assert_eq!(refused(&world), "4 5 6 7 8 10");
+    assert_eq!(refused(&world), "4 5 6 7 8 9 10");
 }
 
 #[test]
@@ -145,6 +155,9 @@ fn a_refusal_and_an_opt_out_and_another_job_end_only_their_own() {
 
     read(&world, (1..=4).map(|id| (id, "Y")));
     let coupons = [1, 2, 3, 4, 5].map(|id| coupon(&world, &format!("coupon:{id}"), id));
+    is_skipped_by_a_run(&world, &coupons[4]);
+    read(&world, []);
+    run(&world, &["club"]);
     for (id, status) in coupons
         .iter()
         .zip(["SKIPPED", "SKIPPED", "SKIPPED", "SENT", "SKIPPED"])
@@ -367,7 +380,7 @@ fn after_its_refusals_are_forgotten_their_messages_wait_for_a_run() {
     );
 
     // Neither time, nor a run without an answer, nor an unconfirmed removal ends the wait.
-    for result in ["", "phone,consent\n", "phone,consent\nx1,N\n01020000001,\n"] {
+    for result in ["", "phone,consent\n", "phone,consent\nx1,N\n"] {
         world.write("members", result);
         let output = job_command(&world, &JOB).output().unwrap();
         assert_has(&String::from_utf8_lossy(&output.stderr), "no valid answer");
@@ -417,12 +430,12 @@ fn a_narrower_scope_replaces_the_refusals() {
     write_job(&world, "withdrawals", "");
     read(&world, [(1, "N")]);
     let order = |key| world.insert_with(key, &[("recipient", &format!("'{}'", number(1)))]);
-    world.ends(&order("first"), "SKIPPED", 0);
+    is_skipped_by_a_run(&world, &order("first"));
 
     write_job(&world, "withdrawals", "ADVERTISING");
     run(&world, &JOB);
     world.ends(&order("second"), "SENT", 1);
-    world.ends(&coupon(&world, "coupon", 1), "SKIPPED", 0);
+    is_skipped_by_a_run(&world, &coupon(&world, "coupon", 1));
 }
 
 #[test]
@@ -441,7 +454,6 @@ fn a_restore_keeps_the_refusals_of_both_files_and_a_new_server_forgets_no_job() 
     world.exits(0, &["restore", &backup]);
     let _agent = world.start();
     world.exits(0, &["adopt", "--yes"]);
-    world.ends(&coupon(&world, "first", 1), "SKIPPED", 0);
 
     // The backup lacks member 2, so the usual limit does not apply.
     let second = coupon(&world, "second", 2);
@@ -510,6 +522,7 @@ fn a_retired_job_without_refusals_stops_nothing_after_a_rebuild() {
     // It can return as a job for which nobody refuses.
     read(&world, []);
     world.exits(0, &REMOVE);
+    std::fs::remove_file(world.path("jobs/withdrawals.sql")).unwrap();
     agent.stop();
     std::fs::remove_file(world.database("inbox")).unwrap();
     world.exits(0, &["init"]);
@@ -630,7 +643,8 @@ fn the_manuals_step_before_a_downgrade_turns_the_refusals_into_opt_outs() {
 #[ignore = "a long scenario"]
 fn the_flags_of_200_000_members_fit_the_units_memory() {
     let (world, agent) = shop();
-    let row = |id| format!("0102{id:07},{}\n", if id % 10 == 0 { "N" } else { "Y" });
+    let flags = ["Y", "N", "", "", "", "", "", "", "", ""];
+    let row = |id: usize| format!("0102{id:07},{}\n", flags[id % 10]);
     world.write(
         "members",
         &format!(
@@ -638,7 +652,8 @@ fn the_flags_of_200_000_members_fit_the_units_memory() {
             String::from_iter((0..200_000).map(row))
         ),
     );
-    assert_has(&run(&world, &JOB), "20000 refusals added");
+    assert_has(&run(&world, &JOB), "180000 refusals added");
+    assert_has(&run(&world, &JOB), "0 refusals added, 0 ended");
 
     let status = std::fs::read_to_string(format!("/proc/{}/status", agent.pid())).unwrap();
     let peak = status

@@ -4,6 +4,7 @@ mod cancellations;
 mod clocks;
 mod consent;
 mod first_run;
+mod flags;
 mod large;
 mod lines;
 mod lists;

@@ -12,7 +12,7 @@ use crate::policy::consent::OptOut;
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::actions::requests::{AnsweredCancel, Decision};
 use crate::store::inbox::jobs::Job;
-use crate::store::inbox::jobs::shared::SharedJobs;
+use crate::store::inbox::jobs::shared::Peers;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
@@ -180,12 +180,17 @@ impl SharedStore for Store {
         Ok(true)
     }
 
-    fn publish_jobs(&mut self, _: &str, _: &[Job]) -> Result<bool, DbError> {
+    fn publish_jobs(
+        &mut self,
+        _: &str,
+        _: &[Job],
+        _: &[crate::policy::consent::OptOut],
+    ) -> Result<bool, DbError> {
         Ok(true)
     }
 
-    fn jobs_of_others(&mut self, _: &str) -> Result<(SharedJobs, i64), DbError> {
-        Ok(Default::default())
+    fn peers(&mut self, _: &str) -> Result<Option<Peers>, DbError> {
+        Ok(Some(Peers::default()))
     }
 
     /// The removal of an opt-out, long ago.

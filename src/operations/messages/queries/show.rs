@@ -14,6 +14,7 @@ use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::problem::ProblemKind;
+use crate::model::reason::ReasonCode;
 use crate::model::reports::Resemblance;
 use crate::model::unused::UnusedInput;
 use crate::operations::destinations::obstacle::Obstacles;
@@ -392,7 +393,10 @@ impl Story {
     /// Says that the recipient has opted out, in place of every promise to send the message.
     fn explain_opt_out(&mut self) {
         if self.message.status == Status::Pending {
-            self.next = "It will be SKIPPED: the recipient has opted out.".into();
+            // A job's next run may still end its refusal.
+            if self.message.reason_code != Some(ReasonCode::JobWait) {
+                self.next = "It will be SKIPPED: the recipient has opted out.".into();
+            }
             self.you_can.retain(|choice| choice.action != "release");
             return;
         }

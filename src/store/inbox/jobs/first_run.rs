@@ -6,13 +6,15 @@
 
 use std::time::{Duration, Instant};
 
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, Result, params};
 
+use super::shared::SharedJob;
 use super::{ENQUEUE, Job, SEND, SUPPRESS, lines, shared};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
+use crate::model::reason::markers::WAITS_FOR_FLAG;
 use crate::policy::consent::{self, OptOut};
 use crate::store::inbox::opt_outs;
 use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
@@ -30,19 +32,35 @@ pub(crate) fn reason(job: &str) -> String {
     ))
 }
 
-/// The reason to wait, if the message is in the scope of refusals that are forgotten. That wait has
-/// no limit, because everybody who has ever refused would get the message.
+/// The reason to wait, if the message is in the scope of refusals that are forgotten, or that another
+/// agent has yet to share. That wait has no limit, because everybody who has ever refused would get the message.
 pub(crate) fn lacks_refusals(
     inbox: &Turn<'_>,
     settings: &Settings,
     message: &Message,
 ) -> Result<Option<String>> {
-    for (job, scopes) in refusals::awaited(inbox)? {
+    let is_awaited = |job: &str, scopes| -> Result<bool> {
         let scopes = opt_outs::follow_destinations(inbox, message, scopes)?;
-        if consent::judge_at(settings, &scopes, message).is_some() {
-            set_meta(inbox, Meta::JobAwaited.of(&job), "")?;
+        let is_covered = consent::judge_at(settings, &scopes, message).is_some();
+        if is_covered {
+            set_meta(inbox, Meta::JobAwaited.of(job), "")?;
+        }
+        Ok(is_covered)
+    };
+
+    for (job, scopes) in refusals::awaited(inbox)? {
+        if is_awaited(&job, scopes)? {
             return Ok(Some(ReasonCode::JobWait.with(format_args!(
                 "it waits for the next run of the job {job}, which must read its refusals again"
+            ))));
+        }
+    }
+
+    for SharedJob { name, unshared, .. } in shared::of_peers(inbox)? {
+        if is_awaited(&name, unshared)? {
+            return Ok(Some(ReasonCode::JobWait.with(format_args!(
+                "it waits until another agent has shared the refusals of its job {name}. Start that agent. If it is lost, run that \
+                 job on this server, and only then `onceward source reassign`"
             ))));
         }
     }
@@ -133,18 +151,21 @@ impl Turn<'_> {
     }
 
     /// Before `adopt`: begins that wait if a restore or a rebuild may have lost refusals of this job.
-    /// Returns whether it has.
+    /// Returns whether it has. `has_refused` means that `outbox.db` knows of its refusals, and
+    /// `is_installed` that it has a file.
     pub(crate) fn await_lost_refusals(
         &self,
         name: &str,
         scope: &OptOut,
+        has_refused: bool,
+        is_installed: bool,
         started: Instant,
     ) -> Result<bool> {
         let is_whole = Witnessed::read(self)?.is_some_and(|witnessed| witnessed.covers_backup);
-        let has_none = RefusingJob::named(self, name)?.is_none();
+        let are_missing = has_refused && RefusingJob::named(self, name)?.is_none();
         let job = match super::named(self, name)? {
-            Some(job) if has_none || !(is_whole || job.is_current_at(started)) => job,
-            None if has_none => Job {
+            Some(job) if are_missing || !(is_whole || job.is_current_at(started)) => job,
+            None if are_missing || !is_whole && is_installed => Job {
                 overdue_ms: clock::ms(WAIT_MAX),
                 ..Job::new(name)
             },
@@ -164,16 +185,17 @@ impl Turn<'_> {
     }
 
     /// If any message may wait for this job, makes all that wait for a job due again, which reads
-    /// all queued messages. Their gate then decides anew.
+    /// all queued messages. Their gate then decides anew. One that has waited for its customer's flag is
+    /// due from now, so that it is not late.
     pub(crate) fn end_wait_for_job(&self, name: &str) -> Result<()> {
         if !remove_meta(self, Meta::JobAwaited.of(name))? {
             return Ok(());
         }
 
         self.execute(
-            "UPDATE inbox INDEXED BY inbox_due SET due_ms = not_before_ms, reason = NULL
+            "UPDATE inbox INDEXED BY inbox_due SET due_ms = iif(reason GLOB ?2, ?3, not_before_ms), reason = NULL
               WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND reason GLOB ?1 || ':*'",
-            [ReasonCode::JobWait.as_str()],
+            params![ReasonCode::JobWait.as_str(), WAITS_FOR_FLAG, self.now_ms],
         )
         .map(drop)
     }

@@ -5,6 +5,7 @@
 pub(crate) mod first_run;
 pub(crate) mod lines;
 pub(crate) mod printed;
+pub(crate) mod refused;
 pub(crate) mod shared;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
+use crate::policy::consent::OptOut;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::meta_keys::meta_json;
 use crate::store::inbox::{Fact, Meta, Turn, agent_id, remove_meta, set_meta};
@@ -66,6 +68,9 @@ pub(crate) struct Setup {
     pub(crate) fraction: Option<String>,
     /// The name of its list.
     pub(crate) batch: Option<String>,
+    /// The scope of its refusals.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) scope: Option<OptOut>,
 }
 
 pub(crate) fn setup(inbox: &Connection, name: &str) -> Result<Setup> {
@@ -140,6 +145,14 @@ impl Job {
     /// Whether the job has succeeded, or has first run, since this moment of this boot.
     fn is_current_at(&self, moment: Instant) -> bool {
         self.is_from_this_boot() && self.uptime_ms >= clock::uptime_ms(moment)
+    }
+
+    /// When the last run began to read, if it has succeeded in this boot.
+    fn read_from_ms(&self) -> Option<i64> {
+        let has_succeeded = self.failure.is_none() && self.last_success_ms().is_some();
+        let age_ms = clock::uptime_ms(clock::mono()) - self.started_uptime_ms;
+        (has_succeeded && self.started_boot_id == clock::boot_id())
+            .then(|| clock::wall_ms() - age_ms)
     }
 
     pub(crate) fn last_success_ms(&self) -> Option<i64> {
@@ -259,6 +272,19 @@ impl Turn<'_> {
             job.time_zone,
         ])
         .map(drop)
+    }
+
+    /// Makes a job of opt-outs known before its first run has ended, so that messages wait for it after
+    /// a crash.
+    pub(crate) fn introduce_job(&self, name: &str, overdue_ms: i64) -> Result<()> {
+        if named(self, name)?.is_some() {
+            return Ok(());
+        }
+        self.store_job(&Job {
+            command: SUPPRESS.to_owned(),
+            overdue_ms,
+            ..Job::new(name)
+        })
     }
 
     pub(crate) fn store_setup(&self, name: &str, new: &Setup) -> Result<()> {

@@ -12,6 +12,8 @@ pub(crate) mod reported;
 mod row;
 mod wiped;
 
+use std::collections::HashSet;
+
 use rusqlite::{Connection, OptionalExtension, params};
 
 pub(crate) use self::defects::{defective_rows, limited_to};
@@ -192,6 +194,36 @@ pub(crate) fn with_key(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<En
             })
         })?
         .collect()
+}
+
+/// The entry, key and scope of each opt-out whose note begins with this, and that blocks one of `keys`.
+pub(crate) fn noted_among(
+    inbox: &Connection,
+    note: &str,
+    keys: &HashSet<String>,
+) -> rusqlite::Result<Vec<(i64, String, OptOut)>> {
+    let mut select = inbox.prepare_cached(
+        "SELECT entry, keys ->> 0 AS key, destination, channel, class, NULL AS job FROM opt_out
+          WHERE note GLOB ?1 || '*' AND json_valid(keys) ORDER BY entry",
+    )?;
+
+    let mut found = Vec::new();
+    let mut rows = select.query([note])?;
+    while let Some(row) = rows.next()? {
+        if let Some(key) = row
+            .get::<_, Option<String>>("key")?
+            .filter(|key| keys.contains(key))
+        {
+            found.push((row.get("entry")?, key, read_scope(row)?));
+        }
+    }
+    Ok(found)
+}
+
+/// A query for a person, which selects the recipients of these entries while their notes begin with this.
+pub(crate) fn query_for_recipients(entries: impl Iterator<Item = i64>, note: &str) -> String {
+    let entries = Vec::from_iter(entries.map(|entry| entry.to_string())).join(",");
+    format!("SELECT recipient FROM opt_out WHERE entry IN ({entries}) AND note GLOB '{note}*'")
 }
 
 /// The opt-outs of a message's recipient, and the jobs' refusals. They may or may not cover the

@@ -5,27 +5,50 @@
 //! **A job's refusals are its own.** They share no row with an opt-out or with another job, so
 //! whoever ends one of these ends no other.
 
+use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
+
 use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 
 use crate::policy::consent::OptOut;
 use crate::store::inbox::Turn;
 
+static CHANGING: Mutex<()> = Mutex::new(());
+
+/// Held from a comparison with the stored refusals until its last write.
+pub(crate) fn exclude_others() -> MutexGuard<'static, ()> {
+    CHANGING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Like [`exclude_others`], but does not wait.
+pub(crate) fn try_exclude_others() -> Option<MutexGuard<'static, ()>> {
+    match CHANGING.try_lock() {
+        Ok(guard) => Some(guard),
+        Err(TryLockError::Poisoned(poisoned)) => Some(poisoned.into_inner()),
+        Err(TryLockError::WouldBlock) => None,
+    }
+}
+
 /// A row of `job_refusal`. Its `scope` names the job.
 pub(crate) struct JobRefusal {
     pub(crate) id: i64,
     pub(crate) phone: String,
-    /// False in the further rows of an ambiguous number.
-    pub(crate) is_main: bool,
+    /// The reading of that number which the row blocks.
+    pub(crate) key: String,
     pub(crate) scope: OptOut,
     pub(crate) at_ms: i64,
 }
 
 impl JobRefusal {
+    /// False in the further rows of an ambiguous number.
+    pub(crate) fn is_main(&self) -> bool {
+        self.key == self.phone
+    }
+
     fn read(row: &Row<'_>) -> Result<Self> {
         Ok(Self {
             id: row.get("id")?,
             phone: row.get("phone")?,
-            is_main: row.get_ref("key")? == row.get_ref("phone")?,
+            key: row.get("key")?,
             scope: super::read_scope(row)?,
             at_ms: row.get("at_ms")?,
         })
@@ -115,6 +138,33 @@ pub(crate) fn newest(inbox: &Connection, before: i64, limit: u32) -> Result<Vec<
         )?
         .query_map([before, limit.into()], JobRefusal::read)?
         .collect()
+}
+
+/// Up to `limit` rows of any job.
+pub(crate) fn oldest(inbox: &Connection, limit: u32) -> Result<Vec<JobRefusal>> {
+    inbox
+        .prepare_cached("SELECT * FROM job_refusal ORDER BY id LIMIT ?1")?
+        .query_map([limit], JobRefusal::read)?
+        .collect()
+}
+
+/// Each scope that has a refusal, with its job. This reads all of them.
+pub(crate) fn scopes(inbox: &Connection) -> Result<Vec<OptOut>> {
+    inbox
+        .prepare_cached(
+            "SELECT DISTINCT job, destination, channel, class FROM job_refusal ORDER BY 1, 2, 3, 4",
+        )?
+        .query_map([], super::read_scope)?
+        .collect()
+}
+
+/// The lowest and the highest id.
+pub(crate) fn id_range(inbox: &Connection) -> Result<[Option<i64>; 2]> {
+    inbox
+        .prepare_cached(
+            "SELECT (SELECT min(id) FROM job_refusal), (SELECT max(id) FROM job_refusal)",
+        )?
+        .query_row([], |row| Ok([row.get(0)?, row.get(1)?]))
 }
 
 /// Each job that has refusals, with their number.

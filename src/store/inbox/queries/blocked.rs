@@ -3,6 +3,7 @@
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
 use crate::base::clock::{self, DAY_MS};
+use crate::model::reason::markers::WAITS_FOR_FLAG;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::jobs::first_run::WAIT_MAX;
 use crate::store::inbox::queue::due::VALID_URGENCIES;
@@ -85,6 +86,7 @@ impl Blocked<'_> {
     pub(crate) fn by_job(&self) -> Result<Option<(String, i64)>> {
         let sql = format!(
             "SELECT reason, max(created_at_ms, not_before_ms) AS meant_ms {} AND reason GLOB 'JOB_WAIT:*' AND meant_ms < ?4
+                AND reason NOT GLOB '{WAITS_FOR_FLAG}'
               ORDER BY meant_ms LIMIT 1",
             pending("0", "BETWEEN ?2 - 60000 AND ?2 + ?3")
         );

@@ -13,6 +13,7 @@ use crate::base::clock::us;
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Finished, Outcome};
 use crate::model::reason::ReasonCode;
+use crate::model::reason::markers;
 use crate::model::reports::Delivery;
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
@@ -202,8 +203,19 @@ impl Turn<'_> {
             .collect::<rusqlite::Result<Vec<i64>>>()?;
 
         for id in &ids {
-            let reason = ReasonCode::Deadline.with("expires_at_ms has passed");
-            self.move_on(*id, Status::Pending, Status::Expired, Some(&reason))?;
+            let is_refused = self
+                .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND reason GLOB ?2")?
+                .exists(params![id, markers::WAITS_FOR_FLAG])?;
+            let (status, reason) = if is_refused {
+                let detail = "this customer has refused, and no run of a job has read a yes before the deadline";
+                (Status::Skipped, ReasonCode::Consent.with(detail))
+            } else {
+                (
+                    Status::Expired,
+                    ReasonCode::Deadline.with("expires_at_ms has passed"),
+                )
+            };
+            self.move_on(*id, Status::Pending, status, Some(&reason))?;
         }
         Ok(ids.len())
     }
