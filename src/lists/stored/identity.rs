@@ -28,6 +28,7 @@ use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::identity::missing::MissingPeriod;
+use crate::store::inbox::jobs::shared::SharedJobs;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
@@ -56,7 +57,10 @@ impl Batch {
         let shared = shared_definitions(operator)?;
         let stored = choose(&name, local, shared).map_err(ListError::Conflict)?;
         let is_new = stored.is_none();
-        let mut definition = stored.unwrap_or_else(|| new_definition(operator, &name, options));
+        let mut definition = match stored {
+            Some(stored) => stored,
+            None => new_definition(operator, &name, source_for_new(operator)?, options),
+        };
         erased_conditions::replace_erased(&mut definition.written, &options.conditions);
 
         check_usable(operator, &definition).map_err(ListError::Conflict)?;
@@ -115,8 +119,11 @@ pub(crate) fn save(
     }
 
     batch.revision += 1;
-    if batch.source != OWN {
-        operator.batch_source(&batch.source).define_batch(batch)?;
+    for source in &operator.settings.sources {
+        // An agent that joins later must not start a local list again.
+        if batch.source == source.name || batch.source == OWN {
+            operator.batch_source(&source.name).define_batch(batch)?;
+        }
     }
     operator.batch_source(OWN).define_batch(batch)?;
     let name = batch.name.clone();
@@ -236,15 +243,35 @@ fn choose(
     Ok(in_shared_source.cloned().or(local))
 }
 
-fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) -> Definition {
+/// The first outbox by name that another agent shares, or else `outbox.db`, where a list can be updated.
+fn source_for_new(operator: &Operator) -> Result<&str, Refusal> {
+    let names = operator
+        .settings
+        .sources
+        .iter()
+        .map(|source| source.name.as_str());
+    for name in BTreeSet::from_iter(names) {
+        let (mut store, this) = operator.connect(name)?;
+        if SharedJobs::of(&*operator.read()?, store.peers(&this)?)?.has_peers {
+            return Ok(name);
+        }
+    }
+    Ok(OWN)
+}
+
+fn new_definition(
+    operator: &Operator,
+    name: &BatchName,
+    source: &str,
+    options: &ListOptions,
+) -> Definition {
     let settings = &operator.settings;
-    let source_names = settings.sources.iter().map(|source| source.name.as_str());
     let host = rustix::system::uname();
 
     Definition {
         name: name.as_str().to_owned(),
         secret: fingerprint::random::<32>(),
-        source: source_names.min().unwrap_or(OWN).to_owned(),
+        source: source.to_owned(),
         host: host.nodename().to_string_lossy().into_owned(),
         region: settings.agent.region.to_string(),
         key_column: options.key_columns.first().cloned(),

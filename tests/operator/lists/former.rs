@@ -447,6 +447,7 @@ fn the_preview_shows_that_a_missing_period_holds_a_new_row() {
 fn a_respelled_name_undoes_neither_a_hold_nor_a_cancellation_in_a_shared_outbox() {
     for action in ["hold", "cancel"] {
         let server = Server::start();
+        server.add_peer();
         let world = clinic(&Server::settings(server.port));
         world.set_clock_off(0); // as the database's
         let _agent = world.start();

@@ -407,6 +407,7 @@ fn a_refusal_in_todays_sheet_holds_an_advertisement_that_waits_and_no_notice() {
 #[ignore = "needs PostgreSQL"]
 fn a_cancelled_row_holds_a_reminder_in_a_shared_outbox_too() {
     let (server, desk) = (crate::postgres::Server::start(), Desk::new(false));
+    server.add_peer();
     let source = crate::postgres::Server::settings(server.port);
     desk.world
         .configure(&format!("{}{source}", super::SETTINGS));
@@ -414,7 +415,7 @@ fn a_cancelled_row_holds_a_reminder_in_a_shared_outbox_too() {
     desk.listen();
     let _agent = desk.world.start();
     wait("it has reconciled", || {
-        server.sql("SELECT count(compared), onceward.all_known() FROM onceward.agent") == "1|t"
+        server.sql("SELECT count(compared), onceward.all_known() FROM onceward.agent") == "2|t"
     });
     let sheet = |status| visits(&[MONDAY[0], (2, "15 14:00", status)]).replace("2036", "2100");
 

@@ -757,6 +757,7 @@ fn names_are_wiped_with_their_texts() {
 #[ignore = "needs PostgreSQL"]
 fn a_shared_outbox_takes_times_but_no_update() {
     let server = Server::start();
+    server.add_peer();
     let world = clinic(&Server::settings(server.port));
     let _agent = world.start();
     let csv = sheet(&world, &[(1, 3)]);

@@ -112,3 +112,35 @@ fn a_row_that_contradicts_its_message_in_a_shared_outbox_holds_it() {
     );
     assert_eq!(world.count("HELD"), 1);
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_only_agent_updates_its_list_and_one_that_joins_cannot_send_it_again() {
+    let (server, worlds) = (Server::start(), [clinic(""), clinic("")]);
+    let [first, second] = &worlds;
+    for world in &worlds {
+        world.configure(&format!("{SETTINGS}{}", Server::settings(server.port)));
+        world.set_clock_off(0); // as the database's
+    }
+
+    let agent = first.start();
+    wait("it is queued", || {
+        upload(first, &patients(0..5), &["--update", "--yes", "--at", "2h"]).code == 0
+    });
+    assert_eq!(send(first, &patients(0..4), &["--update"])["queued"], 0);
+    wait("the removed row is cancelled", || {
+        first.count("CANCELLED") == 1
+    });
+    agent.kill();
+
+    let _second = second.start();
+    wait("it has joined", || {
+        server.sql("SELECT count(compared), onceward.all_known() FROM onceward.agent") == "2|t"
+    });
+    says(
+        &upload(second, &patients(0..5), &["--yes"]),
+        1,
+        "Upload the file there",
+    );
+    assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "0");
+}
