@@ -64,10 +64,12 @@ fn succeeds(world: &World, arguments: &[&str]) -> String {
 
 /// The shared outbox as the relay of this agent sees it.
 fn outbox(server: &Server, agent: &str) -> PostgresOutbox {
+    outbox_with(&Server::settings(server.port), agent)
+}
+
+fn outbox_with(source: &str, agent: &str) -> PostgresOutbox {
     let gateway = "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n";
-    let settings: Settings = format!("{gateway}{}", Server::settings(server.port))
-        .parse()
-        .expect("settings");
+    let settings: Settings = format!("{gateway}{source}").parse().expect("settings");
     let connection = onceward::internal::outbox::Server::new(&settings.sources[0]);
     let waker = Waker::new().expect("a waker");
     PostgresOutbox::new(

@@ -249,3 +249,25 @@ fn a_foreign_key_gets_a_warning_unless_it_sets_null() {
     assert_eq!(found, [true, true, false]);
     assert!(!warns(&world, "SET NULL"), "it fails on a NOT NULL column");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_look_under_row_security_hides_nothing_once_the_role_bypasses_it() {
+    use onceward::internal::outbox::Outbox;
+
+    let server = Server::start();
+    with_own_role(&server);
+    server.insert("order", 1);
+    let source = Server::settings(server.port).replace("//postgres@", "//agent@");
+    let mut outbox = crate::outbox_with(&source, "a");
+
+    // It is turned on between a round's check and its look.
+    outbox.drift().unwrap();
+    server.sql("ALTER TABLE onceward.outbox ENABLE ROW LEVEL SECURITY");
+    assert_eq!(outbox.look().unwrap().waiting, 0);
+    assert!(outbox.drift().is_err());
+
+    server.sql("ALTER ROLE agent BYPASSRLS");
+    outbox.drift().unwrap();
+    assert_eq!(outbox.look().unwrap().waiting, 1);
+}

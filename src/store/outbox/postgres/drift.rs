@@ -59,7 +59,12 @@ impl Server {
         let sql = format!("SELECT ({TRIGGER_STAMP}), ({})", setup::SECURED_TABLES);
         let (stamp, secured) = self.run(async |client| {
             let row = client.query_typed_one(&sql, &[]).await?;
-            Ok((row.try_get(0)?, row.try_get(1)?))
+            let secured: Option<String> = row.try_get(1)?;
+            if secured.is_some() {
+                // A function's plan from the last round would go on hiding rows after BYPASSRLS.
+                client.batch_execute("DISCARD PLANS").await?;
+            }
+            Ok((row.try_get(0)?, secured))
         })?;
 
         setup::refuse_secured(self, secured)?;
