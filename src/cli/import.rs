@@ -23,8 +23,8 @@ const BATCH_RECIPIENTS: usize = 10_000;
 /// Maximum bytes of recipients per request. Even fully escaped, they fit into the API's body limit.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 8;
 
-/// The value of a `--class` that is not given. An empty one means all messages.
-const NO_CLASS: &str = "unset";
+/// The value of a `--class` that is not given, which nobody can type. An empty one means all messages.
+const NO_CLASS: &str = "\0";
 
 #[derive(clap::Args)]
 #[command(mut_arg("class", |class| class.default_value(NO_CLASS).help(

@@ -65,6 +65,12 @@ impl RowFilter {
         self.0.keys().copied()
     }
 
+    /// The values that the conditions with `=` name.
+    pub(super) fn wanted(&self, column: u32) -> impl Iterator<Item = &str> {
+        let values = self.0.get(&column).into_iter();
+        values.flat_map(|values| values.wanted.iter().map(String::as_str))
+    }
+
     /// Whether a condition with `=` names this value.
     pub(crate) fn asks_for(&self, column: u32, text: &str) -> bool {
         self.0

@@ -160,9 +160,16 @@ impl<'a> List<'a> {
 
     /// Whether the conditions select customers by what they say about advertising, and not about all texts.
     pub(crate) fn selects_by_advertising(&self) -> bool {
-        let meanings = || self.sheets.iter().flat_map(|sheet| sheet.meanings.values());
-        meanings().any(|meaning| meaning.is_about_advertising)
-            && meanings().all(|meaning| meaning.is_about_advertising || !meaning.asks)
+        let conditions = || {
+            self.sheets.iter().flat_map(|sheet| {
+                let meanings = sheet.meanings.iter();
+                meanings.map(|(column, meaning)| (meaning, sheet.filter.wanted(*column)))
+            })
+        };
+
+        conditions().any(|(meaning, _)| meaning.is_about_advertising)
+            && !conditions()
+                .any(|(meaning, wanted)| meaning.may_refuse_more_than_advertising(wanted))
     }
 
     /// Whether a column that is not read may hold phone numbers.

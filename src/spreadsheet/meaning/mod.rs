@@ -49,7 +49,7 @@ pub(crate) struct Meaning<'a> {
     /// The heading plainly asks for consent.
     is_consent: bool,
     /// A yes or a no in this column says whether the customer wants messages.
-    pub(crate) asks: bool,
+    asks: bool,
     /// A yes refuses, as under `Opted out`.
     is_opposite: bool,
     pub(crate) is_about_advertising: bool,
@@ -160,6 +160,24 @@ impl<'a> Meaning<'a> {
             && !self.is_opposite
             && says_yes(text)
             && self.plainly_asks()
+    }
+
+    /// Whether the customers with these values may want no messages at all.
+    pub(crate) fn may_refuse_more_than_advertising<'v>(
+        &self,
+        mut values: impl Iterator<Item = &'v str>,
+    ) -> bool {
+        let names_more = |text: &str| {
+            is_match!(
+                r"(?i)(^|[^a-z])(all|any|and|non|incl\w*)([^a-z]|$)|&|전체|모든|및|비광고|비마케팅",
+                text
+            )
+        };
+        if self.is_about_advertising {
+            names_more(self.title) || values.any(names_more)
+        } else {
+            self.asks || values.any(|text| self.objection_to_anything(text).is_some())
+        }
     }
 
     /// Whether the column plainly says who wants texts or advertising.

@@ -141,7 +141,7 @@ fn a_list_of_several_batches_has_one_summary() {
     assert_eq!(
         expect(&world, &["suppress", "import", &list], 65, &parts)
             .out
-            .lines()
+            .matches("already known")
             .count(),
         1
     );

@@ -134,6 +134,8 @@ fn an_import_by_a_column_about_advertising_blocks_only_that_and_each_names_its_s
         ("Marketing consent", "N", &["--class=all"], ""),
         ("Marketing consent", "N", &["--class="], ""),
         ("SMS consent", "N", &[], ""),
+        ("Non-marketing SMS", "N", &[], ""),
+        ("광고 및 알림 문자 수신", "N", &[], ""),
     ];
     for (heading, refusal, flags, class) in cases {
         let world = World::new();
