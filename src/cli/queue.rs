@@ -207,6 +207,7 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
     let waits = match message.status {
         // ERROR alone reads as "not sent".
         Status::Error => Some("unknown outcome"),
+        _ if message.reason_code == Some(ReasonCode::JobWait) => Some("waits for a job"),
         _ => message.waits_for.and_then(waiting_for),
     };
     let reason: Vec<&str> = [agent.as_deref(), waits, due.as_deref(), reason]

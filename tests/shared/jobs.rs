@@ -35,11 +35,13 @@ fn with_two_coupons(server: &Server) -> (Vec<World>, Agent) {
     }
 
     let first = worlds[0].start();
+    let second = worlds[1].start();
     run_job(&worlds[0], "0");
     wait("the job is published", || {
         server.sql("SELECT count(*) FROM onceward.pause_confirmation WHERE revision > 0") == "1"
     });
     first.stop();
+    second.stop();
 
     let second = worlds[1].start();
     server.sql(
@@ -65,7 +67,7 @@ fn an_agent_without_the_job_waits_for_its_run() {
         (server.count("SENT"), server.count("SKIPPED")) == (2, 1)
     });
 
-    // With a shared outbox, those are ordinary opt-outs, which a person lifts.
+    // Beside another agent, those are ordinary opt-outs, which a person lifts.
     run_job(&worlds[0], "0");
     for world in &worlds {
         assert_eq!(
@@ -128,4 +130,121 @@ fn nobody_waits_for_a_job_that_is_removed() {
     let _first = worlds[0].start();
     worlds[0].exits(0, &["source", "remove", "--job", "withdrawals"]);
     wait("both go", || server.count("SENT") == 3);
+}
+
+fn refusals(world: &World) -> String {
+    world.rows(
+        "inbox",
+        "SELECT substr(phone, -1), job IS NOT NULL FROM v_opt_out ORDER BY 1",
+    )
+}
+
+fn advertise(server: &Server, key: &str, member: u32) {
+    server.sql(&format!(
+        "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class) VALUES ('{key}', 'K', '0102000000{member}', '\"{key}\"', 'ADVERTISING')"
+    ));
+}
+
+fn waits_for(world: &World, words: &str) {
+    let sql = format!(
+        "SELECT count(*) FROM inbox WHERE status = 'PENDING' AND reason GLOB 'JOB_WAIT:*{words}*'"
+    );
+    wait(words, || world.ask("inbox", &sql) == Some(1));
+}
+
+/// The first agent is alone, and its job has read these refusers.
+fn alone(server: &Server, refusers: &str) -> (Vec<World>, Agent) {
+    let worlds = agents(2, server.port, "");
+    worlds.iter().for_each(World::move_to_zone_at_noon);
+    let first = worlds[0].start();
+    run_job(&worlds[0], refusers);
+    wait("the scope is published", || {
+        server.sql("SELECT count(*) FROM onceward.pause_confirmation WHERE agent LIKE '%unshared%'")
+            == "1"
+    });
+    (worlds, first)
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and sqlite3"]
+fn the_refusals_of_a_lost_agent_are_awaited_until_its_job_has_run_elsewhere() {
+    let server = Server::start();
+    let (worlds, first) = alone(&server, "0");
+    first.stop();
+    run_job(&worlds[0], "1");
+
+    let _second = worlds[1].start();
+    advertise(&server, "coupon", 1);
+    waits_for(&worlds[1], "another agent has shared");
+
+    let lost = crate::agent_id(&worlds[0]);
+    server.sql(&format!("UPDATE onceward.agent SET seen_at = seen_at - interval '1 hour' WHERE starts_with(id, '{lost}')"));
+    let said = worlds[1].exits(0, &["source", "reassign", "shop", "--from", &lost]);
+    assert!(
+        said.contains("until that job has run on this server"),
+        "{said}"
+    );
+    waits_for(&worlds[1], "read its refusals again");
+
+    run_job(&worlds[1], "1");
+    wait("it is skipped", || server.count("SKIPPED") == 1);
+    assert_eq!(refusals(&worlds[1]), "1|1");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and sqlite3"]
+fn an_agents_own_earlier_names_are_no_other_agents_and_stop_nobody() {
+    let server = Server::start();
+    let (worlds, first) = alone(&server, "1");
+    let world = &worlds[0];
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+
+    // The second restore knows nothing of the id in between.
+    let mut agent = first;
+    for round in 0..2 {
+        agent.kill();
+        world.lose_disk();
+        world.exits(0, &["restore", &backup]);
+        agent = world.start();
+        world.exits(0, &["adopt", "--yes"]);
+        run_job(world, "1");
+        server.insert(&format!("order:{round}"), 1);
+        wait("it sends", || server.count("SENT") == round + 1);
+    }
+    world.skip(Duration::from_secs(3));
+    run_job(world, "0");
+    assert_eq!(refusals(world), "");
+
+    server.sql("UPDATE onceward.agent SET seen_at = seen_at - interval '1 min'");
+    agent.stop();
+    let _second = worlds[1].start();
+    let _first = world.start();
+    world.exits(0, &["pause"]);
+    run_job(world, "0");
+    advertise(&server, "coupon", 1);
+    wait("it goes", || {
+        run_job(world, "0");
+        server.count("SENT") == 3
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and sqlite3"]
+fn refusals_become_opt_outs_only_once_a_person_has_confirmed_the_endings() {
+    let server = Server::start();
+    let (worlds, _first) = alone(&server, "1, 2");
+    let question = "UPDATE refusing_job SET unconfirmed = 1";
+    worlds[0].open("inbox").execute_batch(question).unwrap();
+    run_job(&worlds[0], "2");
+    worlds[0].exits(0, &["pause"]);
+
+    let _second = worlds[1].start();
+    advertise(&server, "coupon", 1);
+    waits_for(&worlds[1], "another agent has shared");
+    worlds[0].skip(Duration::from_secs(3));
+    worlds[0].exits(0, &["job", "withdrawals", "--yes"]);
+
+    wait("it goes", || server.count("SENT") == 1);
+    assert_eq!(refusals(&worlds[1]), "2|0");
 }

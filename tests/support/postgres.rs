@@ -349,11 +349,11 @@ impl Server {
             .join("\n")
     }
 
-    /// Registers another agent, which is stopped.
+    /// Registers another agent, which seems to run and claims nothing.
     pub fn add_peer(&self) {
         self.sql(
             "INSERT INTO onceward.agent (id, version, seen_at, told, compared)
-             VALUES ('web2:/state:1:shop', '', clock_timestamp() - interval '1 hour', 0, onceward.server_id())",
+             VALUES ('web2:/state:1:shop', '', clock_timestamp() + interval '1 hour', 0, onceward.server_id())",
         );
     }
 

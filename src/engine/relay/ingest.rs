@@ -8,6 +8,7 @@ use crate::engine::dispatcher::NamesVersion;
 use crate::model::message::MessageId;
 use crate::policy::consent::OptOut;
 use crate::store::db::Transaction;
+use crate::store::inbox::record::list_keys;
 use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{self, Turn};
 use crate::store::outbox::{Place, Row, Taken};
@@ -119,8 +120,10 @@ impl Link {
         let region = self.context.dispatcher.opt_outs.region;
         let of_row = |row: &Row| {
             let mut found = inbox::opt_outs::of_recipient(&self.inbox, &row.message, region)?;
-            // A job's refusal is judged only when the message is due.
-            found.retain(|one| one.job.is_none());
+            // A job's refusal is judged only when the message is due. But the preview of a list has
+            // counted its row as left out.
+            let is_of_list = row.message.dedup_key.starts_with(list_keys::PREFIX);
+            found.retain(|one| one.job.is_none() || is_of_list);
             Ok(found)
         };
         rows.iter().map(of_row).collect()

@@ -30,6 +30,8 @@ use self::holds::{Statements, find_holds, newly_moved_rows};
 use self::reliance::{count_uncovered, discount_cancellations, rely_on};
 use self::repeats::{find_repeats, require_same_class};
 use self::warnings::is_worth_a_warning;
+use crate::base::clock::DAY_MS;
+use crate::base::text::remark::remark;
 use crate::lists::options::error::ListError;
 use crate::lists::options::key::RowKey;
 use crate::lists::plan::appointments::Place;
@@ -102,12 +104,8 @@ impl Other<'_> {
         RowKey::new(&self.secret, number.e164(), &[])
     }
 
-    /// Whether both batches have the same text or template, before it is filled in.
     fn has_text_of(&self, plan: &Plan<'_>) -> bool {
-        let text = |text: &Option<String>| text.as_deref().map(mark::fold_name);
-        let batch = self.calendar.batch;
-        batch.template == plan.options.template
-            && text(&batch.written.text) == text(&plan.options.text)
+        has_text_of(self.calendar.batch, plan)
     }
 
     fn is_advertisement(&self, known: &Known) -> bool {
@@ -126,6 +124,33 @@ impl Other<'_> {
             time: booking.map_or(send_time_ms, mark::time),
         }
     }
+}
+
+/// Whether both batches have the same text or template, before it is filled in.
+fn has_text_of(batch: &Definition, plan: &Plan<'_>) -> bool {
+    let text = |text: &Option<String>| text.as_deref().map(mark::fold_name);
+    batch.template == plan.options.template && text(&batch.written.text) == text(&plan.options.text)
+}
+
+/// Refuses a new list whose text another server may send on the same day, from a list of its own.
+fn refuse_text_of_other_server(plan: &Plan<'_>, operator: &Operator) -> Result<(), ListError> {
+    if plan.calendar.batch.revision > 0 || plan.to_send().next().is_none() {
+        return Ok(());
+    }
+
+    for batch in identity::of_other_servers(operator)? {
+        let last_ms = batch.last_time_ms.unwrap_or(0).max(batch.created_at_ms);
+        if has_text_of(&batch, plan) && last_ms > plan.now_ms - DAY_MS {
+            let Definition { name, host, .. } = batch;
+            return Err(ListError::Conflict(remark!(
+                "OTHER_SERVER",
+                "the list {name} on the server {host} has this text, and only that server knows who gets it. Upload the file there. \
+                 If that server is lost, remove the customers who are in the vendor's history, and reword the text",
+                "{host} 서버의 발송({name})과 내용이 같은데, 누가 받는지는 그 서버에서만 알 수 있습니다. 그 서버에서 파일을 올려 주세요"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Rows by phone number, appointment and name. The last element is the row number.
@@ -179,6 +204,7 @@ pub(super) fn compare_with_other_batches(
         return Ok(());
     }
 
+    refuse_text_of_other_server(plan, operator)?;
     let batches = identity::latest_definitions(operator)?;
     if !needs_messages {
         return Ok(count_uncovered(plan, operator, &batches)?);

@@ -26,10 +26,10 @@ use crate::lists::options::error::ListError;
 use crate::lists::options::key::BatchName;
 use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox;
 use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::jobs::shared::SharedJobs;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
+use crate::store::inbox::{self, Fact};
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
 
@@ -53,13 +53,21 @@ impl Batch {
         let name = BatchName::parse(&options.batch)?;
         require_complete_sources(operator)?;
 
-        let local = local_definitions(operator)?;
+        let mut local = local_definitions(operator)?;
         let shared = shared_definitions(operator)?;
+        // A restore has lost these lists of this server. Their missing witnesses hold the rows.
+        for batch in shared.iter().filter(|batch| batch.source == OWN) {
+            if !local.iter().any(|own| own.name == batch.name)
+                && is_from_this_server(operator, batch)?
+            {
+                local.push(batch.clone());
+            }
+        }
         let stored = choose(&name, local, shared).map_err(ListError::Conflict)?;
         let is_new = stored.is_none();
         let mut definition = match stored {
             Some(stored) => stored,
-            None => new_definition(operator, &name, source_for_new(operator)?, options),
+            None => new_definition(operator, &name, options)?,
         };
         erased_conditions::replace_erased(&mut definition.written, &options.conditions);
 
@@ -184,6 +192,31 @@ pub(crate) fn shared_definitions(operator: &Operator) -> Result<Vec<Definition>,
     Ok(all)
 }
 
+fn is_from_this_server(operator: &Operator, batch: &Definition) -> Result<bool, Refusal> {
+    let Some(agent) = &batch.agent else {
+        return Ok(false);
+    };
+    let inbox = operator.read()?;
+    Ok(*agent == inbox::agent_id(&inbox)? || Fact::FormerAgent.is_true_of(&inbox, agent)?)
+}
+
+/// The lists that other servers keep in their own `outbox.db`, whose rows this one cannot read.
+pub(crate) fn of_other_servers(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
+    let mut others = Vec::new();
+    if operator.settings.sources.is_empty() {
+        return Ok(others);
+    }
+
+    let local = local_definitions(operator)?;
+    for batch in shared_definitions(operator)? {
+        let is_local = local.iter().any(|own| own.secret == batch.secret);
+        if batch.source == OWN && !is_local && !is_from_this_server(operator, &batch)? {
+            others.push(batch);
+        }
+    }
+    Ok(others)
+}
+
 /// One definition of each batch whose messages this server can read.
 pub(crate) fn latest_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
     let mut local = local_definitions(operator)?;
@@ -235,7 +268,8 @@ fn choose(
     {
         return Err(remark!(
             "OTHER_SERVER",
-            "a list with this name was started separately on the server {host}. Upload the file there",
+            "a list with this name was started separately on the server {host}. Upload the file there. If that server is lost, check the vendor's \
+             history, and send only to the remaining customers, under a new name",
             "같은 이름의 발송을 {host} 서버에서 따로 시작했습니다. 그 서버에서 파일을 올려 주세요"
         ));
     }
@@ -244,7 +278,11 @@ fn choose(
 }
 
 /// The first outbox by name that another agent shares, or else `outbox.db`, where a list can be updated.
-fn source_for_new(operator: &Operator) -> Result<&str, Refusal> {
+fn source_for_new<'a>(operator: &'a Operator, options: &ListOptions) -> Result<&'a str, Refusal> {
+    if options.update {
+        return Ok(OWN);
+    }
+
     let names = operator
         .settings
         .sources
@@ -252,7 +290,11 @@ fn source_for_new(operator: &Operator) -> Result<&str, Refusal> {
         .map(|source| source.name.as_str());
     for name in BTreeSet::from_iter(names) {
         let (mut store, this) = operator.connect(name)?;
-        if SharedJobs::of(&*operator.read()?, store.peers(&this)?)?.has_peers {
+        // A dry run has no agent.
+        let started = operator
+            .running()
+            .map_or_else(|_| clock::mono(), |agent| agent.started);
+        if SharedJobs::of(&*operator.read()?, name, store.peers(&this)?, started)?.has_peers {
             return Ok(name);
         }
     }
@@ -262,17 +304,17 @@ fn source_for_new(operator: &Operator) -> Result<&str, Refusal> {
 fn new_definition(
     operator: &Operator,
     name: &BatchName,
-    source: &str,
     options: &ListOptions,
-) -> Definition {
+) -> Result<Definition, Refusal> {
     let settings = &operator.settings;
     let host = rustix::system::uname();
 
-    Definition {
+    Ok(Definition {
         name: name.as_str().to_owned(),
         secret: fingerprint::random::<32>(),
-        source: source.to_owned(),
+        source: source_for_new(operator, options)?.to_owned(),
         host: host.nodename().to_string_lossy().into_owned(),
+        agent: Some(inbox::agent_id(&*operator.read()?)?),
         region: settings.agent.region.to_string(),
         key_column: options.key_columns.first().cloned(),
         further_key_columns: options.key_columns.iter().skip(1).cloned().collect(),
@@ -293,7 +335,7 @@ fn new_definition(
         deadlines_ms: BTreeSet::new(),
         has_had_sending_day: false,
         is_from_job: options.is_job,
-    }
+    })
 }
 
 /// Whether retention may have deleted some of the batch's keys.

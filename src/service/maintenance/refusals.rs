@@ -2,6 +2,7 @@
 //! because only opt-outs are replicated. Until the last refusal is gone, the others send nothing in its
 //! scope (`src/engine/relay/shared/jobs.rs`).
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crossbeam_channel::Receiver;
@@ -13,10 +14,10 @@ use crate::base::{channel, clock, kill};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::recipient::{self, Region};
 use crate::store::db::DbError;
-use crate::store::inbox::Turn;
-use crate::store::inbox::jobs::shared;
+use crate::store::inbox::jobs::{self, shared};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::opt_outs::refusals::{self, JobRefusal, RefusingJob};
+use crate::store::inbox::{Turn, agent_id, needs_adopt};
 use crate::store::outbox::suppress::{BATCH, rows};
 
 pub(super) fn share(
@@ -33,12 +34,16 @@ pub(super) fn share(
             break;
         };
         let batch = refusals::oldest(inbox, BATCH).map_err(failed)?;
-        if batch.is_empty() {
+        if batch.is_empty() || !are_settled(inbox, &batch).map_err(failed)? {
             break;
         }
 
         let opt_outs = as_opt_outs(inbox, &batch, dispatcher.opt_outs.region).map_err(failed)?;
         store(files, &opt_outs)?;
+        log::info!(
+            "another agent shares the outbox, so {} refusals of jobs become ordinary opt-outs",
+            opt_outs.len()
+        );
         let _ = kill::point("refusals-half-shared");
 
         // A claim reads only the index. The dispatcher reports its own failures.
@@ -49,6 +54,22 @@ pub(super) fn share(
         }
     }
     Ok(())
+}
+
+/// No yes ends an opt-out. So this waits for a run after a restore, which can bring back refusals that
+/// have ended, and for a person who must confirm endings.
+fn are_settled(inbox: &Connection, batch: &[JobRefusal]) -> rusqlite::Result<bool> {
+    let agent = agent_id(inbox)?;
+    for name in BTreeSet::from_iter(batch.iter().filter_map(|one| one.scope.job.as_ref())) {
+        let Some(job) = jobs::named(inbox, name)? else {
+            continue;
+        };
+        let refusing = RefusingJob::named(inbox, name)?.unwrap_or_default();
+        if job.agent.as_ref() != Some(&agent) || refusing.unconfirmed.is_some() {
+            return Ok(false);
+        }
+    }
+    Ok(needs_adopt(inbox)?.is_none())
 }
 
 /// One opt-out for each reading of a number that is a complete number too.

@@ -27,6 +27,9 @@ pub(crate) struct Definition {
     pub(crate) source: String,
     /// The name of the host on which the first upload ran.
     pub(crate) host: String,
+    /// The id of its agent. Releases before 0.18.0 do not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) agent: Option<String>,
     pub(crate) region: String,
     pub(crate) key_column: Option<String>,
     #[serde(default)]

@@ -177,7 +177,7 @@ fn a_sqlite3_that_prints_fractions_differently_holds_one_run() {
     let (shop, database) = established();
     install_client(
         &shop,
-        r#"case "$*" in *:memory:*) echo 1799030599.479; exit; esac"#,
+        r#"case "$*" in *1799030599*) echo 1799030599.479; exit; esac"#,
     );
 
     assert!(finish_order(&shop, &database, 2).contains("1 message is HELD"));

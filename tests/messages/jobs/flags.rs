@@ -88,6 +88,40 @@ fn a_refusal_is_judged_when_the_coupon_is_due_by_a_run_that_began_after_its_inse
 }
 
 #[test]
+fn a_list_sends_to_nobody_whom_its_preview_has_left_out() {
+    let (world, _agent) = shop();
+    write_job(&world, "withdrawals", "");
+    read(&world, [(1, "N")]);
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write(
+        "onceward.toml",
+        &format!("{settings}payload = 'neutral'\nbody = '{{{{ text }}}}'\n"),
+    );
+    world.exits(0, &["reload"]);
+
+    world.write(
+        "list.csv",
+        &format!("Phone\n{}\n{}\n", number(1), number(2)),
+    );
+    let file = world.path("list.csv").display().to_string();
+    let said = world.exits(
+        0,
+        &[
+            "send",
+            &file,
+            "--batch=news",
+            "--text=Closed",
+            "--at=2h",
+            "--yes",
+        ],
+    );
+    assert_has(&said, "1 opted out");
+    wait("her row is skipped", || {
+        [world.count("SKIPPED"), world.count("PENDING")] == [1, 1]
+    });
+}
+
+#[test]
 fn a_run_that_began_before_the_insert_does_not_decide() {
     let (world, _agent) = shop();
     read(&world, [(1, "N")]);
@@ -241,7 +275,12 @@ fn lose_the_disk(world: &World, agent: Agent) -> (Agent, String) {
     agent.stop();
     world.lose_disk();
     world.exits(0, &["restore", &world.path("backup").display().to_string()]);
-    (world.start(), world.exits(0, &["adopt", "--yes"]))
+    let agent = world.start();
+
+    // The timer fires before the shop's database is back.
+    let failing = job_command(world, &JOB).env("PATH", "/nowhere").output();
+    assert!(!failing.unwrap().status.success());
+    (agent, world.exits(0, &["adopt", "--yes"]))
 }
 
 fn back_up(world: &World) {

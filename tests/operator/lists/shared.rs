@@ -142,5 +142,52 @@ fn the_only_agent_updates_its_list_and_one_that_joins_cannot_send_it_again() {
         1,
         "Upload the file there",
     );
+    let file = second.path("again.csv").display().to_string();
+    second.write("again.csv", &patients(0..5));
+    let said = second.exits(
+        1,
+        &[
+            "send",
+            &file,
+            "--batch=again",
+            "--template=reminder",
+            "--yes",
+        ],
+    );
+    assert!(said.contains("the list flu on the server"), "{said}");
+    second.exits(
+        0,
+        &[
+            "send",
+            &file,
+            "--batch=other",
+            "--text=Closed today",
+            "--kind=NOTICE",
+            "--update",
+            "--dry-run",
+        ],
+    );
     assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "0");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_only_agent_holds_the_rows_of_its_own_list_that_a_restore_has_lost() {
+    let server = Server::start();
+    let world = clinic(&Server::settings(server.port));
+    world.set_clock_off(0); // as the database's
+    let backup = world.path("backup").display().to_string();
+    let agent = world.start();
+    world.exits(0, &["backup", &backup]);
+    let is_queued = || upload(&world, &patients(0..3), &["--update", "--yes"]).code == 0;
+    wait("it is queued", is_queued);
+    wait("it is sent", || world.count("SENT") == 3);
+
+    agent.stop();
+    world.lose_disk();
+    world.exits(0, &["restore", &backup]);
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    wait("it is queued again", is_queued);
+    wait("its rows are held", || world.count("HELD") == 3);
 }

@@ -10,10 +10,12 @@
 //! **A run's opt-outs travel before its success.** They are in the shared outbox before the success
 //! is published, and on the reading agent before its wait ends.
 
+use rusqlite::Connection;
+
 use super::{Progress, ask, opt_outs};
 use crate::engine::relay::{Link, RelayError};
 use crate::policy::consent::OptOut;
-use crate::store::inbox::jobs::shared::SharedJobs;
+use crate::store::inbox::jobs::shared::{self, SharedJobs};
 use crate::store::inbox::jobs::{self, Job};
 use crate::store::inbox::opt_outs::refusals;
 use crate::store::outbox::shared::Session;
@@ -26,6 +28,7 @@ pub(super) struct Published {
     jobs: Vec<Job>,
     /// Changes when the first refusals arrive, and when the last are gone. A run changes `jobs`.
     refusal_ids: [Option<i64>; 2],
+    has_peers: bool,
 }
 
 /// Publishes one page of opt-outs, and after the last one, the jobs that have changed.
@@ -46,8 +49,9 @@ pub(super) fn publish_with_opt_outs(
         epoch,
         jobs,
         refusal_ids,
+        has_peers: shared::has_peers(&link.inbox)?,
     };
-    let unshared = (current != *published).then(|| refusals::scopes(&link.inbox));
+    let unshared = (current != *published).then(|| unshared(&link.inbox, &current));
 
     let progress = opt_outs::publish_page(link)?;
     if progress == Progress::Complete
@@ -61,6 +65,31 @@ pub(super) fn publish_with_opt_outs(
         }
     }
     Ok(progress)
+}
+
+/// The scopes in which another agent would miss refusals, each with its job.
+fn unshared(inbox: &Connection, current: &Published) -> rusqlite::Result<Vec<OptOut>> {
+    let mut more = refusals::awaited(inbox)?;
+    if !current.has_peers {
+        // A run can add its first refusal while this agent is stopped, or cannot reach the outbox.
+        for job in &current.jobs {
+            more.push((
+                job.name.clone(),
+                Vec::from_iter(jobs::setup(inbox, &job.name)?.scope),
+            ));
+        }
+    }
+
+    let mut all = refusals::scopes(inbox)?;
+    for (job, scopes) in more {
+        for mut scope in scopes {
+            scope.job = Some(job.clone());
+            if !all.contains(&scope) {
+                all.push(scope);
+            }
+        }
+    }
+    Ok(all)
 }
 
 /// Adds the jobs that were removed, and whose refusals still block messages.
@@ -87,7 +116,7 @@ pub(super) fn follow(link: &mut Link) -> Result<(), RelayError> {
     let source = link.source.name.clone();
     let peers = store.peers(this)?;
     let last_opt_out = peers.as_ref().map_or(0, |peers| peers.last_opt_out);
-    let shared = SharedJobs::of(&link.inbox, peers)?;
+    let shared = SharedJobs::of(&link.inbox, &source, peers, link.context.dispatcher.started)?;
     if shared.says_the_same(&SharedJobs::stored(&link.inbox, &source)?) {
         return Ok(());
     }

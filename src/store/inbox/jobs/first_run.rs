@@ -56,11 +56,17 @@ pub(crate) fn lacks_refusals(
         }
     }
 
-    for SharedJob { name, unshared, .. } in shared::of_peers(inbox)? {
+    for SharedJob {
+        name,
+        unshared,
+        agent,
+        ..
+    } in shared::of_peers(inbox)?
+    {
         if is_awaited(&name, unshared)? {
             return Ok(Some(ReasonCode::JobWait.with(format_args!(
-                "it waits until another agent has shared the refusals of its job {name}. Start that agent. If it is lost, run that \
-                 job on this server, and only then `onceward source reassign`"
+                "it waits until another agent has shared the refusals of its job {name}. Start the agent {agent}, and see its status. \
+                 If it is lost, set up that job on this server"
             ))));
         }
     }
@@ -163,8 +169,10 @@ impl Turn<'_> {
     ) -> Result<bool> {
         let is_whole = Witnessed::read(self)?.is_some_and(|witnessed| witnessed.covers_backup);
         let are_missing = has_refused && RefusingJob::named(self, name)?.is_none();
+        let has_read_again =
+            |job: &Job| job.last_success_ms().is_some() && job.is_current_at(started);
         let job = match super::named(self, name)? {
-            Some(job) if are_missing || !(is_whole || job.is_current_at(started)) => job,
+            Some(job) if are_missing || !(is_whole || has_read_again(&job)) => job,
             None if are_missing || !is_whole && is_installed => Job {
                 overdue_ms: clock::ms(WAIT_MAX),
                 ..Job::new(name)

@@ -1,14 +1,20 @@
 //! The other agents of a shared outbox, and their jobs of opt-outs. Advertising waits for those as for
 //! this agent's own, also while that outbox cannot be reached.
 
-use rusqlite::{Connection, Result};
+use std::time::Instant;
+
+use rusqlite::{Connection, OptionalExtension, Result};
 use serde::{Deserialize, Serialize};
 
+use super::first_run::WAIT_MAX;
 use super::{Job, SUPPRESS};
 use crate::base::clock;
 use crate::policy::consent::OptOut;
 use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
-use crate::store::inbox::{Fact, Meta, Turn};
+use crate::store::inbox::{Fact, Meta, Turn, agent_id, identity};
+
+/// An agent whose last heartbeat is this old does not run.
+const SILENT_MS: i64 = 20_000;
 
 /// A job of opt-outs, as a shared outbox knows it.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -17,16 +23,20 @@ pub(crate) struct SharedJob {
     pub(crate) overdue_ms: i64,
     /// Its last success by the shared database's clock, or 0.
     pub(crate) success_ms: i64,
-    /// The scopes in which only its own agent has its refusals.
+    /// The scopes in which only its own agent has its refusals, or must read them again.
     #[serde(default)]
     pub(crate) unshared: Vec<OptOut>,
+    /// The id of that agent.
+    #[serde(default)]
+    pub(crate) agent: String,
 }
 
-/// Another registered agent.
+/// Another registration in a shared outbox.
 pub(crate) struct Peer {
-    /// Its id, without the name of its source.
+    /// Its agent's id, without the name of the source.
     pub(crate) id: String,
-    pub(crate) is_running: bool,
+    /// Its last heartbeat, by the database's clock.
+    pub(crate) seen_ms: i64,
     pub(crate) jobs: Vec<SharedJob>,
 }
 
@@ -43,7 +53,7 @@ pub(crate) struct Peers {
 /// What this agent has last read in one shared outbox.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct SharedJobs {
-    jobs: Vec<SharedJob>,
+    pub(crate) jobs: Vec<SharedJob>,
     #[serde(default)]
     pub(crate) has_peers: bool,
     /// The moment of that read: by the database's clock, and by this machine's uptime.
@@ -53,23 +63,63 @@ pub(crate) struct SharedJobs {
 }
 
 impl SharedJobs {
-    /// `None` is an outbox too old to tell an agent that joins what to wait for, so it counts as having
-    /// others. The id that this agent had before `adopt` does not count, unless a copy runs under it.
-    pub(crate) fn of(inbox: &Connection, peers: Option<Peers>) -> Result<Self> {
+    /// A registration outlasts its agent, and can be this one's own from before a restore. So another
+    /// agent counts only if it has run since this one `started`, or has had its id and this source.
+    /// Its job counts until one with that name has succeeded elsewhere since it was last seen.
+    ///
+    /// `None` is an outbox too old to tell an agent that joins what to wait for, so it counts as shared.
+    pub(crate) fn of(
+        inbox: &Connection,
+        source: &str,
+        peers: Option<Peers>,
+        started: Instant,
+    ) -> Result<Self> {
         let mut read = Self {
             has_peers: peers.is_none(),
             boot_id: clock::boot_id().to_owned(),
             uptime_ms: clock::uptime_ms(clock::mono()),
             ..Self::default()
         };
+        let Some(Peers { all, now_ms, .. }) = peers.filter(|peers| !peers.all.is_empty()) else {
+            return Ok(read);
+        };
+        read.read_at_ms = now_ms;
 
-        let peers = peers.unwrap_or_default();
-        read.read_at_ms = peers.now_ms;
-        for peer in peers.all {
-            if peer.is_running || !Fact::FormerAgent.is_true_of(inbox, &peer.id)? {
-                read.has_peers = true;
-                read.jobs.extend(peer.jobs);
+        let running_ms = clock::ms(clock::mono().saturating_duration_since(started));
+        let since_ms = identity::known_since_ms(inbox, source).optional()?;
+        let age_ms = running_ms.max(since_ms.map_or(0, |ms| clock::wall_ms() - ms));
+
+        let mut successes = Vec::new();
+        for job in super::all(inbox)?
+            .into_iter()
+            .filter(|job| job.command == SUPPRESS)
+        {
+            let success_ms = job.last_success_ms().map(|_| now_ms - job.age_ms());
+            successes.push((agent_id(inbox)?, job.name, success_ms.unwrap_or(0)));
+        }
+        let of_peers = all.iter().flat_map(|peer| &peer.jobs);
+        successes.extend(of_peers.map(|job| (job.agent.clone(), job.name.clone(), job.success_ms)));
+
+        for Peer {
+            id,
+            seen_ms,
+            mut jobs,
+        } in all
+        {
+            let has_run = seen_ms > now_ms - age_ms;
+            if id == agent_id(inbox)? || !has_run && Fact::FormerAgent.is_true_of(inbox, &id)? {
+                continue;
             }
+
+            read.has_peers |= has_run;
+            let is_replaced = |job: &SharedJob| {
+                let is_later = |(agent, name, success_ms): &(String, String, i64)| {
+                    *agent != id && *name == job.name && *success_ms > seen_ms
+                };
+                seen_ms < now_ms - SILENT_MS && successes.iter().any(is_later)
+            };
+            jobs.retain(|job| !is_replaced(job));
+            read.jobs.extend(jobs);
         }
         Ok(read)
     }
@@ -122,6 +172,19 @@ pub(super) fn all(inbox: &Connection) -> Result<Vec<Job>> {
 }
 
 impl Turn<'_> {
+    /// Takes over the wait for the refusals that are lost with another agent.
+    pub(crate) fn await_refusals_of_peer(&self, lost: &SharedJob) -> Result<()> {
+        self.introduce_job(&lost.name, clock::ms(WAIT_MAX))?;
+        match super::named(self, &lost.name)? {
+            Some(job) => self.await_refusals(
+                job,
+                &lost.unshared,
+                "its refusals were lost with another agent",
+            ),
+            None => Ok(()),
+        }
+    }
+
     /// Call this only once this agent has the opt-outs of those jobs' runs.
     pub(crate) fn store_shared_jobs(&self, source: &str, new: &SharedJobs) -> Result<()> {
         for job in SharedJobs::stored(self, source)?.jobs {

@@ -8,11 +8,7 @@ use tokio_postgres::types::Type;
 use super::{BEGIN, Server};
 use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
-use crate::store::outbox::shared::{Reassigned, SharingAgent};
-
-/// How long after its last stored heartbeat an agent can no longer start a request. It covers the
-/// lease, the interval between stored heartbeats, and a margin for clock drift.
-const SILENCE_MIN: Duration = Duration::from_secs(45);
+use crate::store::outbox::shared::{Reassigned, SILENCE_MIN, SharingAgent};
 
 pub(super) fn last_applied_change(
     server: &mut Server,

@@ -23,7 +23,15 @@ const DEFINITIONS: &str = "
         FROM batch WHERE key < 'batch;')
     SELECT content FROM batch JOIN onceward.outbox_key ON dedup_key = key WHERE content LIKE '{%'";
 
-const DEFINE: &str = "INSERT INTO onceward.outbox_key (dedup_key, content) SELECT * FROM unnest($1, $2) ORDER BY 1 ON CONFLICT DO NOTHING";
+/// The first definition of a name stays. That of a server's local batch follows its revisions, so that
+/// the other servers know its text and its days. JSON functions would fail in some encodings.
+const DEFINE: &str = r#"
+    INSERT INTO onceward.outbox_key AS old (dedup_key, content)
+    SELECT DISTINCT ON (key) * FROM unnest($1, $2) AS new (key, content) ORDER BY key, substring(content FROM '"revision":([0-9]+)')::bigint DESC
+    ON CONFLICT (dedup_key) DO UPDATE SET content = excluded.content
+     WHERE old.content LIKE '%"source":"outbox"%'
+       AND substring(old.content FROM '"secret":"([^"]*)') = substring(excluded.content FROM '"secret":"([^"]*)')
+       AND substring(old.content FROM '"revision":([0-9]+)')::bigint < substring(excluded.content FROM '"revision":([0-9]+)')::bigint"#;
 
 /// Serializes uploads. Otherwise two could both find a key unused, and the trigger would store the
 /// second row as a conflict.

@@ -76,35 +76,34 @@ pub(super) fn peers(server: &mut Server, this: &str) -> Result<Option<Peers>, Db
         return Ok(None);
     }
 
-    let sql = "SELECT other.id, seen_at > clock_timestamp() - interval '25 s' AS is_running,
+    let sql = "SELECT other.id, (extract(epoch FROM seen_at) * 1000)::bigint AS seen_ms,
                       substr(agent, length(other.id) + 2) AS name, revision, onceward.now_ms() AS now_ms,
                       (SELECT coalesce(max(id), 0) FROM onceward.suppress) AS last_opt_out
                  FROM onceward.agent AS other LEFT JOIN onceward.pause_confirmation ON starts_with(agent, other.id || ' {')
                 WHERE other.id <> $1 AND seen_at IS NOT NULL ORDER BY other.id, agent";
     let rows = server.query(sql, &[(&this, Type::TEXT)])?;
 
-    let job = |row: &Row| {
+    let job = |row: &Row, agent: &str| {
         let name: Name = serde_json::from_str(row.get::<_, Option<&str>>("name")?).ok()?;
         Some(SharedJob {
             name: name.job,
             overdue_ms: name.overdue_ms,
             success_ms: row.get("revision"),
             unshared: name.unshared,
+            agent: agent.to_owned(),
         })
     };
 
     let mut peers = Peers::default();
     for rows in rows.chunk_by(|a, b| a.get::<_, &str>("id") == b.get::<_, &str>("id")) {
         let id: &str = rows[0].get("id");
+        let id = id.rsplit_once(':').map_or(id, |(agent, _)| agent);
         peers.now_ms = rows[0].get("now_ms");
         peers.last_opt_out = rows[0].get("last_opt_out");
         peers.all.push(Peer {
-            id: id
-                .rsplit_once(':')
-                .map_or(id, |(agent, _)| agent)
-                .to_owned(),
-            is_running: rows[0].get("is_running"),
-            jobs: rows.iter().filter_map(job).collect(),
+            id: id.to_owned(),
+            seen_ms: rows[0].get("seen_ms"),
+            jobs: rows.iter().filter_map(|row| job(row, id)).collect(),
         });
     }
     Ok(Some(peers))

@@ -14,6 +14,8 @@ mod reports;
 mod store;
 mod types;
 
+use std::time::Duration;
+
 pub(crate) use self::member::{Session, SharedOutbox};
 pub(crate) use self::opt_outs::{OptOutReplica, open_for_sharing, stay_local};
 pub(crate) use self::reports::ReportExchange;
@@ -23,6 +25,10 @@ pub(crate) use self::types::{ImportCounts, OptOutChange, PauseOrders, ReportLog,
 pub(crate) use self::types::{Reassigned, SharedRow, SharingAgent};
 use crate::config::{SharedDatabase, SourceSettings};
 use crate::store::db::DbError;
+
+/// How long after its last stored heartbeat an agent can no longer start a request. It covers the
+/// lease, the interval between stored heartbeats, and a margin for clock drift.
+pub(crate) const SILENCE_MIN: Duration = Duration::from_secs(45);
 
 /// The store of a `[[source]]`, which connects on first use. Fails only if this build does not
 /// support its database.

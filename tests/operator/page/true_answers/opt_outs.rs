@@ -74,10 +74,17 @@ fn the_question_says_what_brings_an_opt_out_back() {
 
     world.insert_with(
         "later",
-        &[("class", "'ADVERTISING'"), ("recipient", "'01020000007'")],
+        &[
+            ("class", "'ADVERTISING'"),
+            ("recipient", "'01020000007'"),
+            ("payload", r#"'{"text": "Sale"}'"#),
+        ],
     );
     let skipped = "SELECT message_id FROM inbox WHERE dedup_key = 'later' AND status = 'SKIPPED'";
-    wait("it is skipped", || !world.rows("inbox", skipped).is_empty());
+    wait("it is skipped", || {
+        world.exits(0, &["job", "withdrawals"]);
+        !world.rows("inbox", skipped).is_empty()
+    });
     staff.open("/message?id=later");
     staff.sees("according to the job withdrawals");
 
