@@ -1,6 +1,7 @@
 //! Adding and lifting opt-outs.
 
 use super::{Page, Staff, report, run_job, send, shop};
+use crate::page::korean_alerts::edit_settings;
 use crate::support::wait;
 
 const COUNT: &str = "SELECT count(*) FROM suppress";
@@ -72,6 +73,10 @@ fn the_question_says_what_brings_an_opt_out_back() {
         .sees("refusal of the job withdrawals");
     staff.sees("in the shop’s software").lacks("Lift");
 
+    let marks =
+        "account = 'shop'\nadvertising = { name = 'Shop', opt_out_number = '080-123-4567' }";
+    edit_settings(world, "account = 'shop'", marks);
+    world.exits(0, &["reload"]);
     world.insert_with(
         "later",
         &[
