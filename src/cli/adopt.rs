@@ -64,11 +64,17 @@ pub(super) fn run(path: &Path, args: &AdoptArgs) -> Result<(), Refusal> {
 fn confirm_earlier_steps(context: &Context, yes: bool) -> Result<(), Refusal> {
     let is_script = !io::stdin().is_terminal() || !io::stderr().is_terminal();
     let settings = &context.settings;
-    if is_script && !revert::is_suspending(settings) && !before_adopt::has_found_later(settings) {
+    let has_later = before_adopt::has_found_later(settings);
+    if is_script && !revert::is_suspending(settings) && !has_later {
         return Ok(());
     }
 
     match context.ask(&StepsBeforeAdopt {})? {
+        Some(steps) if has_later => {
+            let loss =
+                "This goes on without a later off-site snapshot, whose opt-outs are then missing.";
+            input::confirm(&format!("{loss}\n{steps}"), yes)
+        }
         Some(steps) => input::confirm(&steps, yes),
         None => Ok(()),
     }

@@ -172,6 +172,10 @@ fn adopt_refuses_once_before_a_replacement_can_text_a_later_refuser() {
             restore_brings_the_opt_out_back(&mut shop, &id, arguments);
             the_old_server_repeats_nothing(&mut shop, &[2]);
         } else {
+            // A script that merely tries again gives up nothing.
+            has(&shop.exits(64, &["adopt"]), &["later off-site snapshot"]);
+            assert_eq!(shop.requests(&id), 0);
+
             shop.run("onceward adopt");
             shop.sell("second");
             the_old_server_repeats_nothing(&mut shop, &[1, 1]);
