@@ -63,9 +63,11 @@ pub(crate) struct SharedJobs {
 }
 
 impl SharedJobs {
-    /// A registration outlasts its agent, and can be this one's own from before a restore. So another
-    /// agent counts only if it has run since this one `started`, or has had its id and this source.
-    /// Its job counts until one with that name has succeeded elsewhere since it was last seen.
+    /// A registration outlasts its agent, and can be this one's own from before a restore. So:
+    ///
+    /// - The outbox counts as shared only if another agent has had a heartbeat since this one was adopted
+    ///   or got this source. `started` guards that against a wrong clock.
+    /// - A stopped agent's job is awaited until a job with its name has succeeded elsewhere.
     ///
     /// `None` is an outbox too old to tell an agent that joins what to wait for, so it counts as shared.
     pub(crate) fn of(
