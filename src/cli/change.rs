@@ -39,6 +39,15 @@ pub(super) struct ChangeArgs {
 }
 
 #[derive(clap::Args)]
+pub(super) struct HoldArgs {
+    /// Has no effect, because a hold asks nothing
+    #[arg(long = "yes")]
+    _yes: bool,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+#[derive(clap::Args)]
 pub(super) struct ReleaseArgs {
     /// Apply to all messages held by this limit
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
@@ -109,7 +118,8 @@ impl Confirm {
     }
 }
 
-pub(super) fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
+pub(super) fn hold(context: &Context, args: HoldArgs) -> Result<(), Refusal> {
+    let args = args.change;
     let dry_run = args.dry_run;
     let selected = select(context, Action::Hold, args)?;
     let way_back = way_back::command(

@@ -11,10 +11,10 @@ use crate::config::{DestinationSettings, Settings};
 use crate::lists::explain;
 use crate::model::message::Class;
 use crate::model::recipient::{self, RecipientError};
-use crate::model::unused::{OPT_OUTS, UnusedInput};
+use crate::model::unused::{OPT_OUTS, UnusedInput, import_key};
 use crate::operations::opt_outs::{Covers, ImportOptOuts};
 use crate::operations::text::words;
-use crate::operations::{Kind, Refusal};
+use crate::operations::{AcceptUnused, Kind, Refusal};
 use crate::spreadsheet::list::{Entry, Finding, List, Options};
 use crate::spreadsheet::table;
 
@@ -66,12 +66,39 @@ pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = Input::open(&args.file);
     let context = &Context::load(settings)?;
 
-    let mut unused = Unused::new(context, args.dry_run);
+    let key = unused_key(&args);
+    let dry_run = args.dry_run;
+
+    let mut unused = Unused::new(context, dry_run);
     input
         .and_then(|input| import(context, input, args, &mut unused))
         .inspect_err(|refusal| {
-            unused.add_if_first(UnusedInput::new(ORIGIN, None, OPT_OUTS, &refusal.cause()))
-        })
+            let cause = refusal.cause();
+            unused.add_if_first(UnusedInput::new(ORIGIN, key.as_deref(), OPT_OUTS, &cause))
+        })?;
+
+    if let Some(key) = key.filter(|_| !dry_run) {
+        // The opt-outs are stored, whether or not an earlier refusal can be ended.
+        let _ = context.ask(&AcceptUnused(key));
+    }
+    Ok(())
+}
+
+/// The key under which a refusal is recorded, until the same import is complete. Standard input has
+/// no name by which to tell that.
+fn unused_key(args: &Args) -> Option<String> {
+    let name = args.file.file_name().filter(|name| *name != "-")?;
+    let Covers {
+        class,
+        channel,
+        destination,
+        ..
+    } = &args.covers;
+    let class = class.trim_start_matches(NO_CLASS);
+    Some(import_key(
+        &name.to_string_lossy(),
+        [class, channel, destination],
+    ))
 }
 
 fn import(
@@ -88,7 +115,9 @@ fn import(
         conditions: &args.conditions,
         ignored: &args.ignored,
     };
-    let mut note = |cause: &str| unused.add(UnusedInput::new(ORIGIN, None, OPT_OUTS, cause));
+    let key = unused_key(&args);
+    let mut note =
+        |cause: &str| unused.add(UnusedInput::new(ORIGIN, key.as_deref(), OPT_OUTS, cause));
     let sheets = table::read(reader).map_err(|error| {
         note("no opt-out was imported, because the file cannot be read");
         unreadable(&name, &error)

@@ -49,11 +49,16 @@ pub(super) fn unreadable(name: &Path, error: &io::Error) -> Refusal {
 
 /// Reads the answer to a `[y/N]` prompt.
 pub(super) fn reads_yes() -> Result<bool, Refusal> {
+    Ok(matches!(reads_word()?.as_str(), "y" | "yes"))
+}
+
+/// Reads the answer to a question, in lower case.
+pub(super) fn reads_word() -> Result<String, Refusal> {
     print::end_if_failed()?;
 
     let mut line = String::new();
     std::io::stdin().read_line(&mut line)?;
-    Ok(matches!(line.trim().to_lowercase().as_str(), "y" | "yes"))
+    Ok(line.trim().to_lowercase())
 }
 
 /// Shows a warning, and fails if a person at a terminal does not agree. A script goes on.

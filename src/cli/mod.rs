@@ -157,7 +157,7 @@ enum Command {
     /// Print status and delivery changes
     Events(events::Args),
     /// Put queued messages on hold
-    Hold(change::ChangeArgs),
+    Hold(change::HoldArgs),
     /// Release messages that are HELD or PARKED
     Release(change::ReleaseArgs),
     /// Cancel messages that have not been sent

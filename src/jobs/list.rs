@@ -174,14 +174,16 @@ fn findings(
 ) -> Result<Findings, Refusal> {
     let is_misread = options.format.is_none()
         && is_misread(file, &options.sheets(file, operator.settings.agent.region)?);
-    // A query may select past appointments, free slots and rows that a condition excludes.
+    // A query may select past appointments, free slots, rows that a condition excludes, and rows
+    // that have changed after their reminder.
     let is_expected = |row: &RowRemark| {
-        [
-            remark_code::TOO_LATE,
-            remark_code::FREE_SLOT,
-            remark_code::EXCLUDED,
-        ]
-        .contains(&row.remark.code.as_str())
+        report.reminded.contains(&row.row)
+            || [
+                remark_code::TOO_LATE,
+                remark_code::FREE_SLOT,
+                remark_code::EXCLUDED,
+            ]
+            .contains(&row.remark.code.as_str())
     };
     let leaves_out_rows = !report.unreminded.is_empty() || !report.left_out.iter().all(is_expected);
 

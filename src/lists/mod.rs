@@ -55,8 +55,9 @@ mod row;
 mod stored;
 
 pub(crate) use self::options::ListOptions;
-pub(crate) use self::options::error::{ListError, explain};
+pub(crate) use self::options::error::{ListError, NEEDS_CLASS, explain};
 pub(crate) use self::options::key::BatchName;
+pub(crate) use self::overlaps::repeats::waiting_batch;
 pub(crate) use self::report::lines::Line;
 pub(crate) use self::report::outlook::Waiting;
 pub(crate) use self::report::{ListReport, RelatedReminder, RowAction, RowChange};

@@ -39,7 +39,11 @@ pub(crate) const TYPED_LINE_BREAK: &str = "TYPED_LINE_BREAK";
 pub(crate) const REFUSES: &str = "REFUSES";
 /// A cell says that its row is cancelled.
 pub(crate) const MARKED_VOID: &str = "MARKED_VOID";
-/// The list is not advertising, but selects by consent to it, or repeats an advertisement.
+/// A column that looks like consent has no condition.
+pub(crate) const CONSENT_COLUMN: &str = "CONSENT_COLUMN";
+/// A column is about advertising, and nobody has said whether the text is a notice.
+pub(crate) const NEEDS_CLASS: &str = "NEEDS_CLASS";
+/// The list is not advertising, but its text or its ticks say that it is.
 pub(crate) const NOT_ADVERTISING: &str = "NOT_ADVERTISING";
 /// An upload lacks a condition that its list has had.
 pub(crate) const LOSES_CONDITION: &str = "LOSES_CONDITION";

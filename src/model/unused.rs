@@ -79,6 +79,19 @@ impl UnusedInput {
     }
 }
 
+/// The key of the entry about an import of opt-outs. `scope` has its class, channel and destination.
+pub(crate) fn import_key(file_name: &str, scope: [&str; 3]) -> String {
+    let scope = scope.map(|part| part.trim().to_lowercase());
+    let mut parts = vec!["import", file_name];
+    parts.extend(
+        scope
+            .iter()
+            .map(String::as_str)
+            .filter(|part| !["", "all"].contains(part)),
+    );
+    shortened(&parts.join(":"))
+}
+
 /// The first clause of an error, with any values masked. Errors show values after a colon, in
 /// quotes or in brackets.
 pub(crate) fn without_values(error: &str) -> String {

@@ -61,7 +61,7 @@ pub use self::messages::actions::settle::{Fate, Settle};
 use self::messages::actions::stops::Stops;
 pub(crate) use self::messages::actions::vendor_list::SettleFromList;
 pub use self::messages::intake::enqueue::Enqueue;
-pub(crate) use self::messages::intake::unused::NoteUnused;
+pub(crate) use self::messages::intake::unused::{AcceptUnused, NoteUnused};
 pub(crate) use self::messages::queries::events::ReadEvents;
 pub(crate) use self::messages::queries::export::{ExportMessages, ExportNumbers};
 pub use self::messages::queries::queue::Queue;

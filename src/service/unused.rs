@@ -37,6 +37,23 @@ pub(crate) fn collect(state_dir: &Path, dispatcher: &ToDispatcher) -> Result<(),
     Ok(())
 }
 
+/// Deletes the noted refusals that have this key, before the inbox gets them.
+pub(crate) fn forget(state_dir: &Path, key: &str) -> Result<(), DbError> {
+    let _alone = COLLECTING.lock().unwrap_or_else(PoisonError::into_inner);
+    let path = sqlite::own_path(state_dir);
+    let failed = |error| DbError::new(&path, error);
+
+    let found = Notes::read(&db::open(&path, Use::Reading)?).map_err(failed)?;
+    let mut keys = found
+        .notes
+        .iter()
+        .map(|note| note.input.dedup_key.as_deref());
+    if keys.any(|one| one == Some(key)) {
+        sqlite::unused::delete_of_key(&db::open(&path, Use::Own)?, key).map_err(failed)?;
+    }
+    Ok(())
+}
+
 /// All unused input, the latest first.
 pub(crate) fn all(
     inbox: &Connection,

@@ -18,10 +18,10 @@ use crate::operations::messages::queries::look::LookAtNames;
 use crate::operations::sources::application_files::ApplicationFiles;
 use crate::operations::sources::forgotten::CheckSourceName;
 use crate::operations::{
-    AddOptOuts, AddSource, Change, Check, CreateLogin, Enqueue, ExportMessages, ExportNumbers,
-    FollowSource, GetStatus, ImportKeys, ImportOptOuts, Kind, Ledger, ListLogins, ListOptOuts,
-    ListSources, MarkHandled, Metrics, Migrate, MigrationScript, NoteUnused, Operator, Pause,
-    Probe, Purge, Queue, ReadEvents, Reassign, Refusal, Reload, RemoveOptOuts, RemoveSource,
+    AcceptUnused, AddOptOuts, AddSource, Change, Check, CreateLogin, Enqueue, ExportMessages,
+    ExportNumbers, FollowSource, GetStatus, ImportKeys, ImportOptOuts, Kind, Ledger, ListLogins,
+    ListOptOuts, ListSources, MarkHandled, Metrics, Migrate, MigrationScript, NoteUnused, Operator,
+    Pause, Probe, Purge, Queue, ReadEvents, Reassign, Refusal, Reload, RemoveOptOuts, RemoveSource,
     Replace, Request, Reschedule, Resend, Resume, RevokeLogins, Settle, SettleFromList, Show,
     SwitchAllServers, TryAlerts, WhyStopped,
 };
@@ -57,7 +57,7 @@ requests! {
     ApplicationFiles CheckSourceName
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload
     PreviewList SendList ListBatches ShowBatch
-    MarkHandled NoteUnused Replace WhyStopped LookAtNames
+    MarkHandled NoteUnused AcceptUnused Replace WhyStopped LookAtNames
     EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ForgetRefusals
 }
 

@@ -42,6 +42,7 @@ mod slips;
 mod support;
 mod templates;
 mod trials;
+mod two_classes;
 mod two_operators;
 mod verdict;
 mod withdrawals;

@@ -31,7 +31,7 @@ pub(crate) use self::fault::{Fault, when_to_try_again};
 use self::test_files::TestFile;
 pub(crate) use self::test_files::next_skip;
 pub(crate) use self::witnesses::{Difference, Role, Witnesses};
-pub(crate) use self::zone::{bundled_zone, system_zone, zone_named};
+pub(crate) use self::zone::{bundled_zone, end_of_day, system_zone, zone_named};
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 pub(crate) const DAY_MS: i64 = 24 * HOUR_MS;

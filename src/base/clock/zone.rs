@@ -1,10 +1,26 @@
-//! Time zones by their IANA names.
+//! Time zones by their IANA names, and where their days end.
 
 use std::path::Path;
 
+use jiff::civil::Time;
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 
+use super::{DAY_MS, local};
+
 const ZONEINFO: &str = "/usr/share/zoneinfo";
+
+/// The midnight after a time.
+pub(crate) fn end_of_day(time_ms: i64, zone: &TimeZone) -> i64 {
+    let next = local(time_ms, zone)
+        .date()
+        .tomorrow()
+        .and_then(|day| day.to_datetime(Time::MIN).to_zoned_datetime(zone.clone()));
+
+    match next {
+        Ok(next) => next.timestamp().as_millisecond(),
+        Err(_) => time_ms.saturating_add(DAY_MS),
+    }
+}
 
 /// The system's zone of this name, or else the bundled one. Debian 13 lacks old names such as
 /// `US/Eastern`.

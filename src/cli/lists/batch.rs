@@ -80,6 +80,11 @@ pub(in crate::cli) fn batch(context: &Context, args: BatchArgs) -> Result<(), Re
     });
     print_rows("Rows without a message", &Vec::from_iter(left_out));
 
+    if progress.is_uncovered {
+        outln!(
+            "\nSome rows were left to another list, which has cancelled their messages. To send them, upload this list again."
+        );
+    }
     if let Some(note) = &progress.hold {
         let (name, note) = (shell::quoted(name), shell::quoted(note));
         print::command(

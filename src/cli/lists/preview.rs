@@ -67,6 +67,13 @@ fn print_facts(report: &ListReport, zone: &TimeZone) {
         ("Sheet", report.sheet.clone()),
         ("Phone column", Some(report.phone_column.clone())),
         ("Key column", report.key_column.clone()),
+        (
+            "Consent",
+            report.lacks_consent.then(|| {
+                "no column is used, so everybody in the file must have agreed to advertising"
+                    .to_owned()
+            }),
+        ),
         ("Destination", Some(report.destination.clone())),
         ("Time zone", zone.iana_name().map(str::to_owned)),
         (

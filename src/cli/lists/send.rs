@@ -13,7 +13,7 @@ use crate::cli::job::{self, Job, JobArgs, Prints};
 use crate::cli::print::{self, errln, outln};
 use crate::cli::reach::Context;
 use crate::cli::unused::Unused;
-use crate::lists::{ListOptions, ListReport, PreviewList, SendList};
+use crate::lists::{ListOptions, ListReport, NEEDS_CLASS, PreviewList, SendList};
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
@@ -113,7 +113,7 @@ fn upload(
     let confirmation = match &args.confirm {
         Some(code) => Some(code.clone()),
         None => {
-            let preview = context.ask(&list)?;
+            let preview = preview(context, &mut list, args)?;
             if let Some(problem) = preview.problems.first()
                 && preview.is_stopped_by_rows()
             {
@@ -184,6 +184,44 @@ fn upload(
     Ok(())
 }
 
+/// Gets the preview. If that depends on whether the text is a notice, a person at a terminal is asked.
+fn preview(
+    context: &Context,
+    list: &mut PreviewList,
+    args: &SendArgs,
+) -> Result<ListReport, Refusal> {
+    let first = context.ask(&*list);
+    let why = match &first {
+        Err(refusal) if refusal.text.starts_with(NEEDS_CLASS) => refusal.text.clone(),
+        Ok(report) if report.needs_class && report.is_stopped_by_rows() => rows_need_class(),
+        _ => return first,
+    };
+    if args.json || !stdin().is_terminal() || !stdout().is_terminal() {
+        return first;
+    }
+
+    outln!("{why}.\nIs this text a notice or advertising? [notice/advertising]");
+    match input::reads_word()?.trim_start_matches('-') {
+        // "n" may be meant as no.
+        "notice" => list.options.notice = true,
+        "advertising" => list.options.advertising = true,
+        _ => return Err(Refusal::new(Kind::No, "nothing was queued")),
+    }
+    let flag = if list.options.notice {
+        "--notice"
+    } else {
+        "--advertising"
+    };
+    outln!("Going on with {flag}. Add it if you repeat this command.\n");
+    context.ask(&*list)
+}
+
+fn rows_need_class() -> String {
+    format!(
+        "{NEEDS_CLASS}, because some rows refuse advertising. A notice also goes to them. Advertising needs a condition that leaves them out"
+    )
+}
+
 /// Shows the preview, and returns its confirmation if the list is to be queued.
 fn review(
     report: &ListReport,
@@ -201,12 +239,18 @@ fn review(
 
     let Some(code) = &report.confirmation else {
         let rows = words::count(report.invalid, "row", "rows");
-        return Err(Refusal::new(
-            Kind::BadData,
-            format!(
-                "nothing was queued. Fix {rows} and run the command again, or add --skip-invalid"
-            ),
-        ));
+        let fix = format!("Fix {rows} and run the command again");
+        let text = if report.needs_class {
+            rows_need_class()
+        } else if report.invalid == report.rows
+            && report.update.is_none()
+            && report.contradicted == 0
+        {
+            format!("nothing was queued. {fix}")
+        } else {
+            format!("nothing was queued. {fix}, or add --skip-invalid")
+        };
+        return Err(Refusal::new(Kind::BadData, text));
     };
 
     let has_additions = report.has_work();

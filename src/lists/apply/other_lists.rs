@@ -30,6 +30,8 @@ pub(super) fn tie_to_other_lists(
         hold(operator, holds, who)?;
     }
 
+    let ended = plan.claims.no_longer_relied_on.iter().cloned();
+    write_each(operator, ended, |turn, tie| turn.delete_tie(tie))?;
     let ties = plan.claims.relied_on.iter().cloned();
     write_each(operator, ties, |turn, tie| turn.store_tie(tie))
 }
@@ -76,7 +78,8 @@ fn hold(operator: &Operator, holds: &[HoldElsewhere], who: &str) -> Result<(), R
     })
 }
 
-/// Records the lists whose rows get no message as unused input, unless a person sees the preview.
+/// Records the lists whose rows get no message as unused input: those that rely on this one, and
+/// this one unless a person sees the preview.
 /// Call this before the rows are stored, after which a repeated upload no longer finds them new.
 pub(super) fn report_unseen(
     plan: &Plan<'_>,
@@ -93,13 +96,16 @@ pub(super) fn report_unseen(
     if plan.update.is_some() {
         operator.accept_unused(removed_key.clone())?;
     }
+    let uncovered = plan.claims.uncovered.iter().cloned();
+    write_each(operator, uncovered, |turn, (list, until_ms)| {
+        turn.note_uncovered(list, *until_ms)
+    })?;
     if !plan.options.is_unattended && !plan.options.is_job {
         return Ok(());
     }
 
     let entry = |key: &str, cause| UnusedInput::new("send", Some(key), unused::ROWS, cause);
-    let uncovered = plan.claims.uncovered.iter();
-    let mut entries = Vec::from_iter(uncovered.map(|key| entry(key, unused::UNCOVERED)));
+    let mut entries = Vec::new();
     if !repeats.new.is_empty() {
         entries.push(entry(&left_key, unused::LEFT_TO_OTHER_LIST));
     }

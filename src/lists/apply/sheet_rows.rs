@@ -214,8 +214,15 @@ pub(crate) fn store_left_out(plan: &Plan<'_>, operator: &Operator) -> Result<(),
 
 pub(crate) fn store_repeats(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
     let new = plan.claims.repeats.new.iter();
-    let new = new.map(|(key, list, due_ms)| (plan.composer.dedup_key(*key), *list, *due_ms));
-    write_each(operator, new, |turn, (key, list, due_ms)| {
-        turn.store_repeat(key, *list, *due_ms)
+    let new = new.map(|one| {
+        (
+            plan.composer.dedup_key(one.key),
+            one.list,
+            one.text,
+            one.due_ms,
+        )
+    });
+    write_each(operator, new, |turn, (key, list, text, due_ms)| {
+        turn.store_repeat(key, *list, *text, *due_ms)
     })
 }

@@ -62,20 +62,40 @@ impl ListOptions {
                 continue;
             }
 
-            let Ok(column) = mailing.column(name) else {
-                return Err(remark!(
-                    remark_code::LOSES_CONDITION,
-                    "this list has a condition on the column {name}, which the file lacks. Add the column and its condition. To send to every row instead, ignore that column",
-                    "이 명단은 {name} 열로 보낼 행을 골랐는데 파일에 그 열이 없습니다. 열과 조건을 다시 넣어 주세요. 모든 행에 보내려면 ‘무시할 열’에 그 제목을 적어 주세요"
-                ));
+            let column = mailing.column(name).ok();
+            let is_used = |column| {
+                self.has_picked_values || mailing.filter.columns().any(|used| used == column)
             };
-            if !self.has_picked_values && mailing.filter.columns().all(|used| used != column) {
-                return Err(remark!(
-                    remark_code::LOSES_CONDITION,
-                    "this list has a condition on the column {name}, and this upload has none. Give the condition again. To send to every row instead, ignore that column",
-                    "이 명단은 {name} 열로 보낼 행을 골랐는데 이번에는 조건이 없습니다. 조건을 다시 적어 주세요. 모든 행에 보내려면 ‘무시할 열’에 그 제목을 적어 주세요"
-                ));
+            if column.is_some_and(is_used) {
+                continue;
             }
+
+            let mut remark = match column {
+                None => remark!(
+                    remark_code::LOSES_CONDITION,
+                    "this list has a condition on the column {name}, which the file lacks. Add the column and its condition",
+                    "이 명단은 {name} 열로 보낼 행을 골랐는데 파일에 그 열이 없습니다. 열과 조건을 다시 넣어 주세요"
+                ),
+                Some(_) => remark!(
+                    remark_code::LOSES_CONDITION,
+                    "this list has a condition on the column {name}, and this upload has none. Give the condition again",
+                    "이 명단은 {name} 열로 보낼 행을 골랐는데 이번에는 조건이 없습니다. 조건을 다시 적어 주세요"
+                ),
+            };
+            let (english, korean) = match column {
+                _ if !self.advertising && !batch.is_advertising => (
+                    ". To send to every row instead, ignore that column",
+                    ". 모든 행에 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",
+                ),
+                Some(column) if mailing.meaning(column, false).plainly_asks() => ("", ""),
+                _ => (
+                    ". If everybody in this file is to get the advertisement, and has agreed to it, ignore that column",
+                    ". 파일의 고객 모두가 광고 수신에 동의했고 모두에게 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",
+                ),
+            };
+            remark.text += english;
+            remark.korean += korean;
+            return Err(remark);
         }
         Ok(())
     }

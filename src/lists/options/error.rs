@@ -4,6 +4,9 @@ use crate::base::text::remark::Remark;
 use crate::model::remark_code;
 use crate::operations::{Kind, Refusal};
 
+/// The start of every error that a person ends by saying whether the text is a notice.
+pub(crate) const NEEDS_CLASS: &str = "--notice or --advertising is needed";
+
 /// Why a whole list was refused.
 pub(crate) enum ListError {
     /// The file or an option has to be corrected.
@@ -46,15 +49,28 @@ impl From<ListError> for Refusal {
 
 /// A remark's text, followed by the command-line options that resolve it.
 pub(crate) fn explain(remark: &Remark) -> String {
+    // A remark does not offer to ignore a column that plainly refuses an advertisement.
+    let offers_to_ignore = remark.text.contains(" ignore ");
     let options = match remark.code.as_str() {
-        "CONSENT_COLUMN" | remark_code::LOSES_CONDITION => {
+        remark_code::CONSENT_COLUMN | remark_code::LOSES_CONDITION if offers_to_ignore => {
             " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)"
         }
+        remark_code::CONSENT_COLUMN | remark_code::LOSES_CONDITION => " (--where 'COLUMN=VALUE')",
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
+        "COLLISION" if remark.text.contains("key column") => " (--key-column COLUMN)",
         remark_code::REFUSES => {
-            " (--where 'COLUMN!=VALUE' or --ignore-column COLUMN). So that no other list reaches the customer, add an opt-out with `onceward suppress add NUMBER`, and --class ADVERTISING if it is only for advertising"
+            let ways = match offers_to_ignore {
+                true => " or --ignore-column COLUMN",
+                false if remark.text.contains("notice") => " or --notice",
+                false => "",
+            };
+            return format!(
+                "{} (--where 'COLUMN!=VALUE'{ways}). So that no other list reaches the customer, add an opt-out with `onceward suppress add NUMBER`, and --class ADVERTISING if it is only for advertising",
+                remark.text
+            );
         }
+        remark_code::NEEDS_CLASS => return format!("{NEEDS_CLASS}, because {}", remark.text),
         remark_code::CONSENT_DIFFERS => {
             ". Otherwise add an opt-out with `onceward suppress add NUMBER`"
         }

@@ -116,6 +116,15 @@ pub(crate) struct ListOptions {
     /// Send as advertising, with its marks, hours and opt-outs
     #[arg(long)]
     pub(crate) advertising: bool,
+    /// Say that this is no advertising, so that it also goes to the rows that refuse only
+    /// advertising
+    #[arg(long, conflicts_with = "advertising")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) notice: bool,
+    /// The column in which, as a person has said on the page, the consent to advertising is.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) consent: Option<String>,
     /// Kind of the messages, for routes and reports (default: that of the list, or LIST)
     #[arg(long)]
     pub(crate) kind: Option<String>,
@@ -140,7 +149,9 @@ impl ListOptions {
             conditions,
             ignored,
             skip_invalid,
+            consent,
             excluded_rows: _,
+            late_rows: _,
             filtered: _,
             has_varied: _,
         } = batch.written;
@@ -164,6 +175,7 @@ impl ListOptions {
             column,
             sheet,
             skip_invalid,
+            consent,
             ..Self::default()
         }
     }
@@ -183,6 +195,7 @@ impl ListOptions {
             column: self.column.as_deref(),
             conditions: &self.conditions,
             ignored: &self.ignored,
+            consent: self.consent.as_deref(),
             allows_only_headings: self.is_job || self.expect_rows == Some(0),
             allows_nothing: self.is_job,
         }
@@ -195,6 +208,7 @@ impl ListOptions {
 
         let has_column = |name: &String| mailing.column(name).is_ok();
         options.ignored.retain(has_column);
+        options.consent = options.consent.or_else(|| batch.written.consent.clone());
         if self.inherits_conditions(batch, mailing) {
             options.conditions = batch.own_conditions().to_vec();
         }

@@ -5,7 +5,7 @@ use jiff::Span;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 
-use crate::base::clock::{self, DAY_MS};
+use crate::base::clock;
 use crate::base::text::format;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, Towards};
@@ -69,19 +69,6 @@ pub(crate) fn send_time(
 ) -> Result<DateTime, jiff::Error> {
     let earlier = written.checked_sub(before)?;
     Ok(time_of_day.map_or(earlier, |time| earlier.date().to_datetime(time)))
-}
-
-/// The midnight after a time.
-pub(crate) fn end_of_day(time_ms: i64, zone: &TimeZone) -> i64 {
-    let next = clock::local(time_ms, zone)
-        .date()
-        .tomorrow()
-        .and_then(|day| day.to_datetime(Time::MIN).to_zoned_datetime(zone.clone()));
-
-    match next {
-        Ok(next) => next.timestamp().as_millisecond(),
-        Err(_) => time_ms.saturating_add(DAY_MS),
-    }
 }
 
 pub(crate) fn has_hours(span: Span) -> bool {

@@ -13,6 +13,9 @@
 //! Any lesser match is only recorded in the `Overlap`, for `warnings.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use jiff::civil::Date;
 
 use super::warnings::{Visits, has_visit_elsewhere};
 use super::{Claim, Other, Slots, is_claimed};
@@ -57,6 +60,10 @@ struct Alike {
     may_have_gone: bool,
     /// The wordings that make an equal reminder needless. `None` is a wiped one.
     texts: BTreeSet<Option<u64>>,
+    /// The wordings of the live reminders that go a day earlier or later.
+    next_day_texts: BTreeSet<u64>,
+    /// A live reminder has the row's sending day.
+    is_live_on_same_day: bool,
 }
 
 impl Other<'_> {
@@ -161,6 +168,11 @@ pub(super) fn find_overlap(
                 overlap.left_out += 1;
             } else if alike.may_have_gone || alike.is_live {
                 overlap.rows.push(row.row);
+                if alike.may_have_gone || alike.is_live_on_same_day {
+                    overlap.same_day_rows.push(row.row);
+                } else if alike.next_day_texts.contains(&row.wording) {
+                    overlap.next_day_rows.push(row.row);
+                }
             } else if alike.exists {
                 overlap.cancelled_rows.push(row.row);
             } else {
@@ -175,9 +187,7 @@ pub(super) fn find_overlap(
         }
     }
 
-    overlap.rows.sort_unstable();
-    overlap.cancelled_rows.sort_unstable();
-    overlap.moved_rows.sort_unstable();
+    overlap.all_rows().for_each(|rows| rows.sort_unstable());
     overlap
 }
 
@@ -214,24 +224,33 @@ fn alike(
         // Release 0.4.0 removed a reminder in doubt without a mark.
         alike.may_have_gone |=
             known.was_removed() && known.was_requested && known.timing.not_before_ms <= plan.now_ms;
-        if has_same_day(plan, row, known) {
-            alike.has_same_day = true;
-            if makes_a_copy_needless(known) {
-                alike.texts.insert(known.wording());
+        match days_apart(plan, row, known) {
+            0 => {
+                alike.has_same_day = true;
+                alike.is_live_on_same_day |= is_live(known);
+                if makes_a_copy_needless(known) {
+                    alike.texts.insert(known.wording());
+                }
             }
+            1 if is_live(known) => alike.next_day_texts.extend(known.wording()),
+            _ => {}
         }
     }
     alike
 }
 
-/// Whether a row and a reminder have a sending day in common. An overdue reminder has every day
-/// from that for which it was meant to that on which it goes.
-fn has_same_day(plan: &Plan<'_>, row: &Checked, known: &Known) -> bool {
+/// The days between two spans of sending days. Zero if they have a day in common.
+pub(super) fn gap(one: &RangeInclusive<Date>, other: &RangeInclusive<Date>) -> i32 {
+    let (first_end, last_start) = (one.end().min(other.end()), one.start().max(other.start()));
+    (*last_start - *first_end).get_days().max(0)
+}
+
+/// The [`gap`] between a row and a reminder. An overdue reminder has every day from that for which
+/// it was meant to that on which it goes.
+fn days_apart(plan: &Plan<'_>, row: &Checked, known: &Known) -> i32 {
     let days = |timing: Timing, goes_ms: i64| {
-        (
-            plan.calendar.day(timing.not_before_ms),
-            plan.calendar.day(timing.not_before_ms.max(goes_ms)),
-        )
+        plan.calendar.day(timing.not_before_ms)
+            ..=plan.calendar.day(timing.not_before_ms.max(goes_ms))
     };
     let went_ms = if known.was_requested && !known.may_still_go() {
         known.changed_at_ms
@@ -241,7 +260,7 @@ fn has_same_day(plan: &Plan<'_>, row: &Checked, known: &Known) -> bool {
 
     let ours = days(row.timing, plan.now_ms);
     let theirs = days(known.timing, went_ms.unwrap_or(0));
-    ours.0 <= theirs.1 && theirs.0 <= ours.1
+    gap(&ours, &theirs)
 }
 
 /// Takes the duplicates out of the plan. A new appointment becomes a claim, and the waiting
@@ -269,11 +288,19 @@ pub(super) fn leave_out_duplicates(plan: &mut Plan<'_>, duplicates: &BTreeMap<u3
                 "‘{batch}’ 명단에 같은 알림이 이미 있습니다"
             )
         } else {
-            let remark = remark!(
-                remark_code::IN_OTHER_BATCH,
-                "the list {batch} already had this message for this number. If it was rejected, resend it there. To send both, use one list with a key column, or other words",
-                "‘{batch}’ 명단에 이 번호로 보내는 같은 메시지가 이미 있었습니다. 발송에 실패했다면 그 명단에서 다시 보내 주세요. 둘 다 보내려면 구분 열이 있는 명단 하나로 보내거나 내용을 바꿔 주세요"
-            );
+            let remark = if plan.claims.repeats.reworded.contains(row) {
+                remark!(
+                    remark_code::IN_OTHER_BATCH,
+                    "the row was left to the list {batch}, which had its earlier text. It gets the new text only from an update, while this list has waiting messages",
+                    "예전 내용이 ‘{batch}’ 명단과 같아 그 명단에 맡긴 행입니다. 바뀐 내용은 이 명단에 대기 중인 메시지가 있을 때 ‘바뀐 내용 반영’으로만 보냅니다"
+                )
+            } else {
+                remark!(
+                    remark_code::IN_OTHER_BATCH,
+                    "the row is left to the list {batch}, which had the same message for this number",
+                    "이 번호로 보내는 같은 메시지가 ‘{batch}’ 명단에 있어 그 명단에 맡긴 행입니다"
+                )
+            };
             plan.keep_left_out(&plan.row(*row), remark.clone(), None);
             remark
         };
@@ -283,8 +310,6 @@ pub(super) fn leave_out_duplicates(plan: &mut Plan<'_>, duplicates: &BTreeMap<u3
     // A row that is left out needs no warning that it will be sent.
     let is_sent = |row: &u32| !duplicates.contains_key(row);
     for overlap in &mut plan.report.overlaps {
-        overlap.moved_rows.retain(is_sent);
-        overlap.rows.retain(is_sent);
-        overlap.cancelled_rows.retain(is_sent);
+        overlap.all_rows().for_each(|rows| rows.retain(is_sent));
     }
 }

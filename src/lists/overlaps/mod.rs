@@ -15,7 +15,7 @@ mod dropped;
 mod duplicates;
 mod holds;
 mod reliance;
-mod repeats;
+pub(super) mod repeats;
 pub(super) mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,8 +27,8 @@ use ring::hmac;
 use self::dropped::{dropped_appointments, find_related};
 use self::duplicates::{find_overlap, leave_out_duplicates};
 use self::holds::{Statements, find_holds, newly_moved_rows};
-use self::reliance::{count_uncovered, discount_cancellations, rely_on};
-use self::repeats::{find_repeats, require_same_class};
+use self::reliance::{count_uncovered, discount_cancellations, end_reliance, rely_on};
+use self::repeats::{find_repeats, free_reworded, require_same_class};
 use self::warnings::is_worth_a_warning;
 use crate::base::clock::DAY_MS;
 use crate::base::text::remark::remark;
@@ -42,7 +42,7 @@ use crate::lists::stored::identity;
 use crate::lists::stored::members::{self, Known, Marks, Members};
 use crate::lists::stored::repeats::Repeats;
 use crate::model::content::Number;
-use crate::model::mark;
+use crate::model::{mark, remark_code};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::sheet_rows;
 use crate::store::inbox::lists::ties::{Tie, TieKind};
@@ -199,7 +199,11 @@ pub(super) fn compare_with_other_batches(
     let dropped = dropped_appointments(plan, &claims, &slots);
     let statements = Statements::read(plan);
     let has_rows = plan.to_send().chain(plan.to_change()).next().is_some();
-    let needs_messages = has_rows || !dropped.is_empty() || !statements.is_empty();
+    let may_end_reliance = plan.update.is_some()
+        && (claims.values().any(|claim| claim.is_current)
+            || plan.left_out.has_stored(remark_code::IN_OTHER_BATCH));
+    let needs_messages =
+        has_rows || !dropped.is_empty() || !statements.is_empty() || may_end_reliance;
     if !needs_messages && plan.stopped().next().is_none() {
         return Ok(());
     }
@@ -213,6 +217,7 @@ pub(super) fn compare_with_other_batches(
     let has_appointments = plan.composer.has_appointments();
     let mut duplicates = BTreeMap::new();
     let mut repeats = Repeats::read(operator, &plan.composer.blank.dedup_key)?;
+    free_reworded(plan, &mut repeats);
     let mut names = BTreeMap::new();
     for batch in &batches {
         names.insert(plan.composer.digest(&batch.name), batch.name.clone());
@@ -244,6 +249,9 @@ pub(super) fn compare_with_other_batches(
         if overlap.left_out > 0 {
             rely_on(plan, &other, &duplicates);
         }
+        if may_end_reliance {
+            end_reliance(plan, operator, &other, &duplicates, &repeats)?;
+        }
         if !dropped.is_empty() && batch.source == OWN {
             find_related(plan, operator, &other, &dropped, &slots, &claims)?;
         }
@@ -257,7 +265,7 @@ pub(super) fn compare_with_other_batches(
     }
 
     for row in plan.to_send() {
-        if let Some(list) = repeats.list_of(row.key) {
+        if let Some(list) = repeats.lists_of(row.key).next() {
             let name = || names.get(&list).cloned().unwrap_or("(removed)".to_owned());
             duplicates.entry(row.row).or_insert_with(name);
         }
@@ -279,7 +287,7 @@ fn compare_claims(plan: &mut Plan<'_>, claims: BTreeMap<RowKey, Claim>) {
         plan.calendar.batch.revision > 0 || is_unseen && !plan.claims.relied_on.is_empty();
     let in_file = plan.claims.in_file.iter();
     let unnoted = in_file.filter(|row| is_stored && !is_claimed(&claims, row));
-    let repeats = BTreeSet::from_iter(plan.claims.repeats.new.iter().map(|(key, ..)| key));
+    let repeats = BTreeSet::from_iter(plan.claims.repeats.new.iter().map(|one| one.key));
     plan.report.new_duplicates = (unnoted.count() + repeats.len()) as u32;
 
     plan.claims.gone = claims

@@ -1,5 +1,6 @@
 //! A batch *relies* on the waiting messages of another, to which it has left rows. If such a
 //! message is cancelled, neither batch has one, so the relying batch is named to be uploaded again.
+//! It also needs attention, unless a person has cancelled the message for its customer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,13 +8,16 @@ use jiff::civil::DateTime;
 
 use super::Other;
 use crate::lists::options::key::RowKey;
-use crate::lists::plan::Plan;
+use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
+use crate::lists::stored::members::Known;
+use crate::lists::stored::repeats::Repeats;
+use crate::model::lifecycle::Status;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::ties::{self, TieKind};
 use crate::store::outbox::batches::Definition;
 
-/// Plans a tie for each waiting message of the other batch that has made a row a duplicate.
+/// Plans a tie for each waiting or rejected message of the other batch that has made a row a duplicate.
 pub(super) fn rely_on(plan: &mut Plan<'_>, other: &Other<'_>, duplicates: &BTreeMap<u32, String>) {
     // Reminders are compared by their appointments, and other messages by their wording.
     let by_appointment =
@@ -38,7 +42,13 @@ pub(super) fn rely_on(plan: &mut Plan<'_>, other: &Other<'_>, duplicates: &BTree
         }
     }
 
-    for (key, known) in other.members.iter().filter(|(_, one)| one.may_still_go()) {
+    let can_be_cancelled =
+        |known: &Known| known.may_still_go() || known.status == Some(Status::Failed);
+    for (key, known) in other
+        .members
+        .iter()
+        .filter(|(_, one)| can_be_cancelled(one))
+    {
         let subject = subject(other.calendar.appointment_of(known), known.wording());
         if let Some(names) = left.get(&(key.number(), subject)) {
             // A sibling's booking stands when this one is cancelled.
@@ -49,6 +59,38 @@ pub(super) fn rely_on(plan: &mut Plan<'_>, other: &Other<'_>, duplicates: &BTree
             plan.claims.relied_on.push(tie);
         }
     }
+}
+
+/// Plans to end the ties to the other batch's messages for whose numbers this update leaves out no
+/// row, as after that row was removed or reworded.
+pub(super) fn end_reliance(
+    plan: &mut Plan<'_>,
+    operator: &Operator,
+    other: &Other<'_>,
+    duplicates: &BTreeMap<u32, String>,
+    repeats: &Repeats,
+) -> Result<(), Refusal> {
+    let prefix = format!("{}:", other.calendar.batch.key());
+    let mut ties = ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)?;
+    ties.retain(|tie| tie.list == plan.calendar.batch.id());
+    // An invalid row may be one of them.
+    if ties.is_empty() || plan.report.invalid > 0 {
+        return Ok(());
+    }
+
+    let is_left = |row: &&Checked| {
+        duplicates.contains_key(&row.row) || repeats.lists_of(row.key).next().is_some()
+    };
+    let left = plan.to_send().chain(plan.to_change()).filter(is_left);
+    let numbers = left.filter_map(|row| plan.composer.number(&plan.row(row.row)).ok());
+    let numbers = BTreeSet::from_iter(numbers.map(|number| other.key_of(&number)));
+
+    ties.retain(|tie| {
+        RowKey::parse(&tie.dedup_key).is_some_and(|key| !numbers.contains(&key.number()))
+    });
+    plan.report.new_notes += ties.len() as u32;
+    plan.claims.no_longer_relied_on.extend(ties);
+    Ok(())
 }
 
 /// Whoever cancels a message on which this batch relies is told to upload this one again, so the
@@ -108,13 +150,13 @@ pub(super) fn count_uncovered(
         let number = || composer.key_of(&row).map(RowKey::number);
         if objections.plainly_says_cancelled(row.number) {
             cancelled.insert((number(), composer.appointment(&row).map(|(_, own)| own.at)));
-        } else if objections.plainly_refuses(row.number) && !composer.has_appointments() {
-            refusing.extend(number());
+        } else if objections.plainly_refuses(row.number) {
+            refusing.extend(number().filter(|number| objections.of_number(*number).is_some()));
         }
     }
 
     let prefix = format!("{}:", composer.blank.dedup_key);
-    let mut uncovered = BTreeMap::<_, BTreeSet<_>>::new();
+    let mut uncovered = BTreeMap::<_, BTreeMap<_, _>>::new();
     for tie in ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)? {
         if let Some(key) = RowKey::parse(&tie.dedup_key)
             && keys.contains(&key)
@@ -122,7 +164,8 @@ pub(super) fn count_uncovered(
             && !(tie.is_of_reminder
                 && cancelled.contains(&(Some(key.number()), plan.members[&key].appointment)))
         {
-            uncovered.entry(tie.list).or_default().insert(key);
+            let until_ms = tie.matters_until_ms(plan.now_ms, plan.calendar.zone);
+            uncovered.entry(tie.list).or_default().insert(key, until_ms);
         }
     }
 
@@ -140,7 +183,8 @@ pub(super) fn count_uncovered(
                 ..Overlap::default()
             });
         }
-        plan.claims.uncovered.push(batch.key());
+        let until_ms = keys.values().copied().fold(0, i64::max);
+        plan.claims.uncovered.push((batch.key(), until_ms));
     }
     Ok(())
 }

@@ -11,6 +11,8 @@
 //! - **A row that was left out stays so,** although a later upload gives it another sending day.
 //!   The batch remembers which other batch has its message. Only that batch can free the row, by
 //!   showing that the message has not gone and never will.
+//! - **An update that changes the row's own text compares it again,** while its batch has waiting
+//!   messages. Later, the other rows do not get the new text either.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -18,19 +20,52 @@ use std::ops::RangeInclusive;
 use jiff::civil::Date;
 
 use super::Other;
-use super::duplicates::{is_live, makes_a_copy_needless};
+use super::duplicates::{gap, is_live, makes_a_copy_needless};
 use crate::base::text::remark::{Remark, remark};
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
-use crate::lists::stored::repeats::Repeats;
+use crate::lists::stored::repeats::{Repeat, Repeats};
+use crate::model::mark::Digest;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
 use crate::policy::Policy;
 
-/// Refuses a new batch that would send another's advertisement as a notice, past the opt-outs.
+/// Frees the rows that were left to other batches with another text than they have now, or notes
+/// that they stay left out.
+pub(super) fn free_reworded(plan: &Plan<'_>, repeats: &mut Repeats) {
+    let frees = plan.update.is_some() && plan.members.values().any(Known::may_still_go);
+    for row in plan.to_send() {
+        let lists = Vec::from_iter(repeats.lists_of(row.key));
+        if lists.is_empty() {
+            continue;
+        }
+
+        let text = text_digest(plan, row);
+        for list in lists {
+            if !repeats.had_other_text(row.key, list, text) {
+                continue;
+            } else if frees {
+                repeats.has_freed |= repeats.stored.remove(&(row.key, list));
+            } else {
+                repeats.reworded.insert(row.row);
+            }
+        }
+    }
+}
+
+/// A digest of the row's wording that can be stored.
+fn text_digest(plan: &Plan<'_>, row: &Checked) -> Digest {
+    let composer = plan.composer;
+    composer.digest(&composer.wording.words(&plan.message(row.row).payload))
+}
+
+/// Refuses a new batch, or a text that is newly called a notice, if it would send another batch's
+/// advertisement past the opt-outs.
 pub(super) fn require_same_class(plan: &Plan<'_>, other: &Other<'_>) -> Result<(), Remark> {
-    if plan.calendar.batch.revision > 0 {
+    let own = plan.calendar.batch;
+    let is_new_notice = plan.options.notice && plan.composer.notice != own.notice;
+    if own.revision > 0 && !is_new_notice {
         return Ok(());
     }
 
@@ -50,7 +85,7 @@ pub(super) fn require_same_class(plan: &Plan<'_>, other: &Other<'_>) -> Result<(
     let is_unmarked = |row: &&Checked| {
         row.class != Class::Advertising && (is_same_for_all || advertised.contains(&row.wording))
     };
-    let Some(Checked { row, .. }) = plan.to_send().find(is_unmarked) else {
+    let Some(Checked { row, .. }) = plan.to_send().chain(plan.to_change()).find(is_unmarked) else {
         return Ok(());
     };
 
@@ -144,8 +179,17 @@ pub(super) fn find_repeats(
                         .entry(row.row)
                         .or_insert_with(|| batch.name.clone());
                     if row.appointment.is_none() {
-                        repeats.new.push((row.key, list, plan.due_ms(row)));
+                        repeats.new.push(Repeat {
+                            key: row.key,
+                            list,
+                            text: text_digest(plan, row),
+                            due_ms: plan.due_ms(row),
+                        });
                     }
+                }
+                Some(Match::OnNextDay) => {
+                    overlap.rows.push(row.row);
+                    overlap.next_day_rows.push(row.row);
                 }
                 Some(Match::OnAnotherDay) => overlap.rows.push(row.row),
                 Some(Match::Unsent) => overlap.cancelled_rows.push(row.row),
@@ -159,9 +203,14 @@ pub(super) fn find_repeats(
         return Err(still_waits(&batch.name, waiting_rows[0]));
     }
 
-    overlap.rows.sort_unstable();
-    overlap.cancelled_rows.sort_unstable();
+    overlap.all_rows().for_each(|rows| rows.sort_unstable());
     Ok(overlap)
+}
+
+/// The batch under whose name a refused file is to be uploaded, if the remark asks for that.
+pub(crate) fn waiting_batch(remark: &Remark) -> Option<&str> {
+    let name = remark.text.strip_prefix("the list ")?.split(' ').next();
+    name.filter(|_| remark.code == remark_code::WAITS_IN_OTHER_BATCH)
 }
 
 fn still_waits(batch: &str, row: u32) -> Remark {
@@ -177,6 +226,8 @@ fn still_waits(batch: &str, row: u32) -> Remark {
 enum Match {
     Unsent,
     OnAnotherDay,
+    /// Or on the day before.
+    OnNextDay,
     Repeats,
     Waits,
 }
@@ -259,7 +310,8 @@ impl<'a> SendingDays<'a> {
         known: &Known,
     ) -> Option<Match> {
         let theirs = self.of_message(other, known);
-        let has_same_day = ours.start() <= theirs.end() && theirs.start() <= ours.end();
+        let days_apart = gap(ours, &theirs);
+        let has_same_day = days_apart == 0;
         // Without its class, the same advertisement would pass the opt-out on any day.
         let evades_opt_out = known.was_skipped_for_opt_out()
             && other.is_advertisement(known)
@@ -273,6 +325,8 @@ impl<'a> SendingDays<'a> {
             None
         } else if evades_opt_out {
             Some(Match::Repeats)
+        } else if is_live(known) && days_apart <= 1 {
+            Some(Match::OnNextDay)
         } else if is_live(known) {
             Some(Match::OnAnotherDay)
         } else {

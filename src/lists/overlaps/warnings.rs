@@ -88,10 +88,17 @@ pub(crate) fn overlap_warnings(plan: &Plan<'_>) -> Vec<Remark> {
 
         let remark = remark!(
             "OVERLAP",
-            "these rows will be sent, although the list {batch} has another reminder of their appointments, or their text on another day",
-            "‘{batch}’ 명단에도 있는 고객이지만 또 발송합니다"
+            "these rows will be sent, although the list {batch} has another reminder of their appointments on the same day",
+            "‘{batch}’ 명단에도 같은 날 가는 같은 예약의 알림이 있지만 또 발송합니다"
         );
-        all.extend(plan.about_rows(&overlap.rows, &remark));
+        all.extend(plan.about_rows(&overlap.same_day_rows, &remark));
+
+        let remark = remark!(
+            "OVERLAP",
+            "these rows will be sent, although the list {batch} has their text a day earlier or later",
+            "‘{batch}’ 명단에도 하루 차이로 가는 같은 내용이 있지만 또 발송합니다"
+        );
+        all.extend(plan.about_rows(&overlap.next_day_rows, &remark));
 
         let remark = remark!(
             "OVERLAP",

@@ -20,9 +20,11 @@ pub(crate) struct Claims {
     pub(crate) repeats: Repeats,
     /// The waiting messages of other batches to which rows are left.
     pub(crate) relied_on: Vec<Tie>,
+    /// The stored ties to such messages whose rows this update no longer leaves out.
+    pub(crate) no_longer_relied_on: Vec<Tie>,
     /// The keys of the batches that must be uploaded again, because this update cancels messages
-    /// on which they rely.
-    pub(crate) uncovered: Vec<String>,
+    /// on which they rely. Each has the time until which that matters.
+    pub(crate) uncovered: Vec<(String, i64)>,
     /// In the order of their batches.
     pub(crate) holds: Vec<HoldElsewhere>,
 }

@@ -58,6 +58,11 @@ impl LeftOut {
             ..Self::default()
         })
     }
+
+    /// Whether an earlier upload has left out a row with this code.
+    pub(crate) fn has_stored(&self, code: &str) -> bool {
+        self.stored.values().any(|one| one.remark.code == code)
+    }
 }
 
 impl Plan<'_> {

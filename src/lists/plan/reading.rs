@@ -31,6 +31,8 @@ pub(crate) enum Skip {
     FreeSlot,
     /// A further slot of the appointment above it.
     Continued,
+    /// Another row with its number refuses the advertisement.
+    Refused(Remark),
     /// It fails the condition on `column`. Unless `keeps_message`, an update removes its message.
     Excluded {
         column: u32,
@@ -96,7 +98,9 @@ impl Plan<'_> {
                 .as_ref()
                 .is_none_or(|update| !update.removes_excluded_rows)
                 && !self.counts_as_deleted(row);
-            let column = mailing.filter.excludes(row).filter(is_certain)?;
+            let Some(column) = mailing.filter.excludes(row).filter(is_certain) else {
+                return self.objections.covering(row.number).map(Skip::Refused);
+            };
             Some(Skip::Excluded {
                 column,
                 keeps_message,

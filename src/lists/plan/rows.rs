@@ -41,6 +41,10 @@ impl Plan<'_> {
                 );
                 self.skip(row, remark);
             }
+            Some(Skip::Refused(remark)) => {
+                self.keep_left_out(row, remark.clone(), None);
+                self.skip(row, remark);
+            }
             Some(Skip::Footer) => self.report.skip(row.number, not_a_customer()),
             Some(Skip::Excluded {
                 column,
@@ -191,7 +195,10 @@ impl Plan<'_> {
                 self.reject_contradiction(row, &[checked.key])
             }
             Some(known) if !self.is_outdated(&checked, known) => self.count_known(&checked, known),
-            Some(_) => {
+            Some(known) => {
+                if known.has_arrived() && checked.appointment.is_some() && !checked.has_moved {
+                    self.report.reminded.insert(row.number);
+                }
                 // Otherwise a preview with another text, made before that message, would confirm.
                 self.digest
                     .update(format!("changed {}", row.number).as_bytes());
@@ -279,6 +286,9 @@ impl Plan<'_> {
         self.unreadable.add(self.composer, row, &problems[0]);
         self.note_unreadable_number(row);
         self.note_invalid(row, &problems[0]);
+        self.report.needs_class |= !self.composer.is_advertising
+            && problems[0].remark.code == remark_code::REFUSES
+            && self.objections.refuses_only_advertising(row.number);
         self.report.reject(problems);
     }
 

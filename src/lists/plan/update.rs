@@ -119,7 +119,10 @@ impl Plan<'_> {
                 || known
                     .person
                     .is_other_than(self.composer.person(&self.row(row.row))));
-        let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
+        let has_arrived = known.has_arrived();
+        if has_arrived && is_outdated && !is_misleading {
+            self.report.reminded.insert(row.row);
+        }
         let call_is_needless = known.facts.is_to_call
             && (!is_outdated || row.appointment.is_some() && has_arrived)
             && !known.may_still_go()

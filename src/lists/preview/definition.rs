@@ -31,6 +31,7 @@ pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     let mut definition = batch.definition.clone();
     let options = plan.options;
     definition.is_from_job = options.is_job;
+    definition.notice = plan.composer.notice;
     definition.last_update = if options.update {
         plan.report.confirmation.clone()
     } else {
@@ -103,6 +104,8 @@ pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
         }
     }
 
+    definition.written.consent.clone_from(&options.consent);
+    definition.written.late_rows = plan.report.too_late;
     let excluded = plan.report.skipped.get(remark_code::EXCLUDED);
     definition.written.excluded_rows = excluded.copied().unwrap_or(0);
     definition.written.has_varied =
@@ -226,7 +229,6 @@ fn to_remember(
             .collect(),
         ignored: options.ignored.clone(),
         skip_invalid: options.skip_invalid,
-        excluded_rows: 0,
-        has_varied: None,
+        ..Written::default()
     }
 }

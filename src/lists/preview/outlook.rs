@@ -4,10 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::clock::DAY_MS;
+use crate::base::clock::{self, DAY_MS};
 use crate::ingest::render;
 use crate::lists::options::key::RowKey;
-use crate::lists::options::schedule;
 use crate::lists::plan::{Checked, Plan, left_out};
 use crate::lists::report::outlook::{EarlierList, Outlook, Waiting};
 use crate::lists::row::remark::RowRemark;
@@ -72,23 +71,33 @@ impl<'a> Overruled<'a> {
     }
 }
 
-/// An advertisement may select no plain refusal. It may ignore a column of them only while another
-/// column of consent stays in use.
+/// An advertisement may pass no plain refusal in any row of its numbers, by a tick or by ignoring
+/// the column. Only a second column about app pushes or KakaoTalk is the sender's choice.
 fn overruled_column(plan: &Plan<'_>) -> Option<String> {
-    if !plan.composer.is_advertising {
+    let composer = plan.composer;
+    if !composer.is_advertising {
         return None;
     }
 
-    let mailing = &plan.composer.mailing;
-    let mut columns = Vec::from_iter(mailing.filter.columns());
-    if !mailing.selects_consent() {
-        columns.extend(mailing.ignored_columns());
+    let mailing = &composer.mailing;
+    let has_consent = mailing.selects_consent();
+    let columns = mailing.filter.columns().chain(mailing.ignored_columns());
+    let columns =
+        columns.filter(|one| !(has_consent && mailing.meaning(*one, false).is_about_apps()));
+    let overruled = Overruled::new(plan, columns);
+    if overruled.0.is_empty() {
+        return None;
     }
-    let overruled = Overruled::new(plan, columns.into_iter());
 
-    let mut rows = plan.going_rows().into_iter();
-    let (_, column) = rows.find_map(|row| overruled.refusal(&plan.row(row)))?;
-    Some(mailing.name_of(column))
+    let going = plan.going_rows();
+    let numbers = plan.in_file.values().filter(|row| going.contains(&row.row));
+    let numbers = BTreeSet::from_iter(numbers.map(|row| row.key.number()));
+    let mut rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+    rows.find_map(|row| {
+        let (_, column) = overruled.refusal(&row)?;
+        let is_reached = numbers.contains(&composer.key_of(&row)?.number());
+        is_reached.then(|| mailing.name_of(column))
+    })
 }
 
 /// How many of the new messages go to customers who have refused all texts, and how many to those
@@ -106,6 +115,7 @@ fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> (usize, usize) {
         match overruled.refusal(&plan.row(row.row)) {
             Some((Objection::Refusal, _)) => texts += 1,
             Some(_) => advertising += 1,
+            None if plan.objections.plainly_refuses(row.row) => advertising += 1,
             None => others.push(row.row),
         }
     }
@@ -154,7 +164,7 @@ fn wait_ms(plan: &Plan<'_>, row: &Checked) -> Option<i64> {
 
 fn ends_with_day(plan: &Plan<'_>, row: &Checked) -> bool {
     let zone = &plan.settings.agent.timezone;
-    row.timing.expires_at_ms == Some(schedule::end_of_day(plan.due_ms(row), zone))
+    row.timing.expires_at_ms == Some(clock::end_of_day(plan.due_ms(row), zone))
 }
 
 fn opted_out_rows(plan: &Plan<'_>) -> Vec<RowRemark> {

@@ -37,7 +37,7 @@ pub(crate) fn status_warnings(
     let mailing = &plan.composer.mailing;
     let batch = plan.calendar.batch;
     let columns = possible_status_columns(plan);
-    if plan.members.is_empty() || columns.is_empty() {
+    if plan.members.is_empty() || columns.is_empty() || mailing.selects_status() {
         return Ok(Vec::new());
     }
 

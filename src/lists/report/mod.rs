@@ -3,7 +3,7 @@
 pub(super) mod lines;
 pub(super) mod outlook;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -33,6 +33,13 @@ pub(crate) struct ListReport {
     /// The sheet of a workbook.
     pub(crate) sheet: Option<String>,
     pub(crate) columns: Vec<ColumnRoles>,
+    /// The list is advertising, and no condition selects its rows by their consent.
+    #[serde(default)]
+    pub(crate) lacks_consent: bool,
+    /// Rows are invalid because they refuse advertising, and nobody has said whether this is a
+    /// notice.
+    #[serde(default)]
+    pub(crate) needs_class: bool,
     /// The send time of the new rows. `None`: immediately, or at the times in `days`.
     pub(crate) not_before_ms: Option<i64>,
     pub(crate) expires_at_ms: Option<i64>,
@@ -95,6 +102,9 @@ pub(crate) struct ListReport {
     /// Further upcoming appointments that get no reminder: theirs has ended without arriving, or
     /// they are opted out.
     pub(crate) unreminded: Vec<RowRemark>,
+    /// The rows among `left_out` whose customers have had their reminder, in other words.
+    #[serde(skip)]
+    pub(crate) reminded: BTreeSet<u32>,
     /// Counted apart, so that a sheet's past or excluded rows cannot hide one that needs attention.
     #[serde(skip)]
     pub(super) left_out_by_reason: BTreeMap<String, usize>,
@@ -143,6 +153,12 @@ pub(crate) struct Overlap {
     pub(crate) left_out: u32,
     /// Rows that are sent, and whose message there waits or may have gone.
     pub(crate) rows: Vec<u32>,
+    /// Those of them that it reminds of the same appointment on the same day, or may have.
+    #[serde(skip)]
+    pub(crate) same_day_rows: Vec<u32>,
+    /// Those of them that get the same text from it a day earlier or later.
+    #[serde(skip)]
+    pub(crate) next_day_rows: Vec<u32>,
     /// Rows that are sent, and whose message there has ended unsent.
     pub(crate) cancelled_rows: Vec<u32>,
     /// Rows that are sent, although it has the same customer at another time that the file lacks.
@@ -152,6 +168,19 @@ pub(crate) struct Overlap {
     /// Messages that an update removes or moves, and whose rows it has left out because this list
     /// had them.
     pub(crate) uncovered: u32,
+}
+
+impl Overlap {
+    pub(super) fn all_rows(&mut self) -> impl Iterator<Item = &mut Vec<u32>> {
+        [
+            &mut self.rows,
+            &mut self.same_day_rows,
+            &mut self.next_day_rows,
+            &mut self.cancelled_rows,
+            &mut self.moved_rows,
+        ]
+        .into_iter()
+    }
 }
 
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]

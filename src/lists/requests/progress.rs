@@ -21,6 +21,7 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
+use crate::store::inbox::problems::uncovered;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
@@ -114,6 +115,10 @@ pub(crate) struct Progress {
     pub(crate) reasons: BTreeMap<String, u32>,
     /// Rows that were skipped as invalid, and appointments that were listed instead of reminded.
     pub(crate) left_out: Vec<LeftOutRow>,
+    /// Rows were left to another list, whose messages for them were cancelled. They get one only if
+    /// this list is uploaded again.
+    #[serde(default)]
+    pub(crate) is_uncovered: bool,
     /// The note of the operator's hold, while the whole list is on hold.
     pub(crate) hold: Option<String>,
     /// Messages that were rejected or reported as undelivered, and whose rows the list still has.
@@ -125,9 +130,9 @@ pub(crate) struct Progress {
     /// Like `reasons`, without unknown outcomes, holds and cancellations.
     #[serde(skip)]
     pub(crate) failures: BTreeMap<String, u32>,
-    /// How many rows the conditions of the last saved upload left out.
+    /// How many rows of the last saved upload its conditions left out, and how many were too late.
     #[serde(skip)]
-    pub(crate) excluded: Option<Remark>,
+    pub(crate) counted_rows: Vec<Remark>,
     /// The key of the queued message that is due first.
     #[serde(skip)]
     pub(crate) next_key: Option<String>,
@@ -265,6 +270,7 @@ impl ShowBatch {
             }
         }
         let hold = ListHold::of(&reader, batch_key)?.map(|hold| hold.note);
+        let is_uncovered = uncovered::is_open(&reader, batch_key, clock::wall_ms())?;
         drop(reader);
 
         let unsent = members.values().filter(|known| has_ended_unsent(known));
@@ -280,7 +286,8 @@ impl ShowBatch {
             failed: failed.len() as u32,
             former,
             failures: frequent_reasons(failed.into_iter().chain(unsent)),
-            excluded: excluded(&batch),
+            counted_rows: counted_rows(&batch),
+            is_uncovered,
             next_key: next.map(|(key, _)| format!("{batch_key}:{key}")),
             batch: batch.into(),
             total: members.len() as u32,
@@ -321,13 +328,15 @@ impl ShowBatch {
             }
         })?;
 
-        rows.extend(excluded(&batch).map(|remark| (SheetRow::default(), remark)));
+        let counted = counted_rows(&batch).into_iter();
+        rows.extend(counted.map(|remark| (SheetRow::default(), remark)));
         Ok(rows)
     }
 }
 
 /// Such rows are only counted, because the list keeps nothing about a customer whom it does not select.
-fn excluded(batch: &Definition) -> Option<Remark> {
+fn counted_rows(batch: &Definition) -> Vec<Remark> {
+    let mut remarks = Vec::new();
     let count = batch.written.excluded_rows;
     let rows = words::count(count, "row", "rows");
     let remark = remark!(
@@ -335,7 +344,17 @@ fn excluded(batch: &Definition) -> Option<Remark> {
         "the ticks or conditions of the last upload left out {rows}",
         "마지막으로 올린 파일에서 보낼 값이나 조건에 맞지 않는 {count}개 행을 제외했습니다"
     );
-    (count > 0).then_some(remark)
+    remarks.extend((count > 0).then_some(remark));
+
+    let count = batch.written.late_rows;
+    let rows = words::count(count, "row", "rows");
+    let remark = remark!(
+        remark_code::TOO_LATE,
+        "it was too late to send {rows} of the last upload",
+        "마지막으로 올린 파일에서 보낼 때가 지난 {count}개 행에는 보내지 않았습니다"
+    );
+    remarks.extend((count > 0).then_some(remark));
+    remarks
 }
 
 fn has_ended_unsent(known: &Known) -> bool {

@@ -49,6 +49,8 @@ pub(crate) struct Survey {
     pub(crate) time_columns: Option<Vec<String>>,
     /// A column of upcoming dates, and one of their times.
     pub(crate) proposed_time_columns: Vec<String>,
+    /// The chosen column of the consent to advertising, or else one that plainly has it.
+    pub(crate) consent_column: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -107,7 +109,7 @@ impl ListOptions {
         let mut values = statuses::of(&mailing, &used, |row| {
             row.cell_in(mailing.phone_column).is_some()
         });
-        let consent = mailing.consent_columns();
+        let consent = mailing.consent_columns(true);
         let about_texts = Vec::from_iter(mailing.columns_about_texts());
 
         let times = RowTimes::of_appointments(time_columns, &mailing, agent);
@@ -172,9 +174,25 @@ impl ListOptions {
             }
         };
 
+        let columns = Vec::from_iter(shown.iter().map(column));
+
+        // A column of answers comes before one of dates, and one about advertising before the others.
+        let recognised = shown.iter().zip(&columns).filter_map(|(index, column)| {
+            let meaning = mailing.meaning(*index, false);
+            let is_plain = column.is_consent && meaning.plainly_asks() && !meaning.is_about_apps();
+            let rank = (column.values.is_empty(), !meaning.is_about_advertising);
+            is_plain.then_some((rank, *index))
+        });
+        let stated = self
+            .consent
+            .as_ref()
+            .and_then(|name| mailing.column(name).ok());
+        let consent_column = stated.or(recognised.min().map(|(_, index)| index));
+
         Ok(Survey {
             sheet: mailing.sheet().name.clone(),
-            columns: shown.iter().map(column).collect(),
+            columns,
+            consent_column: consent_column.map(name),
             total: mailing.rows().chain(mailing.sheet().hidden_rows()).count(),
             rows: rows.take(ROWS_MAX).map(|(_, row)| cells(row)).collect(),
             phone_column: is_certain.then(|| name(mailing.phone_column)),

@@ -38,6 +38,7 @@ use crate::operations::upload_lock::{SENDING_IN_BULK, UPLOAD, Writing};
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::list::mailing::Mailing;
 use crate::spreadsheet::table::{Sheet, UNKNOWN_ENCODING, exact, shown};
+use crate::store::inbox::problems::uncovered;
 use crate::store::inbox::rules::names::Names;
 
 /// Checks a list without queueing anything.
@@ -125,7 +126,10 @@ impl ListOptions {
         if options.conditions != given.conditions {
             erased_conditions::require_intact(&options.conditions)?;
         }
-        if options.conditions != given.conditions || options.ignored != given.ignored {
+        if options.conditions != given.conditions
+            || options.ignored != given.ignored
+            || options.consent != given.consent
+        {
             mailing = Mailing::new(&sheets, &options.choices(), agent.region)?;
         }
         self.require_conditions(&batch.definition, &mailing)?;
@@ -174,8 +178,8 @@ impl ListOptions {
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
             return Err(ListError::Conflict(remark!(
                 "PREVIEW_OUTDATED",
-                "the file, the options, the list or the settings have changed since the preview. Nothing was queued; check the file again",
-                "미리 보기 이후 파일이나 설정이 바뀌어 등록하지 않았습니다. 파일을 다시 확인해 주세요"
+                "the file, the options, the settings, this list or another one have changed since the preview. Nothing was queued; check the file again",
+                "미리 보기 이후 파일이나 설정, 또는 이 명단이나 다른 명단이 바뀌어 등록하지 않았습니다. 파일을 다시 확인해 주세요"
             )));
         }
 
@@ -222,9 +226,9 @@ impl ListOptions {
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
-            let _ = operator
-                .collect_unused()
-                .and_then(|()| operator.accept_unused(self.key()));
+            for key in [self.key(), uncovered::key(&self.key())] {
+                let _ = operator.accept_unused(key);
+            }
         }
         Ok(plan.report)
     }

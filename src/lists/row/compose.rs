@@ -11,7 +11,8 @@ use super::person::Person;
 use super::remark::RowRemark;
 use super::row_times::RowTimes;
 use super::wording::Wording;
-use super::{objections, text};
+use super::{class, text};
+use crate::base::clock;
 use crate::base::text::day_words::DayWords;
 use crate::base::text::normalize;
 use crate::base::text::pattern::captures;
@@ -21,7 +22,7 @@ use crate::ingest::validate;
 use crate::lists::options::ListOptions;
 use crate::lists::options::error::ListError;
 use crate::lists::options::key::RowKey;
-use crate::lists::options::schedule::{Appointment, Common, NO_DEADLINE, Timing, end_of_day};
+use crate::lists::options::schedule::{Appointment, Common, NO_DEADLINE, Timing};
 use crate::model::content::{Neutral, Number, Template, variables};
 use crate::model::mark::{self, Digest, Identity};
 use crate::model::message::{Class, DestinationName, Message, MessageId};
@@ -57,6 +58,8 @@ pub(crate) struct Composer<'a> {
     pub(crate) blank: Message,
     /// By its class, its channel or the marks in its text.
     pub(crate) is_advertising: bool,
+    /// The digest of the text, if a person has said that it is a notice, now or in the last upload.
+    pub(crate) notice: Option<Digest>,
     /// The words such as "tomorrow" in the text, unless `--expires none` overrules them.
     pub(crate) day_words: Option<DayWords>,
     pub(crate) wording: Wording,
@@ -111,7 +114,7 @@ impl<'a> Composer<'a> {
             priority: PRIORITY,
             not_before_ms: times.not_before_ms.unwrap_or(0),
             expires_at_ms: times.expires_at_ms,
-            created_at_ms: crate::base::clock::wall_ms(),
+            created_at_ms: clock::wall_ms(),
             traceparent: None,
         };
 
@@ -137,8 +140,14 @@ impl<'a> Composer<'a> {
         let day_words = DayWords::find(&text::own_words(&template), options.before.is_some())
             .filter(|_| expires.is_none_or(|text| text != NO_DEADLINE));
 
+        let is_advertising = class == Class::Advertising || text::is_advertising(&template);
+        let content = serde_json::json!(template.content).to_string();
+        let notice = Some(mark::name_digest(&batch.digest_key(), &content))
+            .filter(|text| !is_advertising && (options.notice || batch.notice == Some(*text)));
+
         let composer = Self {
-            is_advertising: class == Class::Advertising || text::is_advertising(&template),
+            is_advertising,
+            notice,
             day_words,
             wording: Wording::new(settings),
             zone: settings.agent.timezone.clone(),
@@ -156,12 +165,8 @@ impl<'a> Composer<'a> {
             blank,
         };
 
-        let is_running = batch.revision > 0 && (options.update || options.is_job);
-        let is_plainly_reminder = composer.quotes_appointment() && !composer.is_advertising;
-        composer
-            .mailing
-            .check_columns(&composer.used, is_running, is_plainly_reminder)?;
-        objections::require_advertising(&composer)?;
+        composer.mailing.check_ignored(&composer.used)?;
+        class::check(&composer, options, batch)?;
         Ok(composer)
     }
 
@@ -188,7 +193,7 @@ impl<'a> Composer<'a> {
         let of_day_ms = self
             .day_words
             .is_some()
-            .then(|| end_of_day(due_ms, &self.zone));
+            .then(|| clock::end_of_day(due_ms, &self.zone));
 
         [own_ms, self.blank.expires_at_ms, of_day_ms]
             .into_iter()
@@ -382,7 +387,7 @@ impl<'a> Composer<'a> {
         self.quotes_appointment() || self.has_appointments() && self.day_words.is_some()
     }
 
-    fn quotes_appointment(&self) -> bool {
+    pub(super) fn quotes_appointment(&self) -> bool {
         let mut columns = self.variables.iter().map(|(_, column)| *column);
         self.has_appointments() && columns.any(|one| self.is_time(one))
     }

@@ -1,5 +1,6 @@
 //! What a row says by itself: its message, its times and its objections. Nothing here reads the store.
 
+mod class;
 pub(super) mod compose;
 pub(super) mod date_order;
 pub(super) mod objections;

@@ -28,9 +28,12 @@ pub(crate) struct Objections {
     facts: BTreeSet<(u32, Objection)>,
     /// The rows that fail a condition on consent, as with an empty cell.
     without_consent: BTreeSet<u32>,
-    /// The numbers that refuse in some row, with that row. Empty among appointments, where
-    /// relatives may share a number.
+    /// The numbers that refuse in some row, with that row. Empty among reminders, where relatives
+    /// may share a number.
     refusing: BTreeMap<RowKey, u32>,
+    /// In advertising with appointments: the other rows of those numbers, each with the row that
+    /// refuses.
+    covered: BTreeMap<u32, u32>,
 }
 
 struct Column<'a> {
@@ -56,7 +59,8 @@ impl<'a> Column<'a> {
 impl Objections {
     pub(crate) fn find(composer: &Composer<'_>) -> Self {
         let mailing = &composer.mailing;
-        let advertising_counts = composer.is_advertising || !composer.has_appointments();
+        let is_reminder = composer.has_appointments() && !composer.is_advertising;
+        let advertising_counts = !is_reminder && composer.notice.is_none();
         let ignored = Vec::from_iter(mailing.ignored_columns());
 
         let mut columns = BTreeMap::new();
@@ -74,10 +78,19 @@ impl Objections {
             let mut is_meant_for_cancelled = false;
             for cell in &row.cells {
                 let column = columns.get_mut(&cell.column);
-                let Some((objection, mut basis)) = column.and_then(|column| column.read(cell.text))
+                let Some((mut objection, mut basis)) =
+                    column.and_then(|column| column.read(cell.text))
                 else {
                     continue;
                 };
+                if objection == Objection::NoAdvertising
+                    && !advertising_counts
+                    && columns[&cell.column]
+                        .meaning
+                        .refuses_more_than_advertising(cell.text)
+                {
+                    objection = Objection::Refusal;
+                }
 
                 // A condition that leaves a value out confirms that its row is not to be sent.
                 if !objection.is_refusal()
@@ -108,7 +121,7 @@ impl Objections {
             if let Some((objection, column, _)) = objections.into_iter().min() {
                 found.rows.insert(row.number, (objection, column));
                 if objection.is_refusal()
-                    && !composer.has_appointments()
+                    && !is_reminder
                     && let Some(key) = composer.key_of(&row)
                 {
                     found.refusing.entry(key.number()).or_insert(row.number);
@@ -123,6 +136,17 @@ impl Objections {
             };
             if mailing.filter.failing(&row).any(withholds) {
                 found.without_consent.insert(row.number);
+            }
+        }
+
+        if composer.has_appointments() && !found.refusing.is_empty() {
+            let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+            for row in rows.filter(|row| !found.rows.contains_key(&row.number)) {
+                let number = composer.key_of(&row).map(RowKey::number);
+                let refusing = number.and_then(|number| found.refusing.get(&number));
+                found
+                    .covered
+                    .extend(refusing.map(|other| (row.number, *other)));
             }
         }
         found
@@ -156,15 +180,38 @@ impl Objections {
         self.guessed.contains(&row) && !self.without_consent.contains(&row)
     }
 
-    /// Whether the row has an objection, or lacks the consent that a condition asks for.
+    /// Whether the row has an objection, lacks the consent that a condition asks for, or is covered
+    /// by another row's refusal.
     pub(crate) fn concern(&self, row: u32) -> bool {
-        self.rows.contains_key(&row) || self.without_consent.contains(&row)
+        self.rows.contains_key(&row)
+            || self.without_consent.contains(&row)
+            || self.covered.contains_key(&row)
+    }
+
+    /// Whether the row would not object to a notice.
+    pub(crate) fn refuses_only_advertising(&self, row: u32) -> bool {
+        self.of(row) == Some(Objection::NoAdvertising)
     }
 
     /// The problem that makes the row invalid.
     pub(crate) fn problem(&self, composer: &Composer<'_>, row: &Row<'_>) -> Option<RowRemark> {
         let (objection, column) = self.rows.get(&row.number)?;
         let remark = match objection {
+            _ if objection.is_refusal()
+                && composer.is_advertising
+                && self.plainly_refuses(row.number) =>
+            {
+                remark!(
+                    remark_code::REFUSES,
+                    "the cell says that the customer wants no such messages. Leave such rows out with a condition",
+                    "수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼 주세요"
+                )
+            }
+            Objection::NoAdvertising if !composer.is_advertising => remark!(
+                remark_code::REFUSES,
+                "the cell says that the customer wants no advertising. Leave such rows out with a condition, or say that this text is a notice",
+                "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 광고가 아니라면 ‘안내’를 선택해 주세요"
+            ),
             Objection::Refusal => remark!(
                 remark_code::REFUSES,
                 "the cell says that the customer wants no messages. Leave such rows out with a condition, or ignore the column if it means something else",
@@ -172,8 +219,8 @@ impl Objections {
             ),
             Objection::NoAdvertising => remark!(
                 remark_code::REFUSES,
-                "the cell says that the customer wants no advertising. Leave such rows out with a condition, or ignore the column if this text is no advertising",
-                "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 광고가 아닌 안내라면 이 열과 상관없이 보내기를 선택해 주세요"
+                "the cell says that the customer wants no advertising. Leave such rows out with a condition, or ignore the column if it means something else",
+                "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
             ),
             Objection::Void => remark!(
                 remark_code::MARKED_VOID,
@@ -195,35 +242,19 @@ impl Objections {
 
     /// Why a number gets no message, if one of its rows refuses.
     pub(crate) fn of_number(&self, key: RowKey) -> Option<Remark> {
-        let row = self.refusing.get(&key.number())?;
-        Some(remark!(
-            remark_code::CONSENT_DIFFERS,
-            "row {row} has the same number, and refuses messages. If this row is right, correct or delete that one",
-            "같은 번호가 {row}행에는 수신 거부로 적혀 있습니다. 이 행이 맞다면 그 행을 고치거나 지워 주세요"
-        ))
+        self.refusing.get(&key.number()).map(differs)
+    }
+
+    /// The same for a row with an appointment, which must not be paired with a message.
+    pub(crate) fn covering(&self, row: u32) -> Option<Remark> {
+        self.covered.get(&row).map(differs)
     }
 }
 
-/// Refuses a list that selects its customers by their consent to advertising, and would reach them
-/// without the marks, hours and opt-outs of advertising.
-pub(crate) fn require_advertising(composer: &Composer<'_>) -> Result<(), Remark> {
-    if composer.is_advertising || composer.has_appointments() {
-        return Ok(());
-    }
-
-    let mailing = &composer.mailing;
-    let selects_consent = |column: &u32| {
-        let meaning = mailing.meaning(*column, false);
-        meaning.is_about_advertising && mailing.filter.selects_consent(*column, &meaning)
-    };
-    let Some(column) = mailing.filter.columns().find(selects_consent) else {
-        return Ok(());
-    };
-
-    let name = mailing.describe(column);
-    Err(remark!(
-        remark_code::NOT_ADVERTISING,
-        "the condition on column {name} selects the customers who accept advertising, but the list is not advertising. For a notice to only these customers, remove the other rows and that column from the file. Otherwise send it as advertising",
-        "{name} 열에서 광고 수신에 동의한 고객만 골랐지만 광고로 표시하지 않았습니다. 이 고객들에게만 보내는 안내라면 파일에서 나머지 행과 그 열을 지워 주세요. 광고라면 광고로 보내 주세요"
-    ))
+fn differs(row: &u32) -> Remark {
+    remark!(
+        remark_code::CONSENT_DIFFERS,
+        "row {row} has the same number, and refuses messages. If this row is right, correct or delete that one",
+        "같은 번호가 {row}행에는 수신 거부로 적혀 있습니다. 이 행이 맞다면 그 행을 고치거나 지워 주세요"
+    )
 }

@@ -20,9 +20,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, TimeError};
 use crate::config::AgentSettings;
 use crate::lists::options::ListOptions;
-use crate::lists::options::schedule::{
-    Appointment, SENDING_DAY, Timing, end_of_day, has_hours, send_time,
-};
+use crate::lists::options::schedule::{Appointment, SENDING_DAY, Timing, has_hours, send_time};
 use crate::model::remark_code;
 use crate::spreadsheet::list::mailing::{self, Mailing};
 use crate::spreadsheet::table::Row;
@@ -414,7 +412,9 @@ impl RowTimes {
         });
 
         let appointment_deadline_ms = appointment.map(|appointment| appointment.ends_ms);
-        let day_deadline_ms = self.ends_with_day.then(|| end_of_day(not_before_ms, zone));
+        let day_deadline_ms = self
+            .ends_with_day
+            .then(|| clock::end_of_day(not_before_ms, zone));
         let timing = Timing {
             not_before_ms,
             expires_at_ms: appointment_deadline_ms

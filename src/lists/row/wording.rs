@@ -41,6 +41,11 @@ impl Wording {
 
     /// A hash for comparisons within one request.
     pub(crate) fn of(&self, payload: &str) -> u64 {
+        content_hash(&self.words(payload))
+    }
+
+    /// What the message says, without what makes no difference.
+    pub(crate) fn words(&self, payload: &str) -> String {
         let text = serde_json::from_str::<Texts<'_>>(payload)
             .ok()
             .and_then(|texts| match texts.alimtalk.or(texts.brand) {
@@ -60,8 +65,8 @@ impl Wording {
         }
 
         match without_notice(body) {
-            "" => content_hash(&text),
-            body => content_hash(body),
+            body if body.is_empty() || body.len() == text.len() => text,
+            body => body.to_owned(),
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::base::text::remark::Remark;
 use crate::base::text::time;
 use crate::lists::options::ListOptions;
 use crate::lists::options::schedule::{
-    Appointment, Common, NO_DEADLINE, SENDING_DAY, Timing, end_of_day, parse, send_time,
+    Appointment, Common, NO_DEADLINE, SENDING_DAY, Timing, parse, send_time,
 };
 use crate::model::mark;
 use crate::store::outbox::batches::{Definition, Lead};
@@ -103,7 +103,7 @@ impl Calendar<'_> {
         if batch.has_had_sending_day || batch.written.expires.as_deref() == Some(SENDING_DAY) {
             all.extend(
                 self.due_times_ms(appointment)
-                    .map(|due_ms| end_of_day(due_ms, self.zone)),
+                    .map(|due_ms| clock::end_of_day(due_ms, self.zone)),
             );
         }
 
@@ -146,9 +146,10 @@ impl Common {
         };
 
         let expires_at_ms = match options.expires.as_deref() {
-            Some(SENDING_DAY) if options.at_columns.is_empty() => {
-                Some(end_of_day(not_before_ms.unwrap_or(0).max(now_ms), zone))
-            }
+            Some(SENDING_DAY) if options.at_columns.is_empty() => Some(clock::end_of_day(
+                not_before_ms.unwrap_or(0).max(now_ms),
+                zone,
+            )),
             Some(SENDING_DAY | NO_DEADLINE) => None,
             Some(text) if options.expires != known.written.expires => Some(parse(text, zone)?),
             _ => known.expires_at_ms,

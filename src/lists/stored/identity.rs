@@ -335,6 +335,7 @@ fn new_definition(
         deadlines_ms: BTreeSet::new(),
         has_had_sending_day: false,
         is_from_job: options.is_job,
+        notice: None,
     })
 }
 

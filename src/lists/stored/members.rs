@@ -122,6 +122,11 @@ impl Known {
         self.content.map(|_| self.wording)
     }
 
+    /// Whether it was sent, and no report has said that it was lost.
+    pub(crate) fn has_arrived(&self) -> bool {
+        self.status == Some(Status::Sent) && !self.is_undelivered
+    }
+
     pub(crate) fn was_skipped_for_opt_out(&self) -> bool {
         self.status == Some(Status::Skipped)
             && reason::code(self.reason.as_deref()) == Some(ReasonCode::Consent)

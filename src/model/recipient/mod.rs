@@ -115,6 +115,19 @@ pub(crate) fn find_phones(text: &str, region: Region) -> Vec<Phone> {
     phone::find_all(&spelling::clean(text), Origin::Region(region))
 }
 
+/// Whether a text is a toll-free number of the region, such as a Korean 080 number.
+pub(crate) fn is_toll_free(text: &str, region: Region) -> bool {
+    let Ok(Recipient::Phone(phone)) = Recipient::parse(text, region) else {
+        return false;
+    };
+    // Ordinary Korean numbers must not load the numbering plans.
+    if let Some(national) = phone.e164.strip_prefix("+82") {
+        return national.starts_with("80");
+    }
+    let plan = Origin::Region(region).plan();
+    plan.is_some_and(|plan| plan.is_toll_free(&phone.e164))
+}
+
 /// The keys of a recipient, the most likely reading first. Never empty. The key of a phone number
 /// is its E.164 form.
 pub(crate) fn keys(text: &str, region: Region) -> Vec<String> {

@@ -62,6 +62,7 @@ pub(super) struct Plan {
     trunk_prefix: Option<Regex>,
     well_formed: Option<Regex>,
     assigned: Option<Regex>,
+    toll_free: Option<Regex>,
 }
 
 impl Plan {
@@ -82,6 +83,7 @@ impl Plan {
                 .and_then(|pattern| prefix(pattern.as_str())),
             well_formed: any_of(regions.iter().map(|region| region.descriptors().general())),
             assigned: any_of(regions.iter().flat_map(|region| number_types(region))),
+            toll_free: any_of(metadata.descriptors().toll_free().into_iter()),
         }
     }
 
@@ -128,6 +130,13 @@ impl Plan {
             numbers.push(without_prefix.to_owned());
         }
         numbers
+    }
+
+    pub(super) fn is_toll_free(&self, e164: &str) -> bool {
+        let national = e164.strip_prefix(&format!("+{}", self.calling_code()));
+        national
+            .zip(self.toll_free.as_ref())
+            .is_some_and(|(national, pattern)| pattern.is_match(national))
     }
 
     pub(super) fn validity(&self, national: &str) -> Validity {

@@ -4,15 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::layout::Layout;
 use crate::base::text::remark::{Remark, remark};
-use crate::spreadsheet::meaning::cell::is_flag;
-use crate::spreadsheet::meaning::heading::{
-    Heading, is_about_contact, is_consent, is_date_of_consent,
-};
+use crate::spreadsheet::meaning::cell::{self, is_booked, is_flag};
+use crate::spreadsheet::meaning::heading::{self, Heading, is_about_contact, is_consent};
 use crate::spreadsheet::meaning::{Meaning, Objection, fold};
 use crate::spreadsheet::table::Row;
 
 const VALUES_SHOWN: usize = 8;
-/// Whether a column has only yes and no is decided from this many rows.
+/// Whether a column has only yes and no, or only dates, is decided from this many rows.
 const FLAG_ROWS: usize = 200;
 
 /// A row must have one of the wanted values in each column, and none of the unwanted ones.
@@ -23,6 +21,17 @@ pub(crate) struct RowFilter(BTreeMap<u32, Values>);
 struct Values {
     wanted: BTreeSet<String>,
     unwanted: BTreeSet<String>,
+}
+
+/// Which of a column's values make a condition on it worth a warning.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Doubted {
+    /// An empty cell that passes for consent. A person has seen the other values.
+    Empty,
+    /// Also a value that may mean the same as one that the condition names.
+    Synonyms,
+    /// Also any further value, because an opt-out that is left out is missed.
+    AnyOther,
 }
 
 /// `COLUMN=VALUE` or `COLUMN!=VALUE`.
@@ -47,6 +56,26 @@ impl<'a> Condition<'a> {
             value,
             is_wanted: !column.ends_with('!'),
         })
+    }
+}
+
+impl Values {
+    /// Whether one of the column's `others`, which the conditions do not name, may mean the same as
+    /// a value that they do. `found` are all its values.
+    fn may_miss(&self, others: &[&String], found: &BTreeSet<String>) -> bool {
+        if self.wanted.is_empty() {
+            // An empty cell passes too, so one further value may be another way to say no.
+            let unknown = others.iter().filter(|value| !is_booked(value)).count();
+            let is_any_booked = unknown < others.len();
+            let passing = unknown + usize::from(is_any_booked) + usize::from(found.contains(""));
+            let is_mistyped = unknown > 0 && self.unwanted.is_disjoint(found);
+            return passing > 1 || is_mistyped && !others.iter().all(|value| is_flag(value));
+        }
+
+        let answers = Vec::from_iter(self.wanted.iter().filter_map(|value| cell::answer(value)));
+        let says_the_same =
+            |value: &&String| cell::answer(value).is_some_and(|one| answers.contains(&one));
+        !others.is_empty() && !self.wanted.is_subset(found) || others.iter().any(says_the_same)
     }
 }
 
@@ -122,6 +151,13 @@ impl RowFilter {
         self.columns().filter(is_selected).collect()
     }
 
+    /// Whether a condition takes only the rows with a yes, whatever the column's heading is.
+    pub(super) fn asks_for_yes(&self) -> bool {
+        let is_yes = |value: &String| cell::answer(value) == Some(cell::Answer::Yes);
+        let mut all = self.0.values().map(|values| &values.wanted);
+        all.any(|wanted| !wanted.is_empty() && wanted.iter().all(is_yes))
+    }
+
     /// Whether the column has only conditions with `!=`.
     pub(crate) fn passes_any_other(&self, column: u32) -> bool {
         self.0
@@ -145,38 +181,34 @@ impl RowFilter {
     }
 
     /// Warns of conditions that may select other rows than were meant: a value is mistyped, or the
-    /// column says the same in several ways. A user who `has_seen_values` is only warned that an
-    /// empty cell counts as consent.
-    pub(super) fn warnings(&self, layout: &Layout<'_>, has_seen_values: bool) -> Vec<Remark> {
+    /// column says the same in several ways.
+    pub(super) fn warnings(&self, layout: &Layout<'_>, doubted: Doubted) -> Vec<Remark> {
         let warning = |(column, values): (&u32, &Values)| {
             let rows = layout.sheet.rows_from(layout.heading_row + 1);
             let found: BTreeSet<String> = rows
                 .map(|row| fold(row.text_in(*column).unwrap_or_default()))
                 .collect();
 
-            let is_absent = values
-                .wanted
-                .iter()
-                .chain(&values.unwanted)
-                .any(|value| !found.contains(value));
             let is_named = |value: &&String| {
                 values.wanted.contains(*value) || values.unwanted.contains(*value)
             };
             let others = found
                 .iter()
                 .filter(|value| !value.is_empty() && !is_named(value));
-            // With `!=`, an empty cell passes too, so one further value may be another way to say
-            // no.
-            let passing =
-                others.count() + usize::from(values.wanted.is_empty() && found.contains(""));
+            let others = Vec::from_iter(others);
             let is_silent_consent = layout.columns[column].title.is_some_and(is_consent)
                 && found.contains("")
                 && !values.unwanted.contains("")
                 && (values.wanted.is_empty() || values.wanted.contains(""));
-            let is_suspect = if has_seen_values {
-                is_silent_consent
-            } else {
-                is_absent || passing > 1
+            let is_suspect = match doubted {
+                Doubted::Empty => is_silent_consent,
+                Doubted::Synonyms => is_silent_consent || values.may_miss(&others, &found),
+                Doubted::AnyOther => {
+                    let mut named = values.wanted.iter().chain(&values.unwanted);
+                    let passes_empty = values.wanted.is_empty() && found.contains("");
+                    named.any(|value| !found.contains(value))
+                        || others.len() + usize::from(passes_empty) > 1
+                }
             };
             if !is_suspect {
                 return None;
@@ -206,19 +238,22 @@ impl RowFilter {
             .take_while(|row| row.number < layout.heading_row)
             .last();
 
-        // Beside a selected consent, its date adds nothing, and a date of refusal objects by itself.
-        let title = |column: u32| {
-            layout
-                .columns
-                .get(&column)
-                .and_then(|one| one.title)
-                .unwrap_or_default()
-        };
+        // Beside a selected consent, a date of consent adds nothing, and a date of refusal objects by
+        // itself. But a date may be all that tells who has also agreed to advertising.
         let selected = self.selected_consent(layout);
+        let is_about_advertising =
+            |column: &u32| layout.meaning(*column, false).is_about_advertising;
         let is_its_date = |column: u32| {
-            selected
-                .iter()
-                .any(|other| is_date_of_consent(title(column), title(*other)))
+            let title = layout.columns[&column].title.unwrap_or_default();
+            let is_covered = || {
+                heading::is_opposite(title)
+                    || !is_about_advertising(&column)
+                    || selected.iter().any(is_about_advertising)
+            };
+            !selected.is_empty()
+                && (heading::is_date(title) && !has_only(layout, column, is_flag)
+                    || has_only(layout, column, cell::is_date))
+                && is_covered()
         };
 
         let is_about_consent = |index: &u32| {
@@ -234,7 +269,7 @@ impl RowFilter {
                 && (column.title.into_iter().chain(group).any(is_consent)
                     || by_values
                         && column.title.is_some_and(is_about_contact)
-                        && has_only_flags(layout, *index))
+                        && has_only(layout, *index, is_flag))
         };
 
         layout
@@ -242,14 +277,18 @@ impl RowFilter {
             .keys()
             .copied()
             .filter(is_unused)
-            .filter(is_about_consent)
-            .filter(|column| !layout.meaning(*column, false).is_irrelevant && !is_its_date(*column))
+            .filter(|column| {
+                layout.consent == Some(*column)
+                    || is_about_consent(column)
+                        && !layout.meaning(*column, false).is_irrelevant
+                        && !is_its_date(*column)
+            })
             .collect()
     }
 }
 
-/// Whether a column's first values are all words or signs for yes and no.
-fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
+/// Whether a column has values, and its first ones all pass a test.
+fn has_only(layout: &Layout<'_>, column: u32, test: fn(&str) -> bool) -> bool {
     let rows = layout
         .sheet
         .rows_from(layout.heading_row + 1)
@@ -258,5 +297,5 @@ fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
         .filter_map(|row| row.text_in(column).map(fold))
         .collect();
 
-    !values.is_empty() && values.iter().all(|value| is_flag(value))
+    !values.is_empty() && values.iter().all(|value| test(value))
 }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cell::{Content, has_words, is_date};
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
-use crate::model::recipient::{Confidence, Region};
+use crate::model::recipient::{self, Confidence, Region};
 use crate::spreadsheet::meaning::cell::{is_annotation, is_unreadable};
 use crate::spreadsheet::meaning::heading::Heading;
-use crate::spreadsheet::meaning::{Meaning, comparable};
+use crate::spreadsheet::meaning::{Meaning, Role, comparable};
 use crate::spreadsheet::table::{Row, Sheet, column_name};
 
 /// The heading row is among this many non-empty rows.
@@ -21,6 +21,8 @@ pub(super) struct Layout<'a> {
     pub(super) columns: BTreeMap<u32, Column<'a>>,
     /// Columns that the user has dismissed.
     pub(super) ignored: BTreeSet<u32>,
+    /// The column in which, as the user has said, the consent is.
+    pub(super) consent: Option<u32>,
 }
 
 /// A column's heading, and how many cells of each kind are below it.
@@ -37,6 +39,8 @@ pub(super) struct Column<'a> {
     pub(super) phones_without_words: usize,
     /// Those that are written as phone numbers, and not as bare digits that could be ids.
     pub(super) certain_phones: usize,
+    /// How many of the first `numbers` are toll-free.
+    toll_free: usize,
     emails: usize,
     identifiers: usize,
 }
@@ -59,9 +63,17 @@ impl Column<'_> {
         confidence >= required
     }
 
+    /// Whether all its numbers are toll-free. They are the sender's own, and no customer's.
+    pub(super) fn is_toll_free(&self) -> bool {
+        self.numbers > 0 && self.toll_free == self.numbers
+    }
+
     fn count(&mut self, text: &str, region: Region) {
         let content = Content::of(text, region);
         self.cells += 1;
+        if content.is_number() && self.toll_free == self.numbers {
+            self.toll_free += usize::from(recipient::is_toll_free(text, region));
+        }
         self.numbers += usize::from(content.is_number());
 
         match content {
@@ -85,6 +97,7 @@ impl Column<'_> {
         let has_emails = accepts_ids && is_majority(self.emails);
 
         match self.heading {
+            _ if self.is_toll_free() => Some(Evidence::Weak),
             Some(Heading::Phone | Heading::Recipient) if self.numbers > 0 => Some(Evidence::Strong),
             _ if is_majority(self.phones_without_words) || (is_first && has_emails) => {
                 Some(Evidence::Strong)
@@ -118,6 +131,7 @@ impl<'a> Layout<'a> {
             heading_row: 0,
             columns: BTreeMap::new(),
             ignored: BTreeSet::new(),
+            consent: None,
         };
 
         if let Some(row) = headings {
@@ -185,7 +199,12 @@ impl<'a> Layout<'a> {
                 .filter(move |row| !is_total(row))
                 .map(move |row| row.text_in(column).unwrap_or_default())
         };
-        Meaning::of(title.unwrap_or_default(), values, is_quoted)
+        let role = match is_quoted {
+            _ if self.consent == Some(column) => Role::Consent,
+            true => Role::Quoted,
+            false => Role::Other,
+        };
+        Meaning::of(title.unwrap_or_default(), values, role)
     }
 
     /// The columns that a heading, a letter, a position from 1 or `all` refers to.
@@ -268,11 +287,16 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
     let mut known = None;
     let mut has_data_above = false;
     for row in sheet.rows().take(TOP_ROWS) {
-        let is_data = |text: &&str| {
-            !matches!(
-                Content::of(text, region),
-                Content::Text | Content::Identifier
-            )
+        // Beside a known heading, `0-30` is a heading too, and no mistyped number.
+        let has_headings = heading_columns(&row).next().is_some();
+        let is_first_or_wider = known
+            .as_ref()
+            .is_none_or(|above: &Row<'_>| row.cells.len() > above.cells.len());
+        let is_data = |text: &&str| match Content::of(text, region) {
+            Content::Text | Content::Identifier => false,
+            Content::Email => true,
+            Content::Phones { confidence, .. } if confidence >= Confidence::Likely => true,
+            _ => !(has_headings && is_first_or_wider || is_range(text)),
         };
         let data: Vec<&str> = row
             .cells
@@ -289,7 +313,7 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
                 return known;
             }
             has_data_above = true;
-        } else if heading_columns(&row).next().is_some()
+        } else if has_headings
             && !known
                 .as_ref()
                 .is_some_and(|above| is_entry_below(&row, above))
@@ -299,6 +323,14 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
     }
 
     if has_data_above { None } else { known }
+}
+
+/// Whether a cell is a range such as `0-30`, as the headings of a report by age or amount are.
+fn is_range(text: &str) -> bool {
+    is_match!(
+        r"^(0|[1-9]\d{0,2}) ?[-–~] ?[1-9]\d{0,2}$|^[1-9]\d{0,2}\+$",
+        text
+    )
 }
 
 fn heading_columns(row: &Row<'_>) -> impl Iterator<Item = u32> {
@@ -321,7 +353,7 @@ fn guess_heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
     let has_number = |row: &Row<'_>| {
         row.cells
             .iter()
-            .any(|cell| Content::of(cell.text, region).is_number())
+            .any(|cell| Content::of(cell.text, region).is_number() && !is_range(cell.text))
     };
     let first_data_row = sheet
         .rows()
@@ -329,8 +361,9 @@ fn guess_heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
         .position(|row| has_number(&row))?;
 
     let is_label = |text| {
-        matches!(Content::of(text, region), Content::Text)
-            && (has_words(text) || is_date(text) || !text.contains(char::is_numeric))
+        is_range(text)
+            || matches!(Content::of(text, region), Content::Text)
+                && (has_words(text) || is_date(text) || !text.contains(char::is_numeric))
     };
     sheet
         .rows()

@@ -10,7 +10,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::cell::Content;
-use super::filter::{Condition, RowFilter};
+use super::filter::{Condition, Doubted, RowFilter};
 use super::layout::Layout;
 use super::phone_column;
 pub(crate) use super::value::{check_quotable, check_readable, value, without_text_mark};
@@ -18,7 +18,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::content::Number;
 use crate::model::recipient::{Recipient, RecipientError, Region};
 use crate::model::remark_code;
-use crate::spreadsheet::meaning::cell::{is_annotation, is_footer};
+use crate::spreadsheet::meaning::cell::{is_annotation, is_booked, is_footer};
 use crate::spreadsheet::meaning::heading::{self, Heading};
 use crate::spreadsheet::meaning::{Meaning, Topic, comparable};
 use crate::spreadsheet::table::{Row, Sheet, column_name};
@@ -29,6 +29,8 @@ pub(crate) struct Choices<'a> {
     pub(crate) column: Option<&'a str>,
     pub(crate) conditions: &'a [String],
     pub(crate) ignored: &'a [String],
+    /// The column with the consent to advertising. The file need not have it.
+    pub(crate) consent: Option<&'a str>,
     /// The file may have headings and no rows.
     pub(crate) allows_only_headings: bool,
     /// The file may be empty, because many programs print no headings for an empty result.
@@ -85,6 +87,7 @@ impl<'a> Mailing<'a> {
             .iter()
             .map(|name| layout.column(name))
             .collect::<Result<_, _>>()?;
+        layout.consent = choices.consent.and_then(|name| layout.column(name).ok());
 
         let mut filter = RowFilter::default();
         for condition in choices.conditions {
@@ -126,7 +129,8 @@ impl<'a> Mailing<'a> {
         let chosen = names
             .iter()
             .position(|name| choices.sheet.map(comparable) == Some(comparable(name)));
-        let layout = layouts.swap_remove(chosen.unwrap_or(0));
+        let mut layout = layouts.swap_remove(chosen.unwrap_or(0));
+        layout.consent = choices.consent.and_then(|name| layout.column(name).ok());
 
         let named = choices.column.and_then(|name| layout.column(name).ok());
         let certain = named.or_else(|| phone_column::detect(&layout).ok());
@@ -138,14 +142,29 @@ impl<'a> Mailing<'a> {
         Ok((mailing, names, certain.is_some()))
     }
 
-    /// The columns that look like consent, and that are neither in a condition nor dismissed.
-    pub(crate) fn consent_columns(&self) -> Vec<u32> {
-        self.filter.unused_consent(&self.layout, true)
+    /// The columns that look like consent, and that are neither in a condition nor dismissed. Unless
+    /// `by_values`, only their headings count.
+    pub(crate) fn consent_columns(&self, by_values: bool) -> Vec<u32> {
+        self.filter.unused_consent(&self.layout, by_values)
     }
 
     /// Whether a condition selects those who plainly want texts or advertising.
     pub(crate) fn selects_consent(&self) -> bool {
         !self.filter.selected_consent(&self.layout).is_empty()
+    }
+
+    /// Whether a condition selects by consent, or may do so under a heading that is not known.
+    pub(crate) fn may_select_consent(&self) -> bool {
+        self.selects_consent() || self.filter.asks_for_yes()
+    }
+
+    /// Whether a condition names the statuses that are sent.
+    pub(crate) fn selects_status(&self) -> bool {
+        self.filter.columns().any(|column| {
+            let is_status = self.title(column).is_some_and(heading::is_status);
+            let mut wanted = self.filter.wanted(column);
+            wanted.any(|value| is_status || is_booked(value))
+        })
     }
 
     /// The columns in which a no could refuse messages, unless they are dismissed.
@@ -164,54 +183,28 @@ impl<'a> Mailing<'a> {
         self.layout.ignored.iter().copied()
     }
 
-    /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
-    ///
-    /// In a list that `is_running`, a new value must cost only its own row, or the update would cancel
-    /// nothing. So only a heading refuses such a file. A text that `is_plainly_reminder` needs no
-    /// consent to advertising.
-    pub(crate) fn check_columns(
-        &self,
-        used: &[u32],
-        is_running: bool,
-        is_plainly_reminder: bool,
-    ) -> Result<(), Remark> {
-        if let Some(column) = used
-            .iter()
-            .find(|column| self.layout.ignored.contains(column))
-        {
-            let name = self.describe(*column);
-            return Err(remark!(
-                "IGNORED_COLUMN",
-                "column {name} is needed, so it cannot be ignored",
-                "{name} 열은 발송에 쓰이므로 무시할 수 없습니다"
-            ));
-        }
-
-        let needs_decision = |column: &u32| {
-            let is_needless =
-                is_plainly_reminder && self.meaning(*column, false).is_about_advertising;
-            !used.contains(column) && !is_needless
-        };
-        let Some(column) = self
-            .filter
-            .unused_consent(&self.layout, !is_running)
-            .into_iter()
-            .find(needs_decision)
-        else {
+    /// Refuses a column that is both used and dismissed.
+    pub(crate) fn check_ignored(&self, used: &[u32]) -> Result<(), Remark> {
+        let mut used = used.iter();
+        let Some(column) = used.find(|column| self.layout.ignored.contains(column)) else {
             return Ok(());
         };
 
-        let name = self.describe(column);
-        let title = self.name_of(column);
+        let name = self.describe(*column);
         Err(remark!(
-            "CONSENT_COLUMN",
-            "column {name} looks like a consent column. Select the values of {title} to send, or ignore the column",
-            "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
+            "IGNORED_COLUMN",
+            "column {name} is needed, so it cannot be ignored",
+            "{name} 열은 발송에 쓰이므로 무시할 수 없습니다"
         ))
     }
 
     pub(crate) fn filter_warnings(&self, has_seen_values: bool) -> Vec<Remark> {
-        self.filter.warnings(&self.layout, has_seen_values)
+        let doubted = if has_seen_values {
+            Doubted::Empty
+        } else {
+            Doubted::Synonyms
+        };
+        self.filter.warnings(&self.layout, doubted)
     }
 
     /// The columns with a heading, or with content in the first rows.

@@ -18,7 +18,7 @@ mod value;
 use std::collections::BTreeMap;
 
 use self::cell::{Content, has_words};
-use self::filter::RowFilter;
+use self::filter::{Doubted, RowFilter};
 use self::layout::Layout;
 use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
@@ -145,7 +145,7 @@ impl<'a> List<'a> {
     pub(crate) fn warnings(&self) -> Vec<Remark> {
         let mut warnings = Vec::new();
         for sheet in &self.sheets {
-            warnings.extend(sheet.filter.warnings(&sheet.layout, false));
+            warnings.extend(sheet.filter.warnings(&sheet.layout, Doubted::AnyOther));
             if let Some(column) = sheet.column_with_refusals_and(None) {
                 let name = sheet.layout.locate(&sheet.layout.describe(column));
                 warnings.push(remark!(
@@ -294,6 +294,7 @@ impl<'a> SelectedSheet<'a> {
     fn has_unread_numbers(&self) -> bool {
         self.layout.columns.iter().any(|(index, column)| {
             column.numbers > 0
+                && !column.is_toll_free()
                 && !self.selection.columns.contains(index)
                 && !self.layout.ignored.contains(index)
         })
@@ -318,7 +319,11 @@ impl<'a> SelectedSheet<'a> {
                 "read, but has no recognised phone number; check the column".to_owned()
             } else if is_read && (layout.columns.len() > 1 || !layout.sheet.name.is_empty()) {
                 "read as recipients".to_owned()
-            } else if !is_read && count > 0 && !layout.ignored.contains(index) {
+            } else if !is_read
+                && count > 0
+                && !column.is_toll_free()
+                && !layout.ignored.contains(index)
+            {
                 format!("not read; cells that may hold phone numbers: {count}")
             } else {
                 continue;
@@ -453,7 +458,9 @@ impl<'a> SelectedSheet<'a> {
         };
 
         // Bare digits in a remark are usually an order number. The column's note counts them.
-        let is_phone = self.layout.columns[&cell.column].is_phone(confidence)
+        let column = &self.layout.columns[&cell.column];
+        let is_phone = column.is_phone(confidence)
+            && !column.is_toll_free()
             && (confidence == Confidence::Certain || !has_words(cell.text));
         if !is_phone || self.selection.is_explicit || self.layout.ignored.contains(&cell.column) {
             return None;

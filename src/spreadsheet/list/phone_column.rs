@@ -124,7 +124,7 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
         Vec::from_iter(found.map(|(index, _)| *index))
     };
     let filled = having(competes);
-    let empty = having(|column| column.heading == Some(Heading::Phone) && !competes(column));
+    let empty = having(|column| column.heading == Some(Heading::Phone) && column.numbers == 0);
 
     let is_hidden = |index: &u32| {
         layout
@@ -190,6 +190,7 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
 /// that says so, do not count.
 fn competes(column: &Column<'_>) -> bool {
     match column.heading {
+        _ if column.is_toll_free() => false,
         Some(Heading::Phone | Heading::Recipient) => column.numbers > 0,
         _ if column.title.is_some_and(is_vague_phone_heading) && column.certain_phones > 0 => true,
         _ if column.title.is_some_and(is_id_heading) => {

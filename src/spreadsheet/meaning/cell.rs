@@ -157,7 +157,7 @@ pub(super) fn is_bit(text: &str) -> bool {
 }
 
 /// Whether a cell begins with a real date, and not with an export's dummy.
-pub(super) fn is_date(text: &str) -> bool {
+pub(crate) fn is_date(text: &str) -> bool {
     is_match!(
         r"^(20\d\d[-./ 년]|20\d{6}|\d\d?[-./]\d\d?([-./](20)?\d\d)?($| ))",
         text
@@ -167,7 +167,7 @@ pub(super) fn is_date(text: &str) -> bool {
 /// Whether a row that starts with this cell is a comment, a rule or a total.
 pub(crate) fn is_annotation(text: &str) -> bool {
     is_match!(
-        r"(?i)^(#( |$)|//|※|[-=]{3}|(grand |sub)?total\b|합 ?계|총 ?계|소 ?계|총 ?\d|\(\d+ ?(rows?|개? ?행)|page \d+( of \d+)?$)",
+        r"(?i)^(#( |$)|//|※|[-=]{3}|(grand |sub)?totals?\b|총? ?합 ?계|총 ?계|소 ?계|총 ?\d|\(\d+ ?(rows?|개? ?행)|page \d+( of \d+)?$)",
         text
     )
 }
@@ -176,7 +176,7 @@ pub(crate) fn is_annotation(text: &str) -> bool {
 pub(crate) fn is_footer(text: &str) -> bool {
     is_match!(
         concat!(
-            r"(?i)^(※|[*＊#] |//|[-=]{3}|(grand |sub)?total( ?[:\d]|$)|합 ?계|총 ?계|소 ?계|총 ?\d",
+            r"(?i)^(※|[*＊#] |//|[-=]{3}|(grand |sub)?totals?( ?[:\d]|$)|총? ?합 ?계|총 ?계|소 ?계|총 ?\d",
             r"|[\[(<*▶■●☎ ]*((예약 ?)?문의( ?(처|전화|사항))?|대표 ?(번호|전화)|고객 ?센터|담당자?|담당자 [가-힣]{2,4}|예시?|example|작성(자|일시?)|출력(자|일시?)|비고|참고",
             r"|contact( us)?|questions|[ei]nquiries|notes?|(printed|generated|exported|prepared) (on|by|at))\s*([:：?\])>]|$))"
         ),

@@ -17,11 +17,21 @@ pub(crate) enum Heading {
 
 impl Heading {
     pub(crate) fn of(text: &str) -> Option<Self> {
-        let text = comparable(text.split(['(', '[']).find(|part| !part.is_empty())?);
+        let words = text.split(['(', '[']).find(|part| !part.is_empty())?;
+        let text = comparable(words);
+        // `Tenant Mobile` has numbers, and `OK to text mobile` has answers.
+        let is_somebodys_mobile = || {
+            is_match!(
+                r"(?i)([ _.-](mobile|cell|tel)|(?-i:[a-z](Mobile|Cell|Tel)))[ _.-]*(numbers?|no|#)?[ _.]*\d?\W*$",
+                words
+            ) && !is_consent(words)
+                && !is_about_texts(&text.replace("contact", ""))
+        };
         if is_match!(
             r"(전화|폰|연락처|모바일|phone|^(mobile|cell|tel|hp|msisdn))(번호|numbers?|no|s)?\d?$|수신(자|거부)?번호$",
             &text
-        ) {
+        ) || is_somebodys_mobile()
+        {
             Some(Self::Phone)
         } else if is_match!(r"^(recipients?|to|email(address)?|수신자|이메일)$", &text) {
             Some(Self::Recipient)
@@ -133,12 +143,30 @@ pub(super) fn is_about_something_else(title: &str) -> bool {
     }
 }
 
-/// Whether a column has the dates on which the consent under `other` was given, or on which
-/// customers have refused.
-pub(crate) fn is_date_of_consent(title: &str, other: &str) -> bool {
-    let text = comparable(title);
-    captures!("^(.*?)(일[자시]?|날짜|date|at)$", &text)
-        .is_some_and(|found| is_opposite(title) || found[1] == without_whether(other))
+/// Whether a heading is that of a date, such as `동의일자` or `Unsubscribed at`.
+pub(crate) fn is_date(title: &str) -> bool {
+    is_match!("([^메]일[자시]?|날짜|date|at)$", &comparable(title))
+}
+
+/// Whether a heading is only about app pushes or KakaoTalk, so that its no need not refuse a text.
+pub(super) fn is_about_apps(title: &str) -> bool {
+    is_match!(
+        r"(?i)push|(^|[^a-z])app([^a-z]|$)|푸[시쉬]|앱|카톡|카카오|kakao|알림톡|친구톡",
+        title
+    ) && !is_match!("[slm]ms|te?xt|문자", &comparable(title))
+}
+
+/// Whether words about advertising cover other messages too, as `광고 및 알림` does.
+pub(super) fn names_more_than_advertising(text: &str) -> bool {
+    let words = text.to_lowercase().replace(" and ", "&");
+    let mut parts = words.split(['&', '및']);
+    let has_other_part = words.contains(['&', '및']) && !parts.all(is_about_advertising);
+
+    has_other_part
+        || is_match!(
+            r"(^|[^a-z])(all|any|non|incl\w*)([^a-z]|$)|_and_|전체|모든|비광고|비마케팅",
+            &words
+        )
 }
 
 /// Whether a heading only says "send". That may be about a parcel as well as a text.
@@ -187,7 +215,7 @@ pub(super) fn is_about_advertising(title: &str) -> bool {
 
 /// Whether a yes under this heading means no messages. A heading that names both answers, such as
 /// `동의/거부`, asks for the first.
-pub(super) fn is_opposite(title: &str) -> bool {
+pub(crate) fn is_opposite(title: &str) -> bool {
     let is_negative = |part: &str| {
         is_match!(
             concat!(
@@ -212,7 +240,7 @@ pub(crate) fn is_name(title: &str) -> bool {
 }
 
 /// Whether a column plainly holds each row's status, and not its payment's, or notes about it.
-pub(super) fn is_status(title: &str) -> bool {
+pub(crate) fn is_status(title: &str) -> bool {
     let text = comparable(title);
     let is_side_matter = is_match!(
         "결제|입금|수납|클레임|쿠폰|보험|pay|billing|invoice|claim|coupon|insurance",

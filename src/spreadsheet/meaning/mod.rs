@@ -65,6 +65,18 @@ pub(crate) struct Meaning<'a> {
     is_marked_by_x: bool,
     /// The text quotes the column, so its cells may be sentences, or the news of a cancellation.
     is_quoted: bool,
+    /// See [`Role::Consent`].
+    is_stated: bool,
+}
+
+/// What the sender has said about a column.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Role {
+    Other,
+    /// The text quotes it.
+    Quoted,
+    /// It has the consent to this advertisement, whatever its heading is.
+    Consent,
 }
 
 impl<'a> Meaning<'a> {
@@ -72,11 +84,12 @@ impl<'a> Meaning<'a> {
     pub(crate) fn of<'v, Values: Iterator<Item = &'v str>>(
         title: &'a str,
         values: impl Fn() -> Values,
-        is_quoted: bool,
+        role: Role,
     ) -> Self {
+        let (is_quoted, is_stated) = (role == Role::Quoted, role == Role::Consent);
         let has_phones = Heading::of(title) == Some(Heading::Phone);
         let is_opposite = heading::is_opposite(title);
-        let is_consent = !has_phones && heading::is_consent(title);
+        let is_consent = is_stated || !has_phones && heading::is_consent(title);
         let is_vague = is_unreadable(title)
             || heading::is_about_texts(title)
             || is_opposite && (heading::mentions_texts(title) || heading::is_about_contact(title));
@@ -84,7 +97,8 @@ impl<'a> Meaning<'a> {
 
         let is_other_number =
             |text: &str| text.contains(char::is_numeric) && text != title && !is_bit(text);
-        let is_about_advertising = heading::is_about_advertising(title);
+        let is_about_advertising = heading::is_about_advertising(title)
+            || is_stated && !heading::plainly_concerns_texts(title);
         let asks_whether_void = heading::asks_whether_void(title);
         // Where a no may also mean "do not send", an empty cell is a yes.
         let has_sent_nothing = if heading::records_sending(title) {
@@ -92,6 +106,8 @@ impl<'a> Meaning<'a> {
         } else {
             heading::may_record_sending(title) && values().all(is_plain_no)
         };
+        let is_irrelevant = !has_phones && heading::is_about_something_else(title)
+            || has_sent_nothing && !is_about_advertising && !values().any(is_refusal);
 
         Self {
             title,
@@ -99,8 +115,7 @@ impl<'a> Meaning<'a> {
             asks,
             is_opposite,
             is_about_advertising,
-            is_irrelevant: !has_phones && heading::is_about_something_else(title)
-                || has_sent_nothing && !is_about_advertising && !values().any(is_refusal),
+            is_irrelevant: is_irrelevant && !is_stated,
             asks_whether_void,
             is_binary: (asks || asks_whether_void) && !values().any(is_other_number),
             has_relatives: asks && values().any(is_relative),
@@ -109,6 +124,7 @@ impl<'a> Meaning<'a> {
                 && title.is_ascii()
                 && !values().any(|text| text.eq_ignore_ascii_case("o")),
             is_quoted,
+            is_stated,
         }
     }
 
@@ -132,7 +148,7 @@ impl<'a> Meaning<'a> {
             Some(Objection::NoAdvertising)
         } else if !refuses {
             Some(Objection::Void)
-        } else if heading::only_says_send(self.title) && !is_wish() {
+        } else if self.only_says_send() && !is_wish() {
             Some(Objection::NotToSend)
         } else {
             Some(Objection::Refusal)
@@ -146,8 +162,7 @@ impl<'a> Meaning<'a> {
                 heading::is_status(self.title) && (is_void(text) || is_plain_yes(text))
             }
             Some(Objection::Refusal | Objection::NoAdvertising) => {
-                is_refusal(text)
-                    || self.refuses(text) && heading::plainly_concerns_texts(self.title)
+                is_refusal(text) || self.refuses(text) && self.plainly_concerns_texts()
             }
             Some(Objection::NotToSend) | None => false,
         };
@@ -167,14 +182,8 @@ impl<'a> Meaning<'a> {
         &self,
         mut values: impl Iterator<Item = &'v str>,
     ) -> bool {
-        let names_more = |text: &str| {
-            is_match!(
-                r"(?i)(^|[^a-z])(all|any|and|non|incl\w*)([^a-z]|$)|&|전체|모든|및|비광고|비마케팅",
-                text
-            )
-        };
         if self.is_about_advertising {
-            names_more(self.title) || values.any(names_more)
+            heading::names_more_than_advertising(self.title) || values.any(refuses_all_texts)
         } else {
             self.asks || values.any(|text| self.objection_to_anything(text).is_some())
         }
@@ -182,10 +191,37 @@ impl<'a> Meaning<'a> {
 
     /// Whether the column plainly says who wants texts or advertising.
     pub(crate) fn plainly_asks(&self) -> bool {
-        self.asks
-            && !self.is_irrelevant
-            && heading::plainly_concerns_texts(self.title)
-            && !heading::only_says_send(self.title)
+        self.asks && !self.is_irrelevant && self.plainly_concerns_texts() && !self.only_says_send()
+    }
+
+    /// Whether the column is about advertising, and so says nothing about a notice.
+    pub(crate) fn is_only_about_advertising(&self) -> bool {
+        self.is_about_advertising && !heading::names_more_than_advertising(self.title)
+    }
+
+    /// Whether a cell that refuses advertising refuses other messages too, by its words or its heading.
+    pub(crate) fn refuses_more_than_advertising(&self, text: &str) -> bool {
+        let names_notices = || {
+            is_match!(
+                "(?i)알림|안내|remind|notif|notice|non|비광고|비마케팅",
+                self.title
+            )
+        };
+        self.is_about_advertising && !self.is_only_about_advertising() && names_notices()
+            || refuses_all_texts(text)
+    }
+
+    /// Whether the column is only about app pushes or KakaoTalk.
+    pub(crate) fn is_about_apps(&self) -> bool {
+        !self.is_stated && heading::is_about_apps(self.title)
+    }
+
+    fn plainly_concerns_texts(&self) -> bool {
+        self.is_stated || heading::plainly_concerns_texts(self.title)
+    }
+
+    fn only_says_send(&self) -> bool {
+        !self.is_stated && heading::only_says_send(self.title)
     }
 
     /// Whether the cell says that its row no longer applies, even if the text quotes it.
@@ -252,6 +288,12 @@ impl<'a> Meaning<'a> {
     pub(crate) fn withholds(&self, text: &str) -> bool {
         self.is_consent && !self.grants(text)
     }
+}
+
+/// Whether a cell under a heading about advertising refuses other messages too.
+fn refuses_all_texts(text: &str) -> bool {
+    heading::names_more_than_advertising(text)
+        || is_match!("^(stop|(donot|dont)(text|sms|contact))$", &comparable(text))
 }
 
 /// A heading without case, spaces and punctuation.

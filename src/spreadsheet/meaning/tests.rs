@@ -141,7 +141,7 @@ const EXAMPLES: &[Example] = &[
 #[test]
 fn a_cell_is_read_under_its_heading() {
     for (title, cells, expected) in EXAMPLES {
-        let meaning = Meaning::of(title, || cells.iter().copied(), false);
+        let meaning = Meaning::of(title, || cells.iter().copied(), super::Role::Other);
         let objection = meaning.objection(cells[0]);
         let found = objection.map(|objection| (objection, meaning.basis(cells[0])));
         assert_eq!(found, *expected, "{title}: {cells:?}");

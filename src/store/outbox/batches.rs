@@ -2,9 +2,10 @@
 //! The keys derive from the batch's definition, so every database that has them also stores the
 //! definition, under `batch:NAME`. Backups and replicas then have both.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use jiff::tz::TimeZone;
 use ring::hmac;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -12,9 +13,10 @@ use serde::{Deserialize, Serialize};
 use super::{OWN, sqlite};
 use crate::model::mark::{self, Digest};
 use crate::store::db::{self, Use};
-use crate::store::inbox;
 use crate::store::inbox::lists::ties::{self, TieKind};
 use crate::store::inbox::record::list_keys::PREFIX;
+use crate::store::inbox::record::relation::list_row_key;
+use crate::store::inbox::{self, Turn};
 
 /// The settings of a batch, from its first upload or its last update. A definition has no personal
 /// data, and is never deleted.
@@ -71,6 +73,9 @@ pub(crate) struct Definition {
     /// Whether a job has made the last saved upload. Releases before 0.11.0 do not record it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_from_job: bool,
+    /// A digest of the text of the last saved upload, if a person has said that it is a notice.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) notice: Option<Digest>,
 }
 
 /// When reminders are due: `--before` and `--at`, as they were written.
@@ -98,10 +103,15 @@ pub(crate) struct Written {
     /// The columns of all conditions.
     pub(crate) filtered: Vec<String>,
     pub(crate) ignored: Vec<String>,
+    /// The column that a person has chosen as that of the consent to advertising.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) consent: Option<String>,
     /// Whether invalid rows were skipped. Only the page proposes this option again.
     pub(crate) skip_invalid: bool,
     /// How many rows the conditions of the last saved upload left out.
     pub(crate) excluded_rows: u32,
+    /// How many of its rows were too late to be sent.
+    pub(crate) late_rows: u32,
     /// Whether its uploads have had different conditions. Releases before 0.4.0 do not record it.
     pub(crate) has_varied: Option<bool>,
 }
@@ -198,6 +208,32 @@ pub(crate) fn relying_on<'a>(
     let mut all = Definition::parse_all(&inbox::lists::batches::definitions(inbox)?);
     all.retain(|batch| ids.contains(&batch.id()) && (is_bulk || !batch.is_from_job));
     Ok(all.into_iter().map(|batch| batch.name).collect())
+}
+
+/// Notes that the batches which rely on these messages are uncovered. Call this in the turn that
+/// cancels the messages with the rest of their list.
+pub(crate) fn uncover<'a>(
+    turn: &Turn<'_>,
+    keys: impl IntoIterator<Item = &'a str>,
+    zone: &TimeZone,
+) -> rusqlite::Result<()> {
+    let mut until_ms = BTreeMap::<Digest, i64>::new();
+    for key in keys.into_iter().filter(|key| key.starts_with(PREFIX)) {
+        for tie in ties::with_prefix(turn, list_row_key(key), TieKind::ReliedOn)? {
+            let latest_ms = until_ms.entry(tie.list).or_default();
+            *latest_ms = tie.matters_until_ms(turn.now_ms, zone).max(*latest_ms);
+        }
+    }
+    if until_ms.is_empty() {
+        return Ok(());
+    }
+
+    for batch in Definition::parse_all(&inbox::lists::batches::definitions(turn)?) {
+        if let Some(until_ms) = until_ms.get(&batch.id()) {
+            turn.note_uncovered(&batch.key(), *until_ms)?;
+        }
+    }
+    Ok(())
 }
 
 /// The batch definitions to store in the shared outbox `source`: those of its own batches, which it

@@ -92,6 +92,7 @@ fn upload_route() -> Route {
         .parameter::<String>("column", "The phone column, if it is not certain.")
         .parameter::<String>("sheet", "The sheet, if several have phone numbers.")
         .parameter::<bool>("advertising", "Send as advertising.")
+        .parameter::<bool>("notice", "Say that this is no advertising, so that it also goes to the rows that refuse only advertising.")
         .parameter::<String>("kind", "The kind of the messages: `LIST` by default.")
         .parameter::<String>("dest", "The destination, instead of the one that the routes select.")
         .parameter::<String>("confirm", "`confirmation` of the preview. Without it, nothing is queued.")
@@ -136,6 +137,7 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
             "column" => options.column = text,
             "sheet" => options.sheet = text,
             "advertising" => options.advertising = call.flag(&name)?,
+            "notice" => options.notice = call.flag(&name)?,
             "kind" => options.kind = text,
             "dest" => options.destination = text,
             "confirm" => confirmation = text,

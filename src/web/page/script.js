@@ -120,7 +120,7 @@ addEventListener("click", (event) => {
 // An action on many messages goes on by itself.
 find("[data-goes-on]")?.submit();
 
-// A list's form: a column's button writes its placeholder, and another sheet has other columns.
+// A list's form: a column's button writes its placeholder. Another sheet, or another column of consent, has other values.
 find(".variables")?.removeAttribute("hidden");
 for (const button of document.querySelectorAll("[data-inserts]")) {
   button.addEventListener("click", () => {
@@ -129,7 +129,13 @@ for (const button of document.querySelectorAll("[data-inserts]")) {
     text.focus();
   });
 }
-find("[data-reloads]")?.addEventListener("change", () => find("[name=edit]").click());
+for (const choice of document.querySelectorAll("[data-reloads]")) {
+  choice.addEventListener("change", () => find("[name=edit]").click());
+}
+find("[name=timing][value=at-once]")?.addEventListener("change", ({ target }) => {
+  find("#day").value = "";
+  target.checked = false;
+});
 
 // Ticked values and "Send regardless" exclude each other.
 for (const regardless of document.querySelectorAll("fieldset [name=ignored]")) {
@@ -159,6 +165,13 @@ if (classes) {
   else if (notice && advertising.checked && (isAdvertising() || text() === "")) proposed = advertising;
 
   classes.addEventListener("click", ({ target }) => { if (target.name === "class") proposed = null; });
+  // The server drops a notice's ticks of consent from an advertisement. Clearing them here lets the person tick anew at once.
+  advertising.addEventListener("change", () => {
+    for (const note of document.querySelectorAll("[name=ticked_for_notice]")) {
+      for (const box of note.closest("fieldset").querySelectorAll("[type=checkbox]")) box.checked = false;
+      note.remove();
+    }
+  });
   for (const field of document.querySelectorAll("[name=text], [name=template]")) {
     field.addEventListener("input", () => {
       if (proposed) proposed.checked = false;

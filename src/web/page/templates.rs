@@ -56,6 +56,10 @@ fn add_templates(all: &mut Environment<'static>) {
         ("download.html", include_str!("download.html")),
         ("lists/batch.html", include_str!("lists/batch.html")),
         ("lists/batches.html", include_str!("lists/batches.html")),
+        (
+            "lists/advertising.html",
+            include_str!("lists/advertising.html"),
+        ),
         ("lists/class.html", include_str!("lists/class.html")),
         ("lists/gist.html", include_str!("lists/gist.html")),
         ("lists/key.html", include_str!("lists/key.html")),

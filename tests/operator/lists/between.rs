@@ -28,7 +28,7 @@ fn a_text_is_not_repeated_on_its_day_under_another_name_nor_by_a_later_upload() 
         assert!(
             desk.world
                 .exits(0, &["batch", "second"])
-                .contains("the list first already had")
+                .contains("left to the list first")
         );
 
         // Even after the first list is no longer compared.

@@ -74,7 +74,7 @@ fn only_a_reminder_that_quotes_its_appointment_needs_no_decision_on_advertising(
         says(
             &desk.run("a", text, flags),
             65,
-            "looks like a consent column",
+            "column D (Marketing Opt-In)",
         );
     }
     assert_eq!(

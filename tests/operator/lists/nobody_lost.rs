@@ -1,5 +1,6 @@
 //! A script uploads and updates random sheets under several names. Each customer has a message in
-//! some list or has caused an alert, and no number gets one text twice.
+//! some list or has caused an alert, and no number gets one text twice. No advertisement goes to a
+//! number that the file plainly refuses it for.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -170,4 +171,92 @@ fn each_customer_gets_the_message_once_or_an_alert_is_raised() {
         (!has_holds || alerts.contains("on hold"))
             && (!has_unused_input || alerts.contains("partly ignored"))
     });
+}
+
+/// A random sheet in which customers have several rows, and the numbers that refuse in any of them.
+fn sheet_with_refusals(
+    dice: &mut Rng,
+    round: u32,
+    ignores_note: bool,
+) -> (String, BTreeSet<String>) {
+    let mut csv = "Id,Phone,Visit,SMS consent,Marketing Opt-In,수신거부일,Note\n".to_owned();
+    let mut refusing = BTreeSet::new();
+    for id in 0..12 {
+        let phone = format!("0103{round:03}000{}", id % 7);
+        let mut cell = |usual: &'static str, refusals: [&'static str; 2]| match dice.usize(..24) {
+            index @ 0..2 => refusals[index],
+            _ => usual,
+        };
+        let cells = [
+            cell("Y", ["N", "수신거부"]),
+            cell("Yes", ["No", "unsubscribed"]),
+            cell("", ["2035-12-01", "2035.12.02"]),
+            cell("", ["STOP", "광고수신거부"]),
+        ];
+
+        if cells[..3] != ["Y", "Yes", ""] || !ignores_note && !cells[3].is_empty() {
+            refusing.insert(phone.clone());
+        }
+        csv += &format!(
+            "{id},{phone},2036-01-{} 14:00,{}\n",
+            15 + id,
+            cells.join(",")
+        );
+    }
+    (csv, refusing)
+}
+
+#[test]
+fn no_advertisement_goes_to_a_number_that_plainly_refuses_in_a_column_that_is_not_ignored() {
+    let mut dice = Rng::with_seed(load::seed("LISTS_SEED", 1));
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+
+    for round in 0..load::size(4, 40) {
+        let ignores_note = dice.bool();
+        let flags = [
+            "--advertising|--where=SMS consent=Y|--skip-invalid",
+            [
+                "--where=Marketing Opt-In=Yes",
+                "--where=Marketing Opt-In!=No",
+            ][dice.usize(..2)],
+            ["--at=3d|--key-column=Id", REMINDERS][round as usize % 2],
+            if ignores_note {
+                "--ignore-column=Note"
+            } else {
+                ""
+            },
+        ];
+
+        let mut history = String::new();
+        for upload in 0..4 {
+            let (csv, refusing) = sheet_with_refusals(&mut dice, round, ignores_note);
+            let is_update = upload == 0 || dice.bool();
+            let update = if is_update {
+                "--update|--cancel-most"
+            } else {
+                ""
+            };
+            let flags = format!("{}|{update}", flags.join("|"));
+            let done = desk
+                .write(&csv)
+                .run(&format!("sale{round}"), "Sale #{Id}", &flags);
+            history += &format!("\n{flags}\n{csv}{}", done.text());
+            assert_eq!(done.code, 0, "{history}");
+
+            let unread = "SELECT count(*) FROM outbox WHERE status IN ('PENDING', 'PUBLISHING')";
+            wait("all are ingested", || {
+                desk.world.ask("outbox", unread) == Some(0)
+            });
+            let going = format!(
+                "SELECT recipient FROM inbox WHERE status = 'PENDING' AND dedup_key GLOB 'batch:sale{round}:*'"
+            );
+            let going =
+                BTreeSet::from_iter(desk.world.rows("inbox", &going).lines().map(str::to_owned));
+            assert!(going.is_disjoint(&refusing), "{going:?}: {history}");
+            if upload == 0 {
+                assert_eq!(going.len() + refusing.len(), 7, "{history}");
+            }
+        }
+    }
 }

@@ -217,7 +217,7 @@ fn a_cancelled_row_holds_only_its_own_reminder() {
 }
 
 #[test]
-fn a_list_that_selects_a_yes_to_advertising_must_be_advertising() {
+fn a_list_that_selects_a_yes_to_advertising_must_say_what_it_is() {
     by_command_and_job(|desk| {
         for (index, (heading, [yes, no], condition)) in [
             ("광고수신동의", ["Y", "N"], "=Y"),
@@ -236,7 +236,7 @@ fn a_list_that_selects_a_yes_to_advertising_must_be_advertising() {
 
             let refused = desk.run(&batch, &text, &condition);
             says(&refused, 65, "--advertising");
-            says(&refused, 65, "remove the other rows");
+            says(&refused, 65, "A notice needs no such condition");
             assert!(!refused.text().contains("ignore"), "{}", refused.text());
 
             let marked = desk.send(&batch, &text, &format!("{condition}|--advertising"));

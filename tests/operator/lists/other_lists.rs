@@ -176,7 +176,7 @@ fn an_update_that_removes_a_shared_row_names_the_list_that_relies_on_it() {
         assert_eq!(codes(&report["warnings"]), [""; 0]);
         let report = desk.write(&patients(2..4)).send("a", PARCEL, UPDATE);
         assert_eq!(codes(&report["warnings"]), ["LEFT_TO_THIS_BATCH"]);
-        assert_eq!(desk.unused(), "batch:b");
+        assert_eq!(desk.unused(), "batch:b:uncovered");
 
         let report = desk.write(&patients(3..7)).send("b", PARCEL, "");
         assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
@@ -444,7 +444,7 @@ fn a_siblings_reminder_is_not_lost_with_the_one_that_it_was_left_to() {
                 .write(&cancelled)
                 .send("a", text, &format!("{BOOKED}|{UPDATE}"));
             assert_eq!(report["overlaps"][0]["uncovered"], 1);
-            assert_eq!(desk.unused(), "batch:b");
+            assert_eq!(desk.unused(), "batch:b:uncovered");
         } else {
             let cancel = |number| {
                 desk.world

@@ -12,6 +12,7 @@ use super::apply::{BATCH, for_each_match};
 use super::change::Action;
 use super::denial::unfitting;
 use super::lift::Causes;
+use super::list_hold::takes_whole;
 use super::outcome::{Changed, Outcome};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
@@ -21,8 +22,8 @@ use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::requests::Cancellation;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::rules::holds::corrected::waits_only_for_correction;
-use crate::store::inbox::{self, By, Filter, Record, Turn};
-use crate::store::outbox::batches::relying_on;
+use crate::store::inbox::{self, By, Fact, Filter, Record, Turn};
+use crate::store::outbox::batches::{Definition, relying_on, uncover};
 
 /// One `cancel` command, and the counts for its summary.
 pub(super) struct Canceller<'a> {
@@ -220,11 +221,20 @@ impl<'a> Canceller<'a> {
 
             let ids = Vec::from_iter(records.iter().map(|record| record.id));
             let by = self.by.clone();
+            let is_impersonal = self.is_impersonal;
+            let zone = self.operator.settings.agent.timezone.clone();
             self.operator.write(move |turn| {
-                for record in &inbox::records(turn, &ids)? {
-                    turn.cancel(record, None, &by)?;
+                let mut rejected = Vec::new();
+                for record in inbox::records(turn, &ids)? {
+                    let id = record.message.message_id.as_str();
+                    let could_be_resent =
+                        record.status == Status::Failed && !Fact::Cancelled.is_true_of(turn, id)?;
+                    turn.cancel(&record, None, &by)?;
+                    if is_impersonal && could_be_resent {
+                        rejected.push(record.message.dedup_key);
+                    }
                 }
-                Ok(())
+                uncover(turn, rejected.iter().map(String::as_str), &zone)
             })
         })?;
 
@@ -237,6 +247,28 @@ impl<'a> Canceller<'a> {
             let verb = if self.dry_run { "could" } else { "can" };
             done.text += &format!(" {failed} {verb} no longer be resent.");
         }
+        Ok(())
+    }
+
+    /// Ends the reliance of each list that the filter cancels whole, because nobody wants the rows that
+    /// it has left to others.
+    pub(super) fn end_reliance(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
+        if self.dry_run || !self.is_impersonal {
+            return Ok(());
+        }
+
+        let stored = inbox::lists::batches::definitions(&*self.operator.read()?)?;
+        let mut lists = Definition::parse_all(&stored);
+        lists.retain(|list| takes_whole(filter, &list.key()));
+        if lists.is_empty() {
+            return Ok(());
+        }
+        let ended = self.operator.write(move |turn| {
+            turn.end_reliance(&Vec::from_iter(lists.iter().map(Definition::id)))?;
+            let ended = lists.iter().map(|list| turn.end_uncovered(&list.key()));
+            ended.sum::<rusqlite::Result<usize>>()
+        })?;
+        done.lists = done.lists.max(ended as u32);
         Ok(())
     }
 
@@ -259,13 +291,23 @@ impl<'a> Canceller<'a> {
             let reason = self.reason();
             let is_impersonal = self.is_impersonal;
             let rows = targets.iter().map(|target| target.record.id).collect();
+            let zone = self.operator.settings.agent.timezone.clone();
             self.operator.write_as_confirmed(rows, move |turn| {
                 let cancel_one =
                     |record: &Record| cancel(turn, record, &reason, &by, is_impersonal);
-                targets
-                    .iter()
-                    .map(|target| target.visit(turn, cancel_one))
-                    .collect()
+                let outcomes = targets.iter().map(|target| target.visit(turn, cancel_one));
+                let outcomes: Vec<Vec<Reached>> = outcomes.collect::<Result<_, _>>()?;
+
+                if is_impersonal {
+                    let all = outcomes.iter().flatten();
+                    let stopped = all.filter(|(_, effect)| *effect == Some(Cancellation::Stops));
+                    uncover(
+                        turn,
+                        stopped.map(|(record, _)| &*record.message.dedup_key),
+                        &zone,
+                    )?;
+                }
+                Ok(outcomes)
             })?
         };
 

@@ -45,6 +45,15 @@ fn rows_of(list: &str) -> Filter {
     }
 }
 
+/// Whether a filter selects every row of the list with this key.
+pub(super) fn takes_whole(filter: &Filter, list: &str) -> bool {
+    let selection = Filter {
+        as_of: None,
+        ..filter.clone()
+    };
+    selection == Filter::default() || selection == rows_of(list)
+}
+
 fn held_rows_of(list: &str) -> Filter {
     Filter {
         states: vec![Status::Held],
@@ -151,11 +160,7 @@ impl EndingHolds {
         let lists = ListHold::all(&*operator.read()?)?;
         let mut found = Self::default();
         for (list, hold) in lists {
-            let selection = Filter {
-                as_of: None,
-                ..filter.clone()
-            };
-            let is_whole = selection == Filter::default() || selection == rows_of(&list);
+            let is_whole = takes_whole(filter, &list);
             let mut ending = Ending {
                 list,
                 hold,

@@ -204,7 +204,11 @@ impl<'a> Run<'a> {
 
         let stops = operator.stops_since(self.last_stop);
         let ending = std::mem::take(&mut self.ending_holds).without(&stops);
-        ending.end(operator, change, &self.by, &mut self.changed)
+        ending.end(operator, change, &self.by, &mut self.changed)?;
+        if change.action == Action::Cancel {
+            self.canceller.end_reliance(filter, &mut self.changed)?;
+        }
+        Ok(())
     }
 
     fn mark_too_late(&self, filter: &Filter, failure: Failure) -> Result<TooLate, Refusal> {

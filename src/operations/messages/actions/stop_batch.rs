@@ -11,6 +11,7 @@ use crate::operations::{Action, Change, Filter, Operator, Refusal};
 use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::{self, Arrival, By, InitialStatus, Move, Turn};
 use crate::store::outbox::OWN;
+use crate::store::outbox::batches::uncover;
 use crate::store::outbox::sqlite::batches;
 
 const ROWS_PER_TURN: usize = 256;
@@ -69,12 +70,19 @@ pub(super) fn stop_in_outbox(
         rows.retain(|row| row.initial.is_none());
 
         let stop = stop.clone();
+        let zone = operator.settings.agent.timezone.clone();
         stopped += operator.write(move |turn| {
-            let mut count = 0;
+            let mut keys = Vec::new();
             for row in &rows {
-                count += u32::from(stop.apply(turn, &row.message)?);
+                if stop.apply(turn, &row.message)? {
+                    keys.push(row.message.dedup_key.as_str());
+                }
             }
-            Ok(count)
+
+            if stop.to == Status::Cancelled && stop.is_impersonal && !stop.dry_run {
+                uncover(turn, keys.iter().copied(), &zone)?;
+            }
+            Ok(keys.len() as u32)
         })?;
     }
     Ok(Some(stopped))

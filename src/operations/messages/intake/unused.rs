@@ -52,6 +52,20 @@ impl Request for NoteUnused {
     }
 }
 
+/// Ends the entry with this key, because its input has now been used.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct AcceptUnused(pub(crate) String);
+
+impl Request for AcceptUnused {
+    const NAME: &'static str = "accept_unused";
+    const ACTS: bool = true;
+    type Answer = ();
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<(), Refusal> {
+        operator.accept_unused(self.0.clone())
+    }
+}
+
 impl Refusal {
     pub(crate) fn as_unused(&self, origin: &str, key: Option<&str>) -> UnusedInput {
         let field = self.field.as_deref().unwrap_or_default();
@@ -99,8 +113,9 @@ impl Operator {
         })
     }
 
-    /// Ends the entries of a list or of its row, whose key is not that of a message.
+    /// Ends the entry of a list, of its rows or of an import, whose key is not that of a message.
     pub(crate) fn accept_unused(&self, key: String) -> Result<(), Refusal> {
+        service::unused::forget(&self.settings.agent.state_dir, &key)?;
         let handled = Handled {
             key: Some(key),
             source: Some(OWN.into()),

@@ -5,8 +5,11 @@
 //! `key_digest` is `Definition::id` of the uploaded list. A tie that is about the reminder's own
 //! booking has its appointment, and ends with it. Any other has the message's send time.
 
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use rusqlite::{Connection, Result, params};
 
+use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::mark::Digest;
 use crate::store::db::Lossy;
@@ -17,7 +20,7 @@ use crate::store::inbox::{By, Did, Fact, Turn};
 crate::base::named::named_enum! {
     /// Each begins with `repeats::KIND`, which tells it from the marks of reminders.
     TieKind {
-        /// The list has left out a row, because the message was waiting.
+        /// The list has left out a row, because the message was waiting, or could be resent.
         ReliedOn = "ELSEWHERE_RELIED_ON",
         /// The list has held the message, for this cause. No upload does that a second time.
         Cancelled = "ELSEWHERE_CANCELLED",
@@ -33,6 +36,18 @@ pub(crate) struct Tie {
     pub(crate) list: Digest,
     pub(crate) is_of_reminder: bool,
     pub(crate) time: i64,
+}
+
+impl Tie {
+    /// Until when the row that was left to the message is worth sending: until its appointment, or
+    /// else the end of the message's sending day.
+    pub(crate) fn matters_until_ms(&self, now_ms: i64, zone: &TimeZone) -> i64 {
+        if !self.is_of_reminder {
+            return clock::end_of_day(self.time.max(now_ms), zone);
+        }
+        let offset = Timestamp::from_second(self.time).map_or(0, |at| zone.to_offset(at).seconds());
+        (self.time - i64::from(offset)) * 1_000
+    }
 }
 
 /// The ties of the unsent messages whose keys begin with `prefix`.
@@ -81,6 +96,21 @@ impl Turn<'_> {
                 !is_of_reminder,
                 list
             ])
+            .map(drop)
+    }
+
+    pub(crate) fn delete_tie(&self, tie: &Tie) -> Result<()> {
+        self.prepare_cached(
+            "DELETE FROM main.mark WHERE dedup_key = ?1 AND kind = ?2 AND key_digest = ?3",
+        )?
+        .execute(params![tie.dedup_key, tie.kind.as_str(), tie.list])
+        .map(drop)
+    }
+
+    /// Ends the reliance of these lists on the messages of all others.
+    pub(crate) fn end_reliance(&self, lists: &[Digest]) -> Result<()> {
+        self.prepare_cached("DELETE FROM main.mark WHERE kind = ?1 AND key_digest IN (SELECT value FROM json_each(?2))")?
+            .execute([TieKind::ReliedOn.as_str(), &serde_json::json!(lists).to_string()])
             .map(drop)
     }
 

@@ -2,4 +2,5 @@
 
 pub(super) mod alerts;
 pub(crate) mod outages;
+pub(crate) mod uncovered;
 pub(crate) mod unused;

@@ -26,7 +26,9 @@ pub(crate) const MISSED: &str = ":late";
 /// SQL: whether an entry is still a problem. `?1` is the time, and `?2` is [`SHOWN_MS`]. A message
 /// ends only an entry of the built-in source, because those of other sources are about keys that
 /// have a message already. So are a job's invalid actions, and its new content for a cancelled key.
-const IS_OPEN: &str = "abs(?1 - at_ms) < ?2 AND NOT (source = 'outbox'
+/// The entry of an uncovered list has its own end, which `uncovered.rs` stores.
+const IS_OPEN: &str = "ifnull((SELECT max(time) > ?1 FROM main.mark
+     WHERE mark.dedup_key = unused_input.dedup_key AND kind = 'ELSEWHERE_UNCOVERED'), abs(?1 - at_ms) < ?2) AND NOT (source = 'outbox'
     AND NOT (origin GLOB 'job *' AND field IN ('action', 'dedup_key')) AND EXISTS (
     SELECT 1 FROM inbox WHERE inbox.source = 'outbox' AND inbox.dedup_key = unused_input.dedup_key))";
 

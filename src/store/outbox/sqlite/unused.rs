@@ -47,6 +47,17 @@ pub(crate) fn add(outbox: &Connection, note: &Note) -> Result<()> {
     Ok(())
 }
 
+/// Deletes the notes about the input with this key.
+pub(crate) fn delete_of_key(outbox: &Connection, key: &str) -> Result<()> {
+    let is_its = "iif(json_valid(value), value ->> '$.input.dedup_key' = ?1, 0)";
+    outbox
+        .execute(
+            &format!("DELETE FROM outbox_meta WHERE {IS_NOTE} AND {is_its}"),
+            [key],
+        )
+        .map(drop)
+}
+
 impl Notes {
     pub(crate) fn read(outbox: &Connection) -> Result<Self> {
         let mut select = outbox.prepare_cached(&format!(

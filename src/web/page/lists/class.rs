@@ -22,6 +22,17 @@ fn without_spaces(text: &str) -> String {
 }
 
 impl Visit<'_> {
+    /// Gives the form the chosen class, or else the one that needs no choice.
+    pub(super) fn classify(&self, form: &mut ListOptions) -> Result<(), Refusal> {
+        match self.field("class") {
+            Some(ADVERTISING) => form.advertising = true,
+            Some(_) => form.notice = true,
+            None if self.is_plainly_advertising(form)? => form.advertising = true,
+            None => form.notice = Survey::was_notice(self.operator, form)?,
+        }
+        Ok(())
+    }
+
     /// The values of `class.html`. `known` are the options of the list, if it exists.
     pub(super) fn class_question(
         &self,
@@ -47,7 +58,7 @@ impl Visit<'_> {
     }
 
     /// Whether the class needs no choice, because the text is marked or was advertising before.
-    pub(super) fn is_plainly_advertising(&self, form: &ListOptions) -> Result<bool, Refusal> {
+    fn is_plainly_advertising(&self, form: &ListOptions) -> Result<bool, Refusal> {
         let mut templates = self.operator.settings.templates.iter();
         let template = templates.find(|template| Some(&template.name) == form.template.as_ref());
         let is_marked =

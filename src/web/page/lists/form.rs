@@ -6,21 +6,20 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use super::class::ADVERTISING;
 use super::{remedies, statuses};
 use crate::base::text::time;
 use crate::lists::{DEFAULT_KIND, ListError, ListOptions, RowRemark, Survey};
 use crate::model::remark_code;
+use crate::operations::Refusal;
 use crate::web::page::Visit;
 use crate::web::page::upload::Upload;
 
-/// Whether the form has decided on the statuses in a file.
-pub(super) enum Statuses {
-    Unanswered,
+/// Whether the form has answered all questions about a file.
+pub(super) enum Answers {
+    /// The error is `None` for a new status, which the form itself points out.
+    Missing { error: Option<String> },
     /// The warnings are about values that allow no question.
-    Answered {
-        warnings: Vec<String>,
-    },
+    Complete { warnings: Vec<String> },
 }
 
 impl Visit<'_> {
@@ -71,6 +70,7 @@ impl Visit<'_> {
             keys => form.key_columns.clone(),
             is_known => known.is_some(),
             class => self.class_question(form, known.as_ref())?,
+            asks => self.advertising_questions(form, known.as_ref(), &survey),
             new_list => self.is_new_list(known.is_some()),
             cancels_related => self.cancels_related(),
             ..findings
@@ -78,28 +78,35 @@ impl Visit<'_> {
         Ok(self.render("lists/send.html", values))
     }
 
-    /// Checks that each status in the file has a yes or a no. A confirmation needs no check,
-    /// because its code comes from a preview that has passed one.
-    pub(super) fn check_statuses(
+    /// Checks that each status in the file has a yes or a no, and that advertising has its answers. A
+    /// confirmation needs no check, because its code comes from a preview that has passed one.
+    pub(super) fn check_answers(
         &self,
         form: &ListOptions,
         file: &Upload<'_>,
-    ) -> Result<Statuses, ListError> {
-        if self.field("picked").is_none() || self.field("confirm").is_some() {
-            return Ok(Statuses::Answered {
-                warnings: Vec::new(),
-            });
+    ) -> Result<Answers, ListError> {
+        let has_ticks = self.field("picked").is_some();
+        let mut warnings = Vec::new();
+        if !has_ticks && !form.advertising || self.field("confirm").is_some() {
+            return Ok(Answers::Complete { warnings });
         }
 
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
-        let mut warnings = Vec::new();
-        for question in statuses::questions(form, &survey) {
+        if form.advertising
+            && let error @ Some(_) = self.open_question(form, &survey)
+        {
+            return Ok(Answers::Missing { error });
+        }
+        for question in statuses::questions(form, &survey)
+            .iter()
+            .filter(|_| has_ticks)
+        {
             if question.new_values().next().is_some() {
-                return Ok(Statuses::Unanswered);
+                return Ok(Answers::Missing { error: None });
             }
             warnings.extend(question.warnings(self.words));
         }
-        Ok(Statuses::Answered { warnings })
+        Ok(Answers::Complete { warnings })
     }
 
     /// The invalid rows, as far as they can be told before the form is complete.
@@ -167,7 +174,16 @@ impl Visit<'_> {
     }
 
     /// What the second screen or the preview has posted.
-    pub(super) fn list_options(&self) -> ListOptions {
+    pub(super) fn list_options(&self) -> Result<ListOptions, Refusal> {
+        let mut form = self.posted_options();
+        self.classify(&mut form)?;
+        if form.advertising {
+            self.apply_answers(&mut form);
+        }
+        Ok(form)
+    }
+
+    fn posted_options(&self) -> ListOptions {
         let field = |name| self.field(name).map(str::to_owned);
         let at_columns = self.lines("at_columns");
         let conditions = self.lines("conditions");
@@ -194,7 +210,6 @@ impl Visit<'_> {
             key_columns: self.lines("key_column"),
             column: field("column"),
             sheet: field("sheet"),
-            advertising: self.field("class") == Some(ADVERTISING),
             destination: field("destination"),
             at_columns,
             conditions: [conditions, self.ticked_conditions()].concat(),

@@ -5,6 +5,7 @@
 //! and all options again, to `send.rs`. For Back and reload, `script.js` keeps a screen's fields in
 //! the browser's history.
 
+mod advertising;
 mod call;
 mod class;
 mod compose;

@@ -114,6 +114,7 @@ impl Visit<'_> {
             elsewhere => self.row_remarks(elsewhere),
             rows => self.row_remarks(others.into_iter().skip(report.titles as usize)),
             chosen_class => if form.advertising { ADVERTISING } else { self.field("class").unwrap_or_default() },
+            answers => Serde(self.answers_to_keep(form)),
             new_list => self.is_new_list(self.options_of(&form.batch).is_some()),
             form => Serde(form),
             picked => form.has_picked_values,

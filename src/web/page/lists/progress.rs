@@ -71,7 +71,10 @@ impl Visit<'_> {
             let count = self.stoppable(batch, change.action)?;
             let causes = self.holds_to_cancel(&change)?;
             let is_on_hold = self.list_hold(batch)?.is_some();
-            let changes_list = is_on_hold == (change.action == Action::Cancel);
+            let changes_list = match change.action {
+                Action::Cancel => is_on_hold || self.run(&ShowBatch::of(batch))?.is_uncovered,
+                _ => !is_on_hold,
+            };
             let relying = self.warn_of_lists_relying_on(batch)?;
             context! { count, causes, relying, is_futile => count == 0 && !changes_list }
         };
@@ -210,7 +213,7 @@ impl Visit<'_> {
             stopped => self.words.all_stopped(&self.overview),
             why_waiting => self.why_waiting(progress.next_key.as_deref())?,
             is_due => progress.due_ms.is_some_and(|(first_ms, _)| first_ms <= self.words.now_ms),
-            excluded => progress.excluded.as_ref().map(|remark| self.remark(remark)),
+            counted_rows => Vec::from_iter(progress.counted_rows.iter().map(|remark| self.remark(remark))),
             has_refusals => progress.left_out.iter().any(|one| is_refusal(&one.remark)),
             failed => progress.failed,
             former => Serde(&progress.former),

@@ -18,10 +18,6 @@ impl Visit<'_> {
                 " The deadline is under “More options”.",
                 " 발송 기한은 ‘추가 설정’에서 고릅니다.",
             ),
-            remark_code::NOT_ADVERTISING => self.words.say(
-                " To send this notice to everybody, tick every value.",
-                " 이 안내를 모두에게 보내려면 값을 모두 골라 주세요.",
-            ),
             // Its Korean text names the box.
             remark_code::CONTRADICTED => self.words.say(" Tick “Update the earlier upload”.", ""),
             _ => "",

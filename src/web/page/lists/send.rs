@@ -4,9 +4,10 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use super::form::Statuses;
-use crate::lists::{ListError, ListOptions, RowRemark, Survey};
+use super::form::Answers;
+use crate::lists::{ListError, ListOptions, RowRemark, waiting_batch};
 use crate::model::remark_code;
+use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
@@ -38,7 +39,7 @@ impl Visit<'_> {
         } else if shown_sheet.is_some() && shown_sheet != self.field("sheet") {
             self.change_sheet(&file)
         } else if self.field("edit").is_some() {
-            self.columns_form(&self.list_options(), &file, None, context! {})
+            self.columns_form(&self.list_options()?, &file, None, context! {})
         } else {
             self.check_list(&file)
                 .or_else(|error| self.refuse_list(&file, error))
@@ -57,22 +58,24 @@ impl Visit<'_> {
             form.upload(self.operator, &file.bytes, confirmation, &self.login.who)
         };
 
-        let mut form = self.list_options();
-        if self.field("class").is_none() {
-            form.advertising = self.is_plainly_advertising(&form)?;
-        }
+        let form = self.list_options()?;
         if let Some(error) = self.find_contradiction(&form) {
             return self.form_with_error(&form, file, Kind::BadData, context! { error });
         }
         if self.is_name_taken(&form, file)? {
             return self.offer_other_name(form, file);
         }
-        let Statuses::Answered { warnings } = self.check_statuses(&form, file)? else {
-            return self.columns_form(&form, file, None, context! {});
+        let warnings = match self.check_answers(&form, file)? {
+            Answers::Complete { warnings } => warnings,
+            Answers::Missing { error: None } => {
+                return self.columns_form(&form, file, None, context! {});
+            }
+            Answers::Missing { error } => {
+                return self.form_with_error(&form, file, Kind::BadData, context! { error });
+            }
         };
 
-        let has_class = form.advertising || self.field("class").is_some();
-        if !has_class && !Survey::was_notice(self.operator, &form)? {
+        if !form.advertising && !form.notice {
             let error = self.words.say(
                 "Choose whether this is advertising or a notice.",
                 "광고인지 안내인지 선택해 주세요.",
@@ -82,12 +85,7 @@ impl Visit<'_> {
 
         // A confirmation comes from a preview that has passed this check.
         let report = upload(&form)?;
-        if let (Some(column), None) = (&report.outlook.overruled_column, confirmation) {
-            let error = say!(
-                self.words,
-                "{column} says that some of these customers have refused, so they cannot get advertising. Tick only the values that give consent, and do not send regardless of this column.",
-                "‘{column}’ 열에 수신 거부로 적힌 고객에게는 광고를 보낼 수 없습니다. 동의한 값만 고르고, ‘이 열과 상관없이 보내기’는 해제해 주세요."
-            );
+        if let (Some(error), None) = (self.lack_of_consent(&form, &report), confirmation) {
             return self.form_with_error(&form, file, Kind::BadData, context! { error });
         }
         if report.is_stopped_by_rows() {
@@ -217,15 +215,23 @@ impl Visit<'_> {
             ListError::Input(remark) | ListError::Conflict(remark) => remark.code.clone(),
             ListError::TryAgain(_) | ListError::Other(_) => String::new(),
         };
+        let waiting_list = match &error {
+            ListError::Conflict(remark) => waiting_batch(remark).map(str::to_owned),
+            _ => None,
+        };
+        let waiting_list = match waiting_list {
+            Some(name) if !is_kept_by_job(&*self.operator.read()?, &name)? => Some(name),
+            _ => None,
+        };
         let (kind, error) = self.list_error(error);
         let findings = context! {
-            error,
+            error, waiting_list,
             was_confirmed => self.field("confirm").is_some(),
             // Ignoring that column would send to the customers whom it leaves out.
             hides_regardless => code == remark_code::NOT_ADVERTISING,
             links_lists => code == remark_code::WAITS_IN_OTHER_BATCH,
         };
-        self.form_with_error(&self.list_options(), file, kind, findings)
+        self.form_with_error(&self.list_options()?, file, kind, findings)
     }
 
     /// The second screen, with an error among its `findings`.

@@ -119,7 +119,8 @@ impl Visit<'_> {
             conditions: Vec::new(),
             ignored: Vec::new(),
             skip_invalid: false,
-            ..self.list_options()
+            consent: None,
+            ..self.list_options()?
         };
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
 

@@ -30,6 +30,8 @@ pub(super) struct Question<'a> {
     pub(super) is_consent: bool,
     /// Whether the column is a status. Any other is folded away, and its new values are sent.
     is_status: bool,
+    /// The form has a condition on the column, or ignores it.
+    is_answered: bool,
     choices: Vec<Choice>,
     /// For consent with too many values to tick, such as dates: the filled cells and the empty ones.
     cells: Option<[Cells; 2]>,
@@ -118,6 +120,7 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
         }
 
         let mut answers = answers(form, column);
+        let has_answers = !answers.is_empty();
         let cells = column.values.is_empty().then(|| {
             let wants_empty = answers.remove("").map(|answer| answer.is_wanted);
             let cells = |sign, rows, is_empty| Cells {
@@ -172,6 +175,7 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
             name: &column.name,
             is_consent: column.is_consent,
             is_status,
+            is_answered: has_answers || is_ignored,
             choices,
             cells,
             unaskable,

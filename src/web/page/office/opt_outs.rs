@@ -10,6 +10,7 @@ use super::ROWS_SHOWN;
 use crate::base::text::pattern::captures;
 use crate::model::message::Class;
 use crate::model::recipient::{Recipient, strict};
+use crate::model::unused::import_key;
 use crate::operations::opt_outs::{AddOptOuts, Covers, OptOutPage, OptOutsChanged, Origin};
 use crate::operations::text::words::sentence;
 use crate::operations::upload_lock::UPLOAD;
@@ -168,6 +169,13 @@ impl Visit<'_> {
             problems.push(self.rejected_opt_out(&places[*index], reason));
         }
         let rejected = problems.len();
+        if !dry_run && rejected == 0 {
+            let class = self.chosen_scope().class;
+            // The opt-outs are stored, whether or not a script's refusal of this file can be ended.
+            let _ = self
+                .operator
+                .accept_unused(import_key(&file.name, [&class, "", ""]));
+        }
         problems.truncate(ROWS_SHOWN);
 
         let mut fields = if dry_run { file.fields() } else { Vec::new() };

@@ -28,7 +28,7 @@ fn a_new_list_needs_its_class() {
     assert_eq!(preview.gist(), "3 messages · Now · Notice");
     let form = preview.press("edit");
     assert_eq!(form.values("class"), ["notice"]);
-    let preview = form.click("advertising").next().says("(광고)Shop");
+    let preview = form.advertise().next().says("(광고)Shop");
     assert_eq!(preview.gist(), "3 messages · Now · Advertising");
     assert_eq!(preview.press("edit").values("class"), ["advertising"]);
 
@@ -49,7 +49,8 @@ fn a_marked_or_earlier_advertisement_needs_no_choice() {
     let (world, browser) = (&page.world, owner(&page));
     refuse_advertising(world, "010-2000-0002");
 
-    let marked = upload(&browser, MEMBERS).set("text", "(광고) Sale").next();
+    let marked = upload(&browser, MEMBERS).set("text", "(광고) Sale");
+    let marked = marked.set("consent", "*").next();
     assert_eq!(marked.gist(), "2 messages · Now · Advertising");
     let form = upload(&browser, MEMBERS).write("20% off\nall week", "advertising");
     form.next().press("confirm");
@@ -61,6 +62,7 @@ fn a_marked_or_earlier_advertisement_needs_no_choice() {
     assert_eq!(inherited.values("class"), ["advertising"]);
 
     let typed = upload_new(&browser, MEMBERS).set("text", "20% off all week");
+    let typed = typed.set("consent", "*");
     assert_eq!(typed.next().gist(), "2 messages · Now · Advertising");
     let as_notice = typed.clone().click("notice").next();
     as_notice.says("The list members has the text of row 2 as advertising");

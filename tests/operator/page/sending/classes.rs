@@ -55,12 +55,11 @@ fn no_tick_sends_an_advertisement_to_a_customer_who_plainly_refuses() {
         form(CONSENTS).click("ignored"),
         form(CONSENTS).click("Consent=Y").click("Consent=N"),
         form(&opted_out).click("Opted out=Y"),
-        form(CONSENTS)
-            .write("(광고) Sale", "notice")
-            .click("ignored"),
     ] {
         assert_eq!(refused.next().says(NOT_TO_REFUSERS).status, 422);
     }
+    let marked = form(CONSENTS).write("(광고) Sale", "notice");
+    marked.click("ignored").next().says("cannot be a notice");
     let korean = korean_owner(&page);
     let refused = upload(&korean, CONSENTS).write("할인", "advertising");
     refused
@@ -110,11 +109,13 @@ fn a_notice_says_what_its_customers_have_refused() {
 
     let form = upload(&browser, &CONSENTS.replace("Consent", "광고수신동의"));
     let form = form.write("Closed", "notice").click("광고수신동의=Y");
-    let refused = form.next().says("tick every value");
-    refused
-        .click("광고수신동의=N")
-        .next()
-        .says("Send 3 messages now?");
+    let refused = form.next().says("tick no value there");
+    let preview = refused.click("광고수신동의=Y").next();
+    let gist = preview.says("Send 3 messages now?").gist();
+    assert!(
+        gist.ends_with("Includes 1 who refused advertising"),
+        "{gist}"
+    );
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! An owner in a hurry sends to a list. What the preview says is what happens.
 
+mod advertising;
 mod answers;
 mod classes;
 mod other_lists;

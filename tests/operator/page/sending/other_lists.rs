@@ -1,6 +1,8 @@
 //! What the page says about other lists, before an upload and before a cancellation.
 
-use super::{MEMBERS, Screen, korean_owner, owner, remind, shop, upload_new, visits, wait_for};
+use super::{
+    MEMBERS, Screen, korean_owner, owner, remind, shop, upload_again, upload_new, visits, wait_for,
+};
 
 #[test]
 fn a_second_class_goes_without_the_shared_family_and_cancelling_the_first_names_it() {
@@ -51,4 +53,63 @@ fn a_new_sheet_with_a_moved_booking_says_that_it_holds_the_old_reminder() {
 
     wait_for(world, "HELD", "1");
     wait_for(world, "PENDING", "1 2 3");
+}
+
+#[test]
+fn a_list_whose_rows_were_left_to_a_cancelled_one_says_so_until_it_is_uploaded_again() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    let second = MEMBERS.replace("0001", "0004").replace("0002", "0005");
+    for (name, csv) in [("first", MEMBERS), ("members", &second)] {
+        let form = upload_new(&browser, csv).write("Class on Saturday", "notice");
+        form.set("batch", name)
+            .set("at", "15:00")
+            .next()
+            .press("confirm");
+    }
+    wait_for(world, "PENDING", "1 2 3 4 5");
+    let list = || Screen::open(&browser, "/batches?batch=members");
+    list()
+        .says("left to the list first")
+        .lacks("upload this list again")
+        .lacks("resend");
+
+    world.exits(0, &["cancel", "--batch=first"]);
+    list().says("upload this list again");
+    Screen::open(&browser, "/").lacks("Nothing needs attention");
+
+    upload_again(&browser, &second).next().press("confirm");
+    wait_for(world, "PENDING", "3 4 5");
+    list().lacks("upload this list again");
+}
+
+#[test]
+fn a_file_that_belongs_under_another_name_has_a_button_for_that() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    let form = |csv: &str| upload_new(&browser, csv).write("Class on Saturday", "notice");
+    form(MEMBERS).set("at", "15:00").next().press("confirm");
+    wait_for(world, "PENDING", "1 2 3");
+
+    let refused = form(&format!("{MEMBERS}Dan,010-2000-0004\n")).next();
+    let added = refused.says("Add this file to “members”").press("which");
+    added.next().says("Schedule 1 message?").press("confirm");
+    wait_for(world, "PENDING", "1 2 3 4");
+}
+
+#[test]
+fn a_preview_that_another_list_has_outdated_says_so_in_korean() {
+    let page = shop();
+    let browser = korean_owner(&page);
+    let preview = |name: &str| {
+        upload_new(&browser, MEMBERS)
+            .write("휴강", "notice")
+            .set("batch", name)
+            .next()
+    };
+    let stale = preview("second");
+    preview("first").press("confirm");
+    wait_for(&page.world, "SENT", "1 2 3");
+
+    stale.press("confirm").says("다른 명단이 바뀌어");
 }

@@ -85,7 +85,7 @@ fn the_form_keeps_its_answers_consistent() {
     browser.write("[name=text]", "Sale");
     assert_eq!(checked(&browser), json!(["Consent=Y"]));
     browser.write("[name=text]", " (광고)");
-    assert_eq!(checked(&browser), json!(["Consent=Y", "advertising"]));
+    assert_eq!(checked(&browser), json!(["advertising", "Consent=Y"]));
 
     page.world.write("large.csv", &"x".repeat(11 << 20));
     page.visit(&browser, "/send");
@@ -180,7 +180,7 @@ fn go_back_and_reload(start: fn(&Page) -> Browser) {
     travel(&browser, "location.reload()", ".gist");
     travel(&browser, "history.back()", "#class");
     assert_eq!(text(), "Sale\nall week");
-    assert_eq!(checked(&browser), json!(["Consent=Y", "advertising"]));
+    assert_eq!(checked(&browser), json!(["advertising", "Consent=Y"]));
     assert_eq!(queued(world), 0);
 
     leave(&browser, NEXT, &["Send 2 messages now?"]);

@@ -34,7 +34,7 @@ fn a_notice_counts_the_customers_who_refused_advertising() {
     let preview = upload(&korean, MEMBERS).write("할인", "notice").next();
     preview.says("광고 수신 거부 고객 1명 포함");
 
-    let advertisement = notice.press("edit").click("advertising").next();
+    let advertisement = notice.press("edit").advertise().next();
     assert_eq!(advertisement.gist(), "1 message · Now · Advertising");
     assert!(advertisement.under(NO_MESSAGE).contains("Bob, Cho"));
 }
@@ -195,10 +195,7 @@ fn advertising_at_night_shows_the_time_at_which_it_goes() {
     let form = Screen::open(&browser, "/compose").set("number", "010-2000-0001");
     let form = form.set("text", "Sale").set("at", "");
     form.next().says("would go out at night");
-    let single = form
-        .click("advertising")
-        .next()
-        .says("Schedule this message?");
+    let single = form.advertise().next().says("Schedule this message?");
     single.says("08:00").lacks("would go out at night");
 }
 

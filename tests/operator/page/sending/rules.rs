@@ -24,7 +24,7 @@ fn a_no_under_a_vague_heading_is_asked_about_and_not_sent() {
         let form = upload(&browser, &with_column(MEMBERS, heading, "Yes", "No"));
         let form = form.says(&format!("{heading}: tick the values to send"));
         let form = form.write("Sale", "advertising");
-        form.next().says("Fix 1 row.").lacks("--");
+        form.next().says("that give consent").lacks("--");
 
         let regardless = form.clone().click("ignored").next();
         regardless.says("they cannot get advertising");
@@ -112,7 +112,7 @@ fn the_discount_goes_once_and_never_to_a_customer_who_refused() {
     wait_for(world, "SENT", "1 3");
     world.skip(Duration::from_secs(11 * 60));
 
-    let defaults = upload(&browser, MEMBERS).next();
+    let defaults = upload(&browser, MEMBERS).set("consent", "*").next();
     assert!(
         defaults
             .headline()
@@ -123,7 +123,7 @@ fn the_discount_goes_once_and_never_to_a_customer_who_refused() {
     let more = format!("{MEMBERS}Dan,010-2000-0004\n");
     let retyped = upload_new(&browser, &more).write("20% off all week", "notice");
     let refused = retyped.next().says("this list is not advertising");
-    let preview = refused.click("advertising").next();
+    let preview = refused.advertise().next();
     let preview = preview.says("Send 1 message now?");
     let left_out = preview.under("because of another list");
     assert!(["Ann", "Cho"].iter().all(|name| left_out.contains(name)));
@@ -155,11 +155,10 @@ fn consent_to_advertising_selects_only_for_advertising() {
 
     let refused = form.clone().click("광고수신동의=Y").next();
 
-    let refused = refused
-        .says("the list is not advertising")
-        .lacks("regardless");
-    refused
-        .click("advertising")
+    let refused = refused.says("but this is a notice").lacks("regardless");
+    let asked = refused.advertise().next().says("that give consent");
+    asked
+        .click("광고수신동의=Y")
         .next()
         .says("Send 2 messages now?");
     let to_all = form.click("ignored").next();

@@ -140,7 +140,19 @@ impl<'a> Screen<'a> {
     /// Writes the text, and chooses its class.
     #[track_caller]
     pub(super) fn write(self, text: &str, class: &str) -> Self {
-        self.set("text", text).click(class)
+        match class {
+            "advertising" => self.set("text", text).advertise(),
+            _ => self.set("text", text).click(class),
+        }
+    }
+
+    /// Chooses advertising. Unless a column of consent is proposed, everybody has agreed.
+    #[track_caller]
+    pub(super) fn advertise(self) -> Self {
+        match self.values("consent")[..] {
+            [""] => self.set("consent", "*").click("advertising"),
+            _ => self.click("advertising"),
+        }
     }
 
     /// The values that the form would post under this name.
