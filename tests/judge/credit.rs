@@ -50,13 +50,20 @@ pub fn submit_twice(world: &World, path: &str) {
     let cookie = between(cookie, "", ';');
 
     let host = between(&link, "http://", '/');
-    let url = format!("http://{host}/resend?problem=UNDELIVERED&account=1");
-    let question = client.get(&url).header("Cookie", cookie).call();
-    let html = question
-        .expect("a form")
-        .body_mut()
-        .read_to_string()
-        .expect("HTML");
+    let get = |screen: &str| {
+        let request = client.get(format!("http://{host}{screen}"));
+        let response = request.header("Cookie", cookie).call();
+        let html = response.expect("a screen").body_mut().read_to_string();
+        html.expect("HTML")
+    };
+
+    // With nothing to send again, there is no question.
+    let question = get("/resend?problem=UNDELIVERED&account=1");
+    if question.is_empty() && path.starts_with("/resend") {
+        return;
+    }
+
+    let html = question + &get("/logout");
     let mut fields = Vec::new();
     for name in ["token", "as_of", "lost_fallbacks"] {
         let start = format!("name=\"{name}\" value=\"");

@@ -329,7 +329,10 @@ impl Here {
             Page if !page.is_empty() => {
                 let (path, filled_in) = page.split_once(' ').unwrap_or((page, ""));
                 let (status, _, html) = self.http("GET", path, "");
-                if acts && status == 200 {
+                if acts && status == 303 {
+                    // Nothing is left to ask, so only an older form can try the action.
+                    self.submit(path, &self.http("GET", "/logout", "").2, filled_in)
+                } else if acts && status == 200 {
                     self.submit(path, &html, filled_in)
                 } else {
                     (status, html)

@@ -6,8 +6,9 @@ mod outlook;
 use minijinja::context;
 use onceward_wire::Answer;
 
+use super::back::count_actions;
 use super::words::full_stop;
-use super::{Privacy, Visit};
+use super::{Privacy, Visit, redirect};
 use crate::model::lifecycle::Status;
 use crate::model::reason::markers;
 use crate::operations::messages::actions::cancel::upload_again;
@@ -30,6 +31,11 @@ impl Visit<'_> {
             return self.ask_about_all();
         };
         let story = self.show(&Show::of(id))?;
+        let back = self.message_url(&story.message.message_id);
+        if !self.has_question_about(&story) {
+            return Ok(redirect(&back));
+        }
+
         let Resent {
             result: plan,
             lost_fallbacks,
@@ -50,11 +56,7 @@ impl Visit<'_> {
             .reason
             .as_ref()
             .map(|reason| full_stop(&words.reason(Some(reason))));
-        let can_go = story
-            .you_can
-            .iter()
-            .any(|choice| choice.action == "release");
-        if self.is_fixed(one, can_go) {
+        if self.is_fixed(one, story.offers("release")) {
             reason = reason.map(|reason| words.fixed(&reason));
         }
         if let Some(why) = self.why_undelivered(&*self.operator.read()?, one)? {
@@ -64,14 +66,13 @@ impl Visit<'_> {
         let planned_ms = story.details.not_before_ms;
         let has_missed_its_time = path == "/release"
             && (one.created_at_ms + 1..words.now_ms).contains(&planned_ms)
-            && story.you_can.iter().any(|it| it.action == "reschedule");
+            && story.offers("reschedule");
         let what = format!(
             "{} · {}",
             words.label(one),
             words.day_at(self.send_time(one)?)
         );
         let then = self.after_release(one, &plan)?;
-        let back = self.message_url(&one.message_id);
         let to = one.recipient.as_str();
         let fate = self.field("fate");
         let sends = matches!(path, "/release" | "/now" | "/replace");
@@ -93,7 +94,8 @@ impl Visit<'_> {
         let values = context! {
             still_waiting, beside, lost_fallbacks,
             overtaken => self.warn_of_overtaken(&plan),
-            same_text => repeated.first().map(|(_, other)| other.as_str()),
+            same_text => self.message_links(repeated.first().map(|(_, other)| other)).pop(),
+            was => count_actions(&story),
             is_corrected => !corrected.is_empty(),
             passes_list_hold => !of_held_lists.is_empty(),
             is_second => conflict.is_some() && plan.has_other_versions,
@@ -116,12 +118,10 @@ impl Visit<'_> {
     fn dry_run(&self, id: &str, story: &Story) -> Result<Resent, Denial> {
         let who = &self.login.who;
         let messages = vec![story.message.message_id.clone()];
-        let is_waiting = story.message.status.is_waiting();
 
         let action = match self.head.path() {
             "/release" => Action::Release,
             "/now" => Action::ReleaseNow,
-            "/hold" if !is_waiting => Action::Hold,
             "/cancel" => Action::Cancel,
             "/replace" => {
                 let change = Change {

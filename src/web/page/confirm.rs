@@ -7,6 +7,7 @@ use onceward_wire::Answer;
 
 use super::resend::copy_id;
 use super::{Handler, Visit, redirect};
+use crate::model::lifecycle::Status;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Kind, Refusal, Show};
 use crate::store::inbox::Record;
@@ -86,15 +87,15 @@ impl Visit<'_> {
         })
     }
 
-    /// The question of "Sent" or "Rejected", unless the page with that link is out of date.
+    /// The question of "Sent" or "Rejected". A link that was about an earlier request is refused,
+    /// because the message still needs an answer.
     pub(super) fn ask_to_settle(&self) -> Result<Answer, Refusal> {
         if let Some(seen) = self.seen_by_question()?
-            && let Some(id) = self.field("id")
+            && let Some(record) = self.named_record()?
+            && record.status == Status::Error
+            && seen.is_outdated_for(&*self.operator.read()?, std::slice::from_ref(&record))?
         {
-            let named = self.named_record()?;
-            if seen.is_outdated_for(&*self.operator.read()?, named.as_slice())? {
-                return Ok(self.show_as_it_is(id, "all"));
-            }
+            return Ok(self.show_as_it_is(record.message.message_id.as_str(), "all"));
         }
         self.ask()
     }
@@ -138,12 +139,8 @@ impl Visit<'_> {
                 return Ok(redirect(&self.message_url(copy)));
             }
 
-            let has_question = match path {
-                "/settle" => false, // its form is on the message's page
-                "/cancel" | "/reschedule" => story.message.status.is_waiting(),
-                _ => question.status == 200,
-            };
-            if !has_question {
+            // The form of a settlement is on the message's page.
+            if path == "/settle" || question.status != 200 {
                 return Ok(self.show_as_it_is(id, undone));
             }
         }

@@ -110,6 +110,9 @@ impl Visit<'_> {
             dry_run: true,
             ..self.all_handled(kind, as_of, words.now_ms)?
         })?;
+        if plan.changed == 0 {
+            return Ok(redirect("/"));
+        }
 
         let values = context! {
             count => plan.changed,
@@ -131,12 +134,7 @@ impl Visit<'_> {
             problems = vec![listed];
         }
         let Some(first) = problems.first() else {
-            let plan = MarkHandled {
-                messages: vec![one.message_id],
-                dry_run: true,
-                ..MarkHandled::default()
-            };
-            return self.go_to(self.on_one(&plan), &self.message_url(id));
+            return Ok(redirect(&self.message_url(id)));
         };
 
         let values = context! {

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use minijinja::context;
 use onceward_wire::Answer;
 
-use super::Visit;
 use super::conflict::is_conflict;
 use super::words::full_stop;
+use super::{Visit, redirect};
 use crate::model::lifecycle::Status;
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::messages::actions::stops::Stop;
@@ -40,6 +40,10 @@ impl Visit<'_> {
             ..Queue::default()
         };
         let selected = queue.up_to(self.operator, Extent::of(COUNT_MAX))?;
+        if self.is_opened() && selected.count() == 0 && selected.next.is_none() {
+            return Ok(redirect(&self.list_url()));
+        }
+
         let kinds: BTreeSet<&str> = selected
             .messages
             .iter()
@@ -175,7 +179,7 @@ impl Visit<'_> {
         Ok(selection)
     }
 
-    fn list_url(&self) -> String {
+    pub(super) fn list_url(&self) -> String {
         format!("/list?{}", self.query("", self.shown()))
     }
 }

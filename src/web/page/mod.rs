@@ -13,6 +13,7 @@
 //! - A GET from another site changes nothing and calls no vendor (`other_site.rs`). Sign-in links
 //!   and the choice of language are exempt.
 //! - A form that sends, settles or cancels acts only on what its question showed (`confirm.rs`).
+//! - Back after an action neither says that it failed, nor offers it again (`back.rs`).
 //! - No login gets the content of a message whose route has `hide_text` (`hidden.rs`).
 //! - A read-only login gets no full number, also not in a key or a note. No login gets an erased
 //!   one (`masking.rs`).
@@ -21,6 +22,7 @@ mod account_failures;
 mod act;
 mod advice;
 mod all_servers;
+mod back;
 mod causes;
 mod comparison;
 mod confirm;

@@ -15,6 +15,10 @@ use crate::store::inbox::rules::seen::Seen;
 impl Visit<'_> {
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {
         let one = self.field("to");
+        if self.is_stopped(one) {
+            return Ok(redirect("/"));
+        }
+
         let known = self.operator.settings.destinations.iter();
         let known = known.filter(|known| one.is_none_or(|one| one == known.name));
         let longest = known
@@ -30,6 +34,12 @@ impl Visit<'_> {
     pub(super) fn ask_to_start(&self) -> Result<Answer, Refusal> {
         let one = self.field("to");
         let all = &self.overview;
+        let everywhere = self
+            .operator
+            .is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
+        if !self.is_stopped(one) && !everywhere {
+            return Ok(redirect("/"));
+        }
 
         // Resuming everything does not resume a destination that has its own pause.
         let stopped = all
@@ -49,12 +59,21 @@ impl Visit<'_> {
         }
 
         let then = one.and_then(|_| self.words.all_stopped(all)).map(full_stop);
-        let everywhere = self
-            .operator
-            .is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
 
         let values = context! { one, everywhere, waiting, later, then, stay => Serde(stay) };
         Ok(self.render("start.html", values))
+    }
+
+    /// Whether this destination has its own pause, or else whether all sending is paused.
+    fn is_stopped(&self, name: Option<&str>) -> bool {
+        let all = &self.overview;
+        match name {
+            Some(name) => all
+                .destinations
+                .iter()
+                .any(|one| one.name == name && one.is_stopped_alone()),
+            None => all.paused_at_ms.is_some(),
+        }
     }
 
     /// The load of one destination, or else the total.

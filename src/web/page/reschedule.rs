@@ -18,12 +18,8 @@ impl Visit<'_> {
 
         let words = self.words;
         let one = &story.message;
-        if problem.is_none() && one.status.is_finished() {
-            let text = words.say(
-                "It is no longer waiting to be sent.",
-                "더 이상 발송 대기 중인 메시지가 아닙니다.",
-            );
-            return Ok(self.refused(Kind::Conflict, text));
+        if problem.is_none() && !self.has_question_about(&story) {
+            return Ok(redirect(&self.message_url(&one.message_id)));
         }
 
         let details = &story.details;

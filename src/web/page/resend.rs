@@ -40,6 +40,11 @@ impl Visit<'_> {
             lost_fallbacks_max: Some(u32::MAX),
             ..self.resend_all(as_of)?
         })?;
+        let result = &plan.result;
+        let has_news = result.changed + result.left + result.skipped + plan.opted_out() > 0;
+        if self.is_opened() && !has_news {
+            return Ok(redirect(&self.url_of_failures()));
+        }
 
         let values = context! { fields => vec![("as_of", as_of)], ..self.resend_facts(&plan) };
         Ok(self.render("resend.html", values))
@@ -68,6 +73,15 @@ impl Visit<'_> {
         self.field("lost_fallbacks")?.parse().ok()
     }
 
+    /// The screen that has "Send all again".
+    fn url_of_failures(&self) -> String {
+        match self.field("batch") {
+            Some(batch) => format!("/batches?batch={}", url_encode(batch)),
+            None if self.field("account").is_some() => "/".to_owned(),
+            None => self.list_url(),
+        }
+    }
+
     fn resend_facts(&self, resent: &Resent) -> Value {
         let changed = &resent.result;
         let kinds = resent.kinds.iter();
@@ -77,11 +91,7 @@ impl Visit<'_> {
         let explained = [&resent.out_of_date, &resent.unwanted, &repeated];
         let other_skips = skips.filter(|id| !explained.iter().any(|ids| ids.contains(id)));
         let is_for_account = self.field("account").is_some();
-        let back = match self.field("batch") {
-            Some(batch) => format!("/batches?batch={}", url_encode(batch)),
-            None if is_for_account => "/".to_owned(),
-            None => format!("/list?{}", self.query("", self.shown())),
-        };
+        let back = self.url_of_failures();
         let stopped = self.words.all_stopped(&self.overview).map(full_stop);
 
         // The card has only this button, so whoever resends nothing still needs a way to a trial.

@@ -240,6 +240,19 @@ if (step && location.search === RESUME && history.state?.fields) {
   });
 }
 
+// WebKit would show an answered question as it was left, so Back asks the server again. See back.rs.
+find("body:not([data-posted]) form.ask:not([data-resumes], [enctype])")?.addEventListener("submit", () => {
+  addEventListener("pageshow", ({ persisted }) => { if (persisted) location.reload(); });
+});
+
+// The notice of a refused click must not return with Back, after a later click that has worked.
+if (new URLSearchParams(location.search).has("outdated")) {
+  const address = new URL(location.href);
+  address.searchParams.delete("outdated");
+  history.replaceState(null, "", address);
+  addEventListener("pagehide", () => find(".outdated")?.remove());
+}
+
 // A box that confirms something is empty after Back, also in a browser that shows the page as it was left.
 addEventListener("pageshow", ({ persisted }) => {
   if (persisted) for (const box of document.querySelectorAll("[type=checkbox][autocomplete=off]")) box.checked = false;

@@ -4,6 +4,7 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
+use super::back::count_actions;
 use super::search::is_digits;
 use super::words::{full_stop, has_generated_key, key_of, say};
 use super::{Privacy, Visit, resend};
@@ -34,7 +35,7 @@ impl Visit<'_> {
         let words = self.words;
         let one = &story.message;
         let details = &story.details;
-        let can = |action: &str| story.you_can.iter().any(|choice| choice.action == action);
+        let can = |action: &str| story.offers(action);
         let asked = one.asked_at_ms.unwrap_or(one.updated_at_ms);
         let payload = details
             .payload
@@ -111,7 +112,9 @@ impl Visit<'_> {
             can_cancel => can("cancel"),
             can_hold => can("hold"),
             can_reschedule => can("reschedule") && !one.opted_out,
-            can_resend, is_unwanted,             sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
+            can_resend, is_unwanted,
+            was => count_actions(&story),
+            sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
             has_lost_fallback,
             successor => story.successor.as_ref().map(|one| self.describe_successor(one, doubt.is_some())),
             other_version => self.other_version(one)?,

@@ -88,7 +88,7 @@ fn a_template_is_compared_by_its_text_and_the_id_still_sends_after_a_question() 
     assert_has(&question(&failed, "ko"), &["두 번 받을 수"]);
     assert_has(
         &question(&failed, "en"),
-        &["may get this text twice", &by_hand],
+        &["may get this text twice", &by_hand[3..], "by hand</a>"],
     );
     assert!(!question(&alone, "en").contains("this text twice"));
 
@@ -138,8 +138,8 @@ fn a_resend_whose_copy_was_cancelled_fails() {
     );
     let response = branch.post_to_api(&format!("/v1/messages/{id}/resend"), "{}");
     assert_has(&response, &["409", "copy was cancelled"]);
-    let question = branch.log_in().get(&format!("/resend?id={id}"));
-    assert_has(&question, &["copy was cancelled"]);
+    let story = branch.log_in().get(&format!("/message?id={id}"));
+    assert_has(&story, &["copy was cancelled"]);
 
     let said = branch.run(ALL);
     assert!(

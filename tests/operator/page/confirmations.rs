@@ -402,7 +402,7 @@ fn send_all_does_not_free_the_original_of_a_corrected_number() {
     wait("both are held", || world.count("HELD") == 2);
 
     let question = browser.get("/release?show=HELD");
-    assert!(question.contains("Nothing can be sent"), "{question}");
+    assert!(question.contains("Nothing more can be sent"), "{question}");
 
     world.exits(1, &["release", "--all", "--both", "--yes"]);
     assert_eq!(world.count("PENDING"), 1);

@@ -370,11 +370,8 @@ fn filters_and_their_errors_are_named_and_controls_are_spelled_out() {
         "{list}"
     );
 
-    let cancel = browser.get("/cancel?show=held");
-    assert!(
-        cancel.contains("nothing to cancel") && !cancel.contains("cannot be undone"),
-        "{cancel}"
-    );
+    let cancel = page.ask("GET /cancel?show=held", &browser.headers, "");
+    assert!(cancel.head.contains("Location: /list?"), "{}", cancel.head);
 
     let home = browser.get("/");
     assert_eq!(

@@ -148,7 +148,7 @@ fn store_every_reason(world: &World) {
 
 /// Requests every route with each query, and returns the requests whose responses have the mark.
 fn leaks(page: &Page, browser: &Browser<'_>, method: &str, queries: &[String]) -> Vec<String> {
-    let question = browser.get("/stop");
+    let question = browser.get("/logout");
     let (_, rest) = question.split_once(r#"name="token" value=""#).unwrap();
     let (token, _) = rest.split_once('"').unwrap();
     let form = format!("token={token}&fate=not_sent&asked=yes");

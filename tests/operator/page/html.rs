@@ -72,7 +72,7 @@ impl Browser<'_> {
 
     /// The same with a further header.
     fn post_from(&self, header: &str, path: &str, fields: &str) -> Answer {
-        let asked = self.get("/stop");
+        let asked = self.get("/logout");
         let token = asked
             .split("name=\"token\" value=\"")
             .nth(1)

@@ -1,6 +1,7 @@
 //! The page: its HTML as it is sent, and the whole of it in a real browser.
 
 mod abroad;
+mod back;
 mod balance;
 mod browser;
 mod buttons;

@@ -11,7 +11,7 @@ use crate::support::{World, wait};
 
 const NEVER_RECEIVED: &str = "/settle?id=a&fate=not_sent&asked=yes";
 
-fn location(answer: &Answer) -> Option<&str> {
+pub(super) fn location(answer: &Answer) -> Option<&str> {
     answer
         .head
         .lines()

@@ -50,7 +50,7 @@ const AFTER_STEPS: [&str; 6] = [
 
 /// Stopping has no delay.
 const STOPS: [Screen; 5] = [
-    ("stop.html", "/stop"),
+    ("stop.html", "/stop?to=sms"),
     ("one.html", "/hold?id=<0004>"),
     ("lists/change.html", "/batches?batch=ears&do=hold"),
     ("office/opt_out_form.html", "/opt-outs/add"),

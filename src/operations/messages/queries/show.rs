@@ -390,6 +390,11 @@ fn with_opt_out(operator: &Operator, summary: Summary, message: &Message) -> Sum
 }
 
 impl Story {
+    /// Whether this is the `action` of one of its choices.
+    pub(crate) fn offers(&self, action: &str) -> bool {
+        self.you_can.iter().any(|choice| choice.action == action)
+    }
+
     /// Says that the recipient has opted out, in place of every promise to send the message.
     fn explain_opt_out(&mut self) {
         if self.message.status == Status::Pending {

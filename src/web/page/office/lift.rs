@@ -10,14 +10,14 @@ use crate::operations::{Kind, Refusal};
 use crate::store::inbox::opt_outs::alias::is_alias;
 use crate::store::inbox::rules::names::Names;
 use crate::web::page::words::say;
-use crate::web::page::{Privacy, Visit};
+use crate::web::page::{Privacy, Visit, redirect};
 
 impl Visit<'_> {
     pub(in crate::web::page) fn ask_to_lift(&self) -> Result<Answer, Refusal> {
         self.require_changes()?;
         match self.lifting()? {
             Some(lifting) => self.question(&lifting, Privacy::Masked),
-            None => Ok(self.render("lift.html", context! {})),
+            None => Ok(redirect("/opt-outs")),
         }
     }
 

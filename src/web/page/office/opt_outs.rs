@@ -16,8 +16,8 @@ use crate::operations::text::words::sentence;
 use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal};
 use crate::spreadsheet::list::{Entry, Finding, List, ListError, OTHER_SPELLING, Options};
-use crate::web::page::Visit;
 use crate::web::page::words::say;
+use crate::web::page::{Visit, redirect, url_encode};
 
 const OPTIONS: [&str; 5] = ["column", "where", "ignored", "class", "note"];
 
@@ -47,6 +47,13 @@ impl Visit<'_> {
         Ok(self.render("opt_outs.html", values))
     }
 
+    fn opt_outs_of(&self, number: &str) -> Result<OptOutPage, Refusal> {
+        self.run(&ListOptOuts {
+            recipient: Some(number.to_owned()),
+            ..ListOptOuts::default()
+        })
+    }
+
     fn opt_out_rows(&self, page: &OptOutPage) -> Result<Vec<Value>, Refusal> {
         let names = Origin::names(self.operator)?;
         let rows = page.opt_outs.iter();
@@ -54,7 +61,18 @@ impl Visit<'_> {
     }
 
     pub(in crate::web::page) fn ask_for_opt_out(&self) -> Result<Answer, Refusal> {
-        let values = context! { multipart => false, number => self.field("number") };
+        let number = self.field("number");
+        if let Some(number) = number
+            && let Ok(page) = self.opt_outs_of(number)
+            && self.has_changed_since_link(page.opt_outs.len())
+        {
+            return Ok(redirect(&format!(
+                "/opt-outs?number={}",
+                url_encode(number)
+            )));
+        }
+
+        let values = context! { multipart => false, number };
         Ok(self.render("opt_out_form.html", values))
     }
 
@@ -79,11 +97,9 @@ impl Visit<'_> {
         }
 
         // The opt-out is in effect, so the result is shown even if the list is unreadable.
-        let request = ListOptOuts {
-            recipient: Some(number.to_owned()),
-            ..ListOptOuts::default()
-        };
-        let rows = self.run(&request).and_then(|page| self.opt_out_rows(&page));
+        let rows = self
+            .opt_outs_of(number)
+            .and_then(|page| self.opt_out_rows(&page));
         let values =
             context! { number, rows => rows.unwrap_or_default(), ..self.opt_outs_changed(&done) };
         Ok(self.render("opt_outs_added.html", values))

@@ -29,7 +29,7 @@ fn a_held_message_can_get_another_time() {
     world.exits(0, &["cancel", &id]);
     for path in ["/hold", "/cancel", "/reschedule"] {
         staff.open(&format!("{path}?id={id}"));
-        staff.sees("That could not be done.").lacks("onceward");
+        staff.sees("Cancelled. It will not be sent.");
     }
 }
 

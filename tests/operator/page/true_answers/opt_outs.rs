@@ -43,7 +43,7 @@ fn a_mistyped_opt_out_is_lifted_after_a_question() {
 
     // The old question must not reach another customer's row, which can have the same id.
     world.exits(0, &["suppress", "add", "010-2000-0002"]);
-    staff.open(question).sees("no longer there");
+    staff.open(question).lacks("Lift this opt-out?");
     assert_eq!(page.log_in(&[]).post(question, "confirm=yes").status, 409);
     assert_eq!(world.rows("outbox", COUNT), "1");
 }
