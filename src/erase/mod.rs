@@ -78,10 +78,13 @@ impl Request for Erase {
             ));
         }
 
-        let mut blocked = Vec::new();
         if self.confirm {
             repeat_until_clean(operator, &mut sweep)?;
+        }
+        sweep.note_naming_keys()?;
 
+        let mut blocked = Vec::new();
+        if self.confirm {
             let target = words::masked(&self.to);
             if let Err(refusal) = operator.collect_unused() {
                 sweep.leave(Remainder::FileBytes, &refusal.text);

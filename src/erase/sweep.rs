@@ -1,6 +1,6 @@
 //! A pass over the inbox and every outbox.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;
 
 use super::shared::RemoteCancel;
@@ -11,7 +11,7 @@ use crate::lists::erase_sheet_rows;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::recipient::{RecipientSearch, is_named_in};
+use crate::model::recipient::RecipientSearch;
 use crate::operations::maintenance::purge::retry_truncation;
 use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
@@ -52,6 +52,8 @@ pub(super) struct Sweep<'a> {
     by: By,
     /// The messages found, by source and key, so that a message in two stores counts once.
     pub seen: HashMap<(String, String), Effect>,
+    /// The source and key of each message in the inbox whose key has the number.
+    naming_keys: HashSet<(String, String)>,
     pub remote_cancels: Vec<RemoteCancel>,
     leftovers: Vec<Leftover>,
 }
@@ -69,6 +71,7 @@ impl<'a> Sweep<'a> {
             writes,
             by,
             seen: HashMap::new(),
+            naming_keys: HashSet::new(),
             remote_cancels: Vec::new(),
             leftovers: Vec::new(),
         }
@@ -170,6 +173,25 @@ impl<'a> Sweep<'a> {
             erase_sheet_rows(self.operator, &self.customer)?;
         }
         Ok(ids.len())
+    }
+
+    /// Finds the keys that have the number, also those of other recipients' messages, and has the page
+    /// mask them.
+    pub(super) fn note_naming_keys(&mut self) -> Result<(), Refusal> {
+        let keys = inbox::privacy::erase::naming_keys(&*self.operator.read()?, &self.customer)?;
+        if self.writes {
+            for batch in keys.chunks(MESSAGES_PER_TURN) {
+                let ids = Vec::from_iter(batch.iter().map(|key| key.message_id.clone()));
+                self.operator
+                    .write(move |turn| ids.iter().try_for_each(|id| turn.note_naming_key(id)))?;
+            }
+        }
+
+        self.naming_keys = keys
+            .into_iter()
+            .map(|key| (key.source, key.dedup_key))
+            .collect();
+        Ok(())
     }
 
     /// Corrects the expected effects from the erased records. A message that seemed to wait may
@@ -279,12 +301,13 @@ impl<'a> Sweep<'a> {
         }
 
         let count = |effect| seen.values().filter(|other| **other == effect).count();
-        let keys = seen
+        // The inbox lacks those of the customer's messages that are only in an outbox.
+        let own = seen
             .keys()
-            .filter(|(_, key)| self.customer.keys().iter().any(|own| is_named_in(key, own)))
-            .count();
+            .filter(|(_, key)| self.customer.is_named_in(key));
+        self.naming_keys.extend(own.cloned());
         for (remainder, count) in [
-            (Remainder::Keys, keys),
+            (Remainder::Keys, self.naming_keys.len()),
             (Remainder::UnknownOutcomes, count(Effect::StaysUnknown)),
         ] {
             if count > 0 {

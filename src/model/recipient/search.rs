@@ -112,6 +112,11 @@ impl RecipientSearch {
         })
     }
 
+    /// Whether a key or a note has the recipient, or enough of it to complete a masked number.
+    pub(crate) fn is_named_in(&self, text: &str) -> bool {
+        self.keys.iter().any(|key| super::is_named_in(text, key))
+    }
+
     /// Whether input with this [`clue`] can be the recipient's.
     pub(crate) fn fits_clue(&self, clue: &str) -> bool {
         self.keys.iter().any(|key| match clue.strip_suffix('*') {

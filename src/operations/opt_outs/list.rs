@@ -48,6 +48,23 @@ impl Request for ListOptOuts {
     type Answer = OptOutPage;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutPage, Refusal> {
+        let mut page = self.with_full_numbers(operator)?;
+        if !self.reveal {
+            for row in &mut page.opt_outs {
+                row.recipient = words::masked(&row.recipient);
+            }
+        } else if operator.dispatcher.is_some() && !page.opt_outs.is_empty() {
+            let by = By::new(who, Did::Export, None);
+            let target = words::count(page.opt_outs.len() as u32, "opt-out", "opt-outs");
+            operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+        }
+        Ok(page)
+    }
+}
+
+impl ListOptOuts {
+    /// The list for a caller that masks the numbers itself. The audit log gets no entry.
+    pub(crate) fn with_full_numbers(&self, operator: &Operator) -> Result<OptOutPage, Refusal> {
         let limit = if self.limit == 0 { 50 } else { self.limit };
         let before = self.after.unwrap_or(i64::MAX);
 
@@ -90,16 +107,6 @@ impl Request for ListOptOuts {
             _ => None,
         };
 
-        if !self.reveal {
-            for row in &mut rows {
-                row.recipient = words::masked(&row.recipient);
-            }
-        } else if operator.dispatcher.is_some() && !rows.is_empty() {
-            let by = By::new(who, Did::Export, None);
-            let target = words::count(rows.len() as u32, "opt-out", "opt-outs");
-            operator.write(move |turn| turn.audit(&by, &target, None, None))?;
-        }
-
         Ok(OptOutPage {
             text,
             opt_outs: rows,
@@ -107,9 +114,7 @@ impl Request for ListOptOuts {
             awaited_jobs,
         })
     }
-}
 
-impl ListOptOuts {
     fn describe_jobs(
         &self,
         inbox: &Connection,

@@ -20,9 +20,10 @@ impl Visit<'_> {
             reveal: privacy == Privacy::Revealed,
             language: self.words.language(),
         };
+        let reader = self.operator.read()?;
         file.answer_with(self.operator, &self.login.who, left_out, |row| {
             conceal(&self.operator.settings, &row.message.kind.clone(), row);
-            self.mask_summary(&mut row.message);
+            self.mask_summary(Some(&reader), &mut row.message);
         })
     }
 }

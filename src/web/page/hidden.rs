@@ -49,9 +49,10 @@ impl Visit<'_> {
     }
 
     pub(super) fn concealed(&self, mut page: Page) -> Page {
+        let reader = self.operator.read().ok();
         for message in &mut page.messages {
             conceal(&self.operator.settings, &message.kind.clone(), message);
-            self.mask_summary(message);
+            self.mask_summary(reader.as_deref(), message);
             self.name_if_erased(message);
         }
         page

@@ -1,9 +1,12 @@
 //! Masks full numbers where applications and staff have written them: in keys and notes. A login
 //! that can act sees them, because it can reveal a number anyway, but not once that is erased.
 
+use rusqlite::Connection;
+
 use super::Visit;
 use crate::model::fingerprint::original_key;
-use crate::model::{reason, recipient};
+use crate::model::reason;
+use crate::model::recipient::{self, is_named_in};
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 use crate::store::inbox::Fact;
@@ -29,16 +32,19 @@ impl Visit<'_> {
         }
     }
 
-    /// Whether `erase` has found its customer's number in this place of the message.
-    fn names_erased(&self, message: &Summary, place: &str) -> bool {
-        if !message.is_wiped {
-            return false;
+    /// The note of an opt-out, for any login. Nothing records whose number was erased, and an opt-out
+    /// outlasts that, so no note shows its own `recipient`.
+    pub(super) fn masked_opt_out_note(&self, note: &str, recipient: &str) -> String {
+        if !is_named_in(note, recipient) {
+            return self.masked(note, "");
         }
 
-        let reader = self.operator.read().ok();
-        let places =
-            reader.and_then(|reader| Fact::NamesErased.values(&reader, &message.message_id).ok());
-        places.is_none_or(|places| places.iter().any(|found| found == place))
+        let masked = recipient::masked_in(note, recipient, self.operator.settings.agent.region);
+        // An address can be written in other capitals.
+        if is_named_in(&masked, recipient) {
+            return recipient::masked_by_part(&masked, "");
+        }
+        self.masked(&masked, "")
     }
 
     /// Masks the notes of pauses, which several screens show.
@@ -56,12 +62,12 @@ impl Visit<'_> {
     }
 
     /// Afterwards, the summary's key no longer finds its message.
-    pub(super) fn mask_summary(&self, message: &mut Summary) {
+    pub(super) fn mask_summary(&self, inbox: Option<&Connection>, message: &mut Summary) {
         // The rest of a list's key is a hash, and so is the suffix of a conflict.
         if message.batch().is_none() {
             let whole = &message.dedup_key;
             let key = original_key(whole).unwrap_or(whole);
-            let shown = if self.names_erased(message, IN_KEY) {
+            let shown = if names_erased(inbox, message, IN_KEY) {
                 without_erased(key)
             } else {
                 self.masked(key, &message.full_recipient)
@@ -69,7 +75,7 @@ impl Visit<'_> {
             message.dedup_key = shown + &whole[key.len()..];
         }
 
-        if message.reason.is_some() && self.names_erased(message, IN_NOTES) {
+        if message.is_wiped && message.reason.is_some() && names_erased(inbox, message, IN_NOTES) {
             mask_erased([&mut message.reason]);
         }
         let own = &message.full_recipient;
@@ -80,16 +86,24 @@ impl Visit<'_> {
     }
 
     pub(super) fn mask_story(&self, story: &mut Story) {
-        self.mask_summary(&mut story.message);
+        let reader = self.operator.read().ok();
+        let inbox = reader.as_deref();
+        self.mask_summary(inbox, &mut story.message);
 
         let mut notes = Vec::from_iter(story.audit.iter_mut().map(|one| &mut one.note));
         notes.extend(story.attempts.iter_mut().map(|one| &mut one.reason));
         notes.extend(story.reports.iter_mut().map(|one| &mut one.text));
-        if self.names_erased(&story.message, IN_NOTES) {
+        if story.message.is_wiped && names_erased(inbox, &story.message, IN_NOTES) {
             mask_erased(notes.iter_mut().map(|note| &mut **note));
         }
         self.mask_all(notes, &story.message.full_recipient);
     }
+}
+
+/// Whether `erase` has found a number in this place of the message, or the inbox cannot tell.
+fn names_erased(inbox: Option<&Connection>, message: &Summary, place: &str) -> bool {
+    let places = inbox.and_then(|inbox| Fact::NamesErased.values(inbox, &message.message_id).ok());
+    places.is_none_or(|places| places.iter().any(|found| found == place))
 }
 
 /// A key that has an erased recipient. If that is neither a number nor an address, nothing shows

@@ -10,6 +10,7 @@ mod confirmations;
 mod conflicts;
 mod console;
 mod desk;
+mod erased;
 mod handled;
 mod hidden;
 mod html;

@@ -168,11 +168,12 @@ impl Turn<'_> {
         }
 
         // The opt-outs of a former destination apply to the copy too, and so do the producer's
-        // choice and a person's decision on its region.
+        // choice and a person's decision on its region. Its key contains the original's.
         for fact in [
             Fact::FailedOver,
             Fact::NamedDestination,
             Fact::HeldForRegion,
+            Fact::NamesErased,
         ] {
             for value in fact.values(self, original.as_str())? {
                 self.establish(fact, copy.as_str(), &value)?;

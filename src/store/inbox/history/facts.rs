@@ -75,8 +75,8 @@ crate::base::named::named_enum! {
         /// It may have gone, and then lost its row. The value is the reason that would have
         /// cancelled it.
         LostRow = "LOST_ROW",
-        /// `erase` has found the customer's number in its key, or in a note or reason. The value is
-        /// `key` or `notes`.
+        /// `erase` has found a customer's number in its key, or its own customer's in a note or
+        /// reason. The value is `key` or `notes`.
         NamesErased = "NAMES_ERASED",
         /// Of a source: it was added with the file in the value.
         SourceFile = "SOURCE_FILE",

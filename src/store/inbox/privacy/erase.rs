@@ -8,7 +8,7 @@ use crate::model::mark::MarkKind;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{RecipientSearch, is_named_in};
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::record::relation::{Relation, Role, conflict_key};
 use crate::store::inbox::{
     Arrival, By, Fact, InitialStatus, Meta, Record, Turn, has_key, meta, named, records,
@@ -58,7 +58,34 @@ pub(crate) fn find(inbox: &Connection, customer: &RecipientSearch) -> rusqlite::
     ids.filter_map(Result::transpose).collect()
 }
 
+/// A message whose key has the customer's number.
+pub(crate) struct NamingKey {
+    pub(crate) message_id: String,
+    pub(crate) source: String,
+    pub(crate) dedup_key: String,
+}
+
+/// The keys that have the customer's number, whoever their recipient is or was. This reads every row.
+pub(crate) fn naming_keys(
+    inbox: &Connection,
+    customer: &RecipientSearch,
+) -> rusqlite::Result<Vec<NamingKey>> {
+    let mut statement = inbox.prepare("SELECT message_id, source, dedup_key FROM inbox")?;
+    let keys = statement.query_map([], |row| {
+        if !customer.is_named_in(&row.lossy::<String>("dedup_key")?) {
+            return Ok(None);
+        }
+        from_row!(row => NamingKey { message_id, source, dedup_key }).map(Some)
+    })?;
+    keys.filter_map(Result::transpose).collect()
+}
+
 impl Turn<'_> {
+    /// Records that a message's key has an erased number, so that the page masks it.
+    pub(crate) fn note_naming_key(&self, message_id: &str) -> rusqlite::Result<()> {
+        self.establish(Fact::NamesErased, message_id, IN_KEY)
+    }
+
     /// Wipes a message, cancelling it first if it is waiting. A message in flight is left until its
     /// outcome is recorded.
     pub(crate) fn erase(&self, id: i64, by: &By) -> rusqlite::Result<Option<Record>> {

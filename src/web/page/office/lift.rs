@@ -88,25 +88,25 @@ impl Visit<'_> {
             origin => self.origin(origin).unwrap_or_else(|| {
                 say!(words, "Added by staff or an application", "담당자나 연동 프로그램이 등록")
             }),
-            note => own_note(origin),
+            note => own_note(origin).map(|note| self.masked_opt_out_note(note, &one.recipient)),
             remaining => Vec::from_iter(remaining.map(|other| self.scope(&other.covers))),
             ways_back => Vec::from_iter(lifting.ways_back.iter().map(|one| self.remark(one))),
         })
     }
 
-    /// A row of the list of opt-outs. Its recipient is masked already.
+    /// A row of the list of opt-outs.
     pub(super) fn opt_out_row(&self, one: &Listed, names: &Names) -> Result<Value, Refusal> {
         let origin = Origin::of(one.note.as_deref(), names);
         let source = match &one.job {
             Some(job) => Some(self.remark(&way_to_end(&*self.operator.read()?, job)?)),
             None => self.origin(origin),
         };
-        let note = own_note(origin).map(|note| self.masked(note, ""));
+        let note = own_note(origin).map(|note| self.masked_opt_out_note(note, &one.recipient));
         let note = Vec::from_iter(source.into_iter().chain(note));
 
         Ok(context! {
             since => self.words.time(one.at_ms, "%F"),
-            number => one.recipient.as_str(),
+            number => masked(&one.recipient),
             scope => self.scope(&one.covers),
             note => note.join(" · "),
             lift => one.job.is_none().then(|| format!("/opt-outs/lift?opt_out={}&since={}", one.id, one.at_ms)),

@@ -30,7 +30,7 @@ impl Visit<'_> {
             after,
             ..ListOptOuts::default()
         };
-        let page = self.run(&request)?;
+        let page = request.with_full_numbers(self.operator)?;
         // A typing error must not read as "has not opted out".
         if page.opt_outs.is_empty() && number.is_some_and(|number| !self.is_whole(number)) {
             return Ok(self.ask_for_number_again("opt_outs.html", context! { number }));
@@ -48,10 +48,11 @@ impl Visit<'_> {
     }
 
     fn opt_outs_of(&self, number: &str) -> Result<OptOutPage, Refusal> {
-        self.run(&ListOptOuts {
+        let request = ListOptOuts {
             recipient: Some(number.to_owned()),
             ..ListOptOuts::default()
-        })
+        };
+        request.with_full_numbers(self.operator)
     }
 
     fn opt_out_rows(&self, page: &OptOutPage) -> Result<Vec<Value>, Refusal> {

@@ -1,0 +1,84 @@
+//! What the page shows of a customer after her erasure.
+
+use super::Page;
+use super::confirmations::{assert_has, paused};
+use super::desk::text;
+use crate::support::{World, wait};
+
+const NUMBER: &str = "010-8123-0601";
+
+fn queue(world: &World, key: &str, number: &str, status: &str) -> String {
+    let id = world.insert_with(key, &[("recipient", &format!("'{number}'"))]);
+    wait(status, || world.status(&id) == status);
+    id
+}
+
+fn erase(world: &World) -> String {
+    world.exits(0, &["erase", "--to", NUMBER, "--yes"])
+}
+
+#[track_caller]
+fn assert_lacks_number(html: &str) {
+    let digits = html.replace(['-', ' '], "");
+    assert!(!digits.contains("81230601"), "{html}");
+}
+
+#[test]
+fn an_erased_number_is_masked_in_the_keys_of_other_recipients() {
+    let page = Page::with(|world| world.faults(&["status=400"]));
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    queue(world, "OWN:01081230601", NUMBER, "FAILED");
+    let son = queue(world, "FAM:01081230601", "010-8123-0602", "FAILED");
+    queue(world, "FAM:01081230603", "010-8123-0602", "FAILED");
+    let keys = || world.rows("inbox", "SELECT dedup_key FROM inbox ORDER BY id");
+    let stored = keys();
+
+    let preview = browser.post("/erase", &format!("number={NUMBER}"));
+    assert_has(&preview.body, &["including 2 containing the number"]);
+    assert_has(&browser.get("/list"), &["FAM:01081230601"]);
+
+    assert_has(&erase(world), &["including 2 containing the number"]);
+    assert_eq!(keys(), stored);
+    for path in [
+        "/",
+        &format!("/message?id={son}"),
+        &format!("/resend?id={son}"),
+    ] {
+        assert_lacks_number(&browser.get(path));
+    }
+
+    // The key of a copy contains its original's.
+    assert_eq!(browser.post("/resend", &format!("id={son}")).status, 303);
+    for path in ["/list", "/download"] {
+        let html = browser.get(path);
+        assert_lacks_number(&html);
+        assert_has(&html, &["FAM:****01", "FAM:01081230603"]);
+    }
+}
+
+#[test]
+fn an_erased_number_is_masked_in_the_note_of_her_opt_out() {
+    let page = paused();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let note = "called from 010 8123 0601 on 2027-01-05";
+    world.exits(0, &["suppress", "add", NUMBER, "--note", note]);
+    let lift = "SELECT '/opt-outs/lift?opt_out=' || id || '&since=' || at_ms FROM suppress";
+    let lift = world.rows("outbox", lift);
+    let other = [
+        "suppress",
+        "add",
+        "010-8123-0602",
+        "--note",
+        "ask 010-8123-0603",
+    ];
+    world.exits(0, &other);
+    erase(world);
+
+    for path in ["/opt-outs", &lift] {
+        let html = browser.get(path);
+        assert_lacks_number(&html);
+        assert_has(&text(&html), &["called from", "on 2027-01-05"]);
+    }
+    assert_has(&browser.get("/opt-outs"), &["ask 010-8123-0603"]);
+    assert_has(&world.rows("outbox", "SELECT note FROM suppress"), &[note]);
+}
