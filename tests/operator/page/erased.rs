@@ -82,3 +82,31 @@ fn an_erased_number_is_masked_in_the_note_of_her_opt_out() {
     assert_has(&browser.get("/opt-outs"), &["ask 010-8123-0603"]);
     assert_has(&world.rows("outbox", "SELECT note FROM suppress"), &[note]);
 }
+
+#[test]
+fn an_erasure_speaks_to_staff_on_the_page_and_to_administrators_in_the_command() {
+    let page = paused();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let file = world.path("shop.db").display().to_string();
+    let shop = rusqlite::Connection::open(&file).expect("created");
+    shop.execute_batch("PRAGMA journal_mode = WAL")
+        .expect("set");
+    world.exits(0, &["source", "add", "shop", &file]);
+    queue(world, "a", NUMBER, "PENDING");
+
+    for form in ["", "&confirm=yes"] {
+        let screen = text(
+            &browser
+                .post("/erase", &format!("number={NUMBER}{form}"))
+                .body,
+        );
+        assert_has(
+            &screen,
+            &["Your administrator must clear the application shop"],
+        );
+        for jargon in ["VACUUM", "PRAGMA", ".old-", "`"] {
+            assert!(!screen.contains(jargon), "{screen}");
+        }
+    }
+    assert_has(&erase(world), &["VACUUM"]);
+}
