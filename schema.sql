@@ -875,7 +875,7 @@ CREATE VIEW troubled_message AS
   -- Internal view. The only definition of the messages that are a problem: the agent runs this text too. One that has ended
   -- counts for seven days, unless `resend` has made a resent copy that was not cancelled or skipped.
   -- If that copy fails too, it counts instead. A customer to call counts for as long as the number is kept.
-  -- The fact HANDLED ends the one problem that it names.
+  -- The fact HANDLED ends the one problem that it names. An erased customer's message has none once it has ended.
   -- A message counts as undelivered at once if its fallback has no report, and the account could not pay for one.
 SELECT id, 'UNKNOWN_OUTCOME' AS problem, updated_at_ms FROM inbox WHERE status = 'ERROR'
 UNION ALL SELECT id, 'HELD', updated_at_ms FROM inbox WHERE status = 'HELD'
@@ -918,6 +918,7 @@ SELECT id, problem, updated_at_ms
                      AND destination IN (SELECT name FROM destination)) AS ended  -- for the index
  WHERE updated_at_ms > (SELECT (now_ms / 86400000 - 7) * 86400000 FROM v_agent)
    AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = ended.message_id AND fact.kind = 'HANDLED' AND value = problem)
+   AND NOT EXISTS (SELECT 1 FROM audit WHERE target = ended.message_id AND did = 'ERASE')
    AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = ended.source AND copy.parent = ended.dedup_key AND copy.role = 'COPY'
                       AND copy.dedup_key > ended.dedup_key || '#' AND copy.dedup_key < ended.dedup_key || '$'  -- for the index
                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED'));

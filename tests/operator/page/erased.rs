@@ -1,8 +1,11 @@
 //! What the page shows of a customer after her erasure.
 
+use std::time::Duration;
+
 use super::Page;
 use super::confirmations::{assert_has, paused};
 use super::desk::text;
+use super::korean_alerts::{self, TEXT, branch};
 use crate::support::{World, wait};
 
 const NUMBER: &str = "010-8123-0601";
@@ -109,4 +112,41 @@ fn an_erasure_speaks_to_staff_on_the_page_and_to_administrators_in_the_command()
         }
     }
     assert_has(&erase(world), &["VACUUM"]);
+}
+
+#[test]
+fn nobody_is_asked_to_tell_an_erased_customer_another_way() {
+    let page = branch();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    world.faults(&[
+        "recipient=0401,report=4401",
+        "recipient=0400,code=2000",
+        "recipient=0402,code=2000",
+        "recipient=0500,code=9000",
+    ]);
+    for (key, digits) in [
+        ("off", "0401"),
+        ("bad", "0400"),
+        ("lost", "0500"),
+        ("kept", "0402"),
+    ] {
+        korean_alerts::queue(world, key, digits, TEXT);
+    }
+    let troubled = "SELECT dedup_key FROM troubled_message JOIN inbox USING (id) ORDER BY 1";
+    world.hurry("all need attention", || {
+        world.skip(Duration::from_secs(4));
+        world.rows("inbox", troubled).lines().count() == 4
+    });
+
+    for number in ["01020000401", "01020000400", "01020000500"] {
+        world.exits(0, &["erase", "--to", number, "--yes"]);
+    }
+    assert_eq!(world.rows("inbox", troubled), "kept\nlost");
+
+    let question = browser.get("/settle?id=lost&fate=failed");
+    browser.post("/settle", "id=lost&fate=failed");
+    for html in [question, browser.get("/message?id=lost")] {
+        assert!(!html.contains("another way"), "{html}");
+    }
+    assert!(!browser.get("/").contains("UNDELIVERED"));
 }

@@ -122,14 +122,15 @@ pub(crate) fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(St
 /// index `inbox_undelivered`.
 pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
 
-/// SQL for the last week's undelivered messages, except handled ones and those with a copy that has
-/// not failed or ended unsent.
+/// SQL for the last week's undelivered messages, except handled and erased ones, and those with a copy
+/// that has not failed or ended unsent.
 pub(super) fn undelivered_since(failure: &str, now_ms: i64) -> String {
     // Rounded to days, so that the cached statement lasts a day.
     let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000;
     format!(
         "{failure} AND updated_at_ms > {since_ms}
          AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED' AND value = 'UNDELIVERED')
+         AND NOT EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND did = 'ERASE')
          AND NOT EXISTS (
            SELECT 1 FROM inbox AS copy WHERE {IS_CHILD} AND copy.role = 'COPY' AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))"
     )
