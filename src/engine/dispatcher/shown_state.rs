@@ -7,6 +7,7 @@ use crate::base::clock;
 use crate::engine::destination::{Destination, State};
 use crate::model::condition::DestinationCondition;
 use crate::model::reason::ReasonCode;
+use crate::model::reason::markers::KINDS_WAITING;
 use crate::store::inbox::DestinationState;
 
 impl Planner<'_> {
@@ -66,8 +67,5 @@ fn waiting_kinds(destination: &Destination) -> Option<String> {
         return None;
     }
 
-    Some(ReasonCode::KindWaits.with(format_args!(
-        "unknown outcomes for messages of kind {}",
-        kinds.join(", ")
-    )))
+    Some(ReasonCode::KindWaits.with(format_args!("{KINDS_WAITING}{}", kinds.join(", "))))
 }

@@ -8,6 +8,8 @@ pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that 
 pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";
 /// A `GLOB` pattern for the reason of a message that a job refuses, and that waits for its next run.
 pub(crate) const WAITS_FOR_FLAG: &str = "JOB_WAIT: the job *";
+/// How the detail of a destination's KIND_WAITS begins. The kinds follow, separated by `, `.
+pub(crate) const KINDS_WAITING: &str = "unknown outcomes for messages of kind ";
 /// The detail of HOLD and CANCEL when the operator wrote no note.
 pub(crate) const NO_NOTE: &str = "no reason given";
 /// The audit note of an outcome that was settled on the page.

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle;
 use crate::model::reason::ReasonCode;
+use crate::model::reason::markers::KINDS_WAITING;
 use crate::store::inbox::{AccountBalance, Load};
 
 /// One destination.
@@ -56,6 +57,13 @@ impl DestinationStatus {
             && self
                 .reason_code
                 .is_some_and(ReasonCode::is_about_the_account)
+    }
+
+    /// Whether it is open, but lets messages of this kind go only as trials.
+    pub(crate) fn holds_back(&self, kind: &str) -> bool {
+        let reason = self.reason.as_deref().unwrap_or_default();
+        let kinds = reason.strip_prefix(KINDS_WAITING).unwrap_or_default();
+        self.reason_code == Some(ReasonCode::KindWaits) && kinds.split(", ").any(|one| one == kind)
     }
 
     /// Whether the destination has its own pause, as opposed to a global one.

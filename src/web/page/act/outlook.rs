@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use minijinja::{Value, context};
 
 use crate::model::lifecycle::Status;
+use crate::model::wait::WaitReason;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::actions::departures::Departures;
 use crate::operations::messages::actions::outcome::Changed;
@@ -19,13 +20,19 @@ use crate::web::page::words::{full_stop, say};
 impl Visit<'_> {
     /// When the message goes after the release whose dry run is `plan`.
     pub(super) fn after_release(&self, one: &Summary, plan: &Changed) -> Result<String, Refusal> {
+        let soon = || say!(self.words, "Will be sent soon.", "곧 발송합니다.");
+        Ok(self.delay_after(one, plan)?.unwrap_or_else(soon))
+    }
+
+    /// What keeps the message from going at once after the action whose dry run is `plan`.
+    fn delay_after(&self, one: &Summary, plan: &Changed) -> Result<Option<String>, Refusal> {
         let words = self.words;
         if plan.still_held > 0 {
-            return Ok(say!(
+            return Ok(Some(say!(
                 words,
                 "It will keep waiting for another reason.",
                 "다른 사유가 있어 계속 확인 대기로 남습니다."
-            ));
+            )));
         }
 
         let mut routed = one.clone();
@@ -35,7 +42,20 @@ impl Visit<'_> {
         let obstacles = Obstacles::now(self.operator)?;
         let not_before_ms = plan.departures.first_ms.unwrap_or(0);
         let released = routed.if_released(not_before_ms, &*self.operator.read()?, &obstacles)?;
-        Ok(full_stop(&words.waits(&released, &self.overview)))
+        if released.opted_out || released.waits_for != Some(WaitReason::Turn) {
+            return Ok(Some(full_stop(&words.waits(&released, &self.overview))));
+        }
+
+        let mut destinations = self.overview.destinations.iter();
+        let is_held_back =
+            destinations.any(|to| to.name == routed.destination && to.holds_back(&one.kind));
+        Ok(is_held_back.then(|| {
+            say!(
+                words,
+                "It may have to wait, because earlier messages of this kind have unknown outcomes.",
+                "먼저 보낸 같은 종류의 메시지 결과가 확인되지 않아 발송이 늦어질 수 있습니다."
+            )
+        }))
     }
 
     pub(in crate::web::page) fn describe_departures(&self, departures: &Departures) -> Vec<String> {
@@ -138,10 +158,13 @@ impl Visit<'_> {
             );
             notes.push(format!("{held} {}", self.describe_new_holds(&plan)));
         }
+        let is_explained = plan.departures.outside_hours + plan.still_held > 0;
+        let delay = self.delay_after(one, &plan)?;
         Ok(context! {
             can_deny => true,
             denial_fails => effect != NeverReceived::Sends,
-            goes_later => plan.departures.outside_hours + plan.still_held > 0,
+            goes_later => is_explained || delay.is_some(),
+            delay => delay.filter(|_| !is_explained),
             denial_notes => notes,
             overtaken => self.warn_of_overtaken(&plan),
         })

@@ -7,6 +7,7 @@ mod counts;
 mod opt_outs;
 mod questions;
 mod search;
+mod stories;
 mod words;
 
 use serde_json::json;

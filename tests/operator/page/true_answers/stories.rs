@@ -1,0 +1,39 @@
+//! What a message's page and a search say agrees with what has happened, and with what will.
+
+use super::super::confirmations::assert_has;
+use super::super::desk::{korean, text};
+use super::Page;
+use crate::support::wait;
+
+#[test]
+fn never_received_says_now_only_if_the_message_goes_at_once() {
+    let page = Page::with(|_| {});
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let lose = |key: &str, kind| {
+        world.faults(&["status=500"]);
+        world.ends(&world.insert_with(key, &[("kind", kind)]), "ERROR", 1);
+        world.faults(&[]);
+        world.ends(&world.insert(&format!("after {key}")), "SENT", 1);
+    };
+    let story = |key: &str| browser.get(&format!("/message?id={key}"));
+
+    lose("other", "'COUPON'");
+    for key in ["a", "b", "c"] {
+        lose(key, "'VISIT'");
+    }
+    let warning = "earlier messages of this kind have unknown outcomes";
+    assert_has(&story("a"), &[warning, "Send again<"]);
+    assert_has(&korean(&browser, "/message?id=a"), &["늦어질 수 있습니다"]);
+    assert_has(&story("other"), &["Send again now"]);
+
+    let later = (world.now_ms() + 3_600_000).to_string();
+    let id = world.insert_with("later", &[("kind", "'VISIT'"), ("not_before_ms", &later)]);
+    wait("it is ingested", || world.status(&id) == "PENDING");
+    assert_has(&text(&browser.get("/now?id=later")), &[warning]);
+
+    world.exits(0, &["pause"]);
+    assert_has(
+        &story("other"),
+        &["until sending is started", "Send again<"],
+    );
+}
