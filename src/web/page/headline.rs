@@ -161,6 +161,14 @@ impl Visit<'_> {
                 "A correction was sent instead.",
                 "고친 메시지를 대신 발송했습니다."
             )
+        } else if went > 0 && undelivered > 0 {
+            // As in the tab "Sent", an undelivered message counts as sent.
+            let sent = count(page, |one| one.status == Status::Sent);
+            say!(
+                words,
+                "{sent} of {all} sent, {undelivered} not delivered{waiting}.",
+                "{all}건 중 {sent}건 발송, 그중 {undelivered}건 미도착{waiting}."
+            )
         } else if went > 0 {
             say!(
                 words,

@@ -2,7 +2,7 @@
 
 use super::super::confirmations::assert_has;
 use super::super::desk::{korean, text};
-use super::Page;
+use super::{Page, report, shop};
 use crate::support::wait;
 
 #[test]
@@ -36,4 +36,21 @@ fn never_received_says_now_only_if_the_message_goes_at_once() {
         &story("other"),
         &["until sending is started", "Send again<"],
     );
+}
+
+#[test]
+fn the_heading_of_a_search_counts_as_its_tab_does() {
+    let page = shop();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let search = "/list?q=01020000401";
+    report(world, "off", "0401");
+    assert_has(&browser.get(search), &["1 of 1 not delivered.", "Sent 1"]);
+
+    world.faults(&[]);
+    report(world, "on", "0401");
+    assert_has(
+        &browser.get(search),
+        &["2 of 2 sent, 1 not delivered.", "Sent 2"],
+    );
+    assert_has(&korean(&browser, search), &["2건 발송, 그중 1건 미도착"]);
 }
