@@ -24,6 +24,16 @@ pub(crate) fn explain_code(language: Language, code: ReasonCode) -> &'static str
     explain(language, Reason { code, detail: "" })
 }
 
+/// Whether a vendor gives an opt-out as the reason for a failure.
+pub(crate) fn is_vendors_opt_out(reason: Reason<'_>) -> bool {
+    match reason.code {
+        // Releases before 0.16.0 stored two of these as SPAM.
+        ReasonCode::Spam | ReasonCode::RecipientBlocked => reason.detail.contains("opted out"),
+        ReasonCode::Report => is_vendors_opt_out(Reason::parse(reason.detail)),
+        _ => false,
+    }
+}
+
 pub(crate) fn no_kakao_channel(language: Language) -> &'static str {
     language.say(
         "The settings for the vendor have no Kakao channel",
@@ -127,8 +137,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         DeliveryUncertain => ("The vendor has no result yet", "업체에서도 아직 결과를 확인하지 못했습니다"),
         NoResult => ("The vendor has not said whether it arrived. Ask the vendor", "하루가 지나도 도착 결과가 오지 않았습니다. 업체에 문의해 주세요"),
         UnknownReport => ("Ask the vendor for the result", "자세한 결과는 업체에 문의해 주세요"),
-        // Releases before 0.16.0 stored two of these as SPAM.
-        Spam | RecipientBlocked if reason.detail.contains("opted out") => ("The customer has opted out", "수신을 거부한 고객입니다"),
+        Spam | RecipientBlocked if is_vendors_opt_out(reason) => ("The customer has opted out", "수신을 거부한 고객입니다"),
         Spam => ("It was blocked as spam", "스팸으로 차단되었습니다"),
         RecipientBlocked => ("The customer blocks such messages", "고객이 수신을 차단했습니다"),
         Blocklisted => ("The vendor has blocked the number", "업체에서 차단한 번호입니다"),

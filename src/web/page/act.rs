@@ -96,6 +96,7 @@ impl Visit<'_> {
             overtaken => self.warn_of_overtaken(&plan),
             same_text => self.message_links(repeated.first().map(|(_, other)| other)).pop(),
             was => count_actions(&story),
+            opt_out_scope => self.explain_vendors_opt_out(one)?,
             is_wiped => one.is_wiped,
             is_corrected => !corrected.is_empty(),
             passes_list_hold => !of_held_lists.is_empty(),

@@ -23,10 +23,10 @@ use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::messages::queries::queue::{Extent, Page, Summary};
 use crate::operations::messages::queries::successor::Successor;
 use crate::operations::{Filter, Queue, Refusal, Show};
-use crate::store::inbox;
 use crate::store::inbox::record::event_group::is_resent;
 use crate::store::inbox::record::meant_ms;
 use crate::store::inbox::rules::handled::is_result_handled;
+use crate::store::inbox::{self, KeptReport};
 
 const PAGE_SIZE: u32 = 100;
 
@@ -320,6 +320,16 @@ impl Visit<'_> {
         reader: &rusqlite::Connection,
         one: &Summary,
     ) -> Result<Option<String>, Refusal> {
+        let report = self.failure_report(reader, one)?;
+        Ok(report.and_then(|report| self.words.report_reason(&report)))
+    }
+
+    /// The report that has made a message undelivered.
+    pub(super) fn failure_report(
+        &self,
+        reader: &rusqlite::Connection,
+        one: &Summary,
+    ) -> Result<Option<KeptReport>, Refusal> {
         if !one.is_undelivered() {
             return Ok(None);
         }
@@ -329,7 +339,7 @@ impl Visit<'_> {
             return Ok(None);
         };
         conceal(&self.operator.settings, &one.kind, &mut report);
-        Ok(self.words.report_reason(&report))
+        Ok(Some(report))
     }
 
     /// When a message was sent, or else when it is or was meant to go.

@@ -8,12 +8,15 @@ use super::trials::trial_url;
 use super::words::full_stop;
 use super::{Visit, redirect, url_encode};
 use crate::engine::destination::NextTrial;
-use crate::model::message::MessageId;
+use crate::model::message::{Class, MessageId};
+use crate::model::reason::{Reason, ReasonCode};
 use crate::operations::messages::actions::resend::Resent;
+use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 use crate::operations::{Filter, Refusal, Resend};
 use crate::store::inbox::record::relation;
 use crate::store::inbox::{self, AuditEntry, Did};
+use crate::wording::reasons::is_vendors_opt_out;
 
 const SKIPPED_SHOWN: usize = 10;
 
@@ -48,6 +51,36 @@ impl Visit<'_> {
 
         let values = context! { fields => vec![("as_of", as_of)], ..self.resend_facts(&plan) };
         Ok(self.render("resend.html", values))
+    }
+
+    /// Why a message can be sent again although the vendor has said that its customer opted out.
+    pub(super) fn explain_vendors_opt_out(&self, one: &Summary) -> Result<Option<&str>, Refusal> {
+        let report = self.failure_report(&*self.operator.read()?, one)?;
+        let reason = match &report {
+            Some(report) => Reason {
+                code: report.reason_code.unwrap_or(ReasonCode::Other),
+                detail: report.text.as_deref().unwrap_or_default(),
+            },
+            None => Reason::parse(one.reason.as_deref().unwrap_or_default()),
+        };
+        if !is_vendors_opt_out(reason) {
+            return Ok(None);
+        }
+
+        let is_notice = one.class != Class::Advertising.as_str();
+        Ok(Some(
+            if is_notice && self.refuses_only_advertising(&one.full_recipient) {
+                self.words.say(
+                "The opt-out on record covers only advertising, so this notice can be sent again. The vendor may block it again.",
+                "등록된 수신 거부는 광고에만 적용되므로 이 안내 메시지는 다시 보낼 수 있습니다. 다만 업체가 다시 차단할 수 있습니다.",
+            )
+            } else {
+                self.words.say(
+                "No opt-out on record covers this message, so it can be sent again. The vendor may block it again.",
+                "이 메시지에 적용되는 수신 거부가 등록되어 있지 않아 다시 보낼 수 있습니다. 다만 업체가 다시 차단할 수 있습니다.",
+            )
+            },
+        ))
     }
 
     fn resend_all(&self, as_of: i64) -> Result<Resend, Refusal> {

@@ -83,6 +83,12 @@ impl Visit<'_> {
         let is_unwanted =
             can_resend && has_matched_cancellation(&*self.operator.read()?, &one.message_id)?;
 
+        let opt_out_scope = if can_resend {
+            self.explain_vendors_opt_out(one)?
+        } else {
+            None
+        };
+
         let doubt = self.doubt_about(one);
         let why_undelivered = self.why_undelivered(&*self.operator.read()?, one)?;
 
@@ -112,7 +118,7 @@ impl Visit<'_> {
             can_cancel => can("cancel"),
             can_hold => can("hold"),
             can_reschedule => can("reschedule") && !one.opted_out,
-            can_resend, is_unwanted,
+            can_resend, is_unwanted, opt_out_scope,
             was => count_actions(&story),
             sent_again_at => sent_again_ms(&story).map(|ms| words.at(ms) + &words.time(ms, ":%S")),
             has_lost_fallback,

@@ -36,15 +36,19 @@ impl Visit<'_> {
             return Ok(self.ask_for_number_again("opt_outs.html", context! { number }));
         }
 
-        let is_advertising = |class: &str| Class::parse(class) == Some(Class::Advertising);
         let values = context! {
             number,
             rows => self.opt_out_rows(&page)?,
             next => page.next,
             is_unknown => !page.awaited_jobs.is_empty(),
-            only_advertising => page.opt_outs.iter().all(|one| is_advertising(&one.covers.class)),
+            only_advertising => covers_only_advertising(&page),
         };
         Ok(self.render("opt_outs.html", values))
+    }
+
+    pub(in crate::web::page) fn refuses_only_advertising(&self, number: &str) -> bool {
+        self.opt_outs_of(number)
+            .is_ok_and(|page| covers_only_advertising(&page))
     }
 
     fn opt_outs_of(&self, number: &str) -> Result<OptOutPage, Refusal> {
@@ -311,4 +315,12 @@ impl Visit<'_> {
         };
         Refusal::new(Kind::Usage, text)
     }
+}
+
+fn covers_only_advertising(page: &OptOutPage) -> bool {
+    let mut classes = page
+        .opt_outs
+        .iter()
+        .map(|one| Class::parse(&one.covers.class));
+    !page.opt_outs.is_empty() && classes.all(|class| class == Some(Class::Advertising))
 }

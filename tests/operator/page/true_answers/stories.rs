@@ -54,3 +54,45 @@ fn the_heading_of_a_search_counts_as_its_tab_does() {
     );
     assert_has(&korean(&browser, search), &["2건 발송, 그중 1건 미도착"]);
 }
+
+#[test]
+fn send_again_beside_a_vendors_opt_out_says_what_that_covers() {
+    let page = shop();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    report(world, "notice", "0431");
+    report(world, "off", "0401");
+    wait("it is listed", || {
+        world.rows("outbox", "SELECT count(*) FROM suppress") == "1"
+    });
+
+    for path in ["/message?id=notice", "/resend?id=notice"] {
+        assert_has(
+            &browser.get(path),
+            &["covers only advertising", "Send again"],
+        );
+        assert_has(&korean(&browser, path), &["광고에만 적용"]);
+    }
+    assert!(!browser.get("/message?id=off").contains("on record"));
+
+    world.exits(
+        0,
+        &[
+            "suppress",
+            "remove",
+            "01020000431",
+            "--class",
+            "ADVERTISING",
+        ],
+    );
+    assert_has(
+        &browser.get("/message?id=notice"),
+        &["No opt-out on record"],
+    );
+
+    world.exits(0, &["suppress", "add", "01020000431"]);
+    let story = browser.get("/message?id=notice");
+    assert!(
+        !story.contains("on record") && !story.contains("/resend"),
+        "{story}"
+    );
+}
