@@ -66,6 +66,7 @@ impl Visit<'_> {
                 steps.push(self.replacement_step(action));
             }
         }
+        steps.extend(self.ending_step(story));
         steps.sort_by_key(|step| step.at_ms);
 
         let mut last_day = words.day(words.now_ms);
@@ -160,6 +161,31 @@ impl Visit<'_> {
             text,
             details: Vec::new(),
         }
+    }
+
+    /// The step for an ending that neither a request nor a person's action shows.
+    fn ending_step(&self, story: &Story) -> Option<Step> {
+        let words = self.words;
+        let message = &story.message;
+        let status = message.status;
+        let is_unsent = matches!(
+            status,
+            Status::Skipped | Status::Expired | Status::Cancelled
+        );
+        let is_ending = |action: &AuditEntry| {
+            action.after.as_deref() == Some(status.as_str()) && action.before != action.after
+        };
+        if !is_unsent || story.audit.iter().any(is_ending) {
+            return None;
+        }
+
+        let (icon, state) = words.state(status, None);
+        Some(Step {
+            at_ms: message.updated_at_ms.max(message.created_at_ms),
+            icon,
+            text: state.to_owned(),
+            details: vec![words.reason(message.reason.as_deref())],
+        })
     }
 
     /// The start and the outcome of a request.

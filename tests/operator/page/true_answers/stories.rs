@@ -2,7 +2,7 @@
 
 use super::super::confirmations::assert_has;
 use super::super::desk::{korean, text};
-use super::{Page, report, shop};
+use super::{Page, report, schedule, send, shop};
 use crate::support::wait;
 
 #[test]
@@ -95,4 +95,38 @@ fn send_again_beside_a_vendors_opt_out_says_what_that_covers() {
         !story.contains("on record") && !story.contains("/resend"),
         "{story}"
     );
+}
+
+#[test]
+fn a_history_has_one_step_for_how_an_unsent_message_ended() {
+    let page = shop();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let history = |query: &str| {
+        let html = browser.get(&format!("/message?{query}"));
+        let (_, rest) = html.split_once("<ol>").expect("a history");
+        rest.split_once("</ol>").expect("its end").0.to_owned()
+    };
+
+    world.exits(0, &["suppress", "add", "01020000001"]);
+    send(world, "blocked", "0001", "SKIPPED");
+    world.exits(0, &["suppress", "remove", "01020000001"]);
+    assert_has(
+        &history("id=blocked"),
+        &["Skipped<small>The customer has opted out"],
+    );
+    assert_has(
+        &history("id=blocked&lang=ko"),
+        &["제외<small>수신을 거부한"],
+    );
+
+    let deadline = (world.now_ms() - 1_000).to_string();
+    let late = world.insert_with(
+        "late",
+        &[("expires_at_ms", &deadline), ("payload", super::TEXT)],
+    );
+    world.ends(&late, "EXPIRED", 0);
+    assert_has(&history("id=late"), &["Expired<small>"]);
+
+    world.exits(0, &["cancel", &schedule(world, "dropped", "0002")]);
+    assert_eq!(history("id=dropped").matches("<li>").count(), 2);
 }
