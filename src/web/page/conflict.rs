@@ -87,9 +87,14 @@ impl Visit<'_> {
             .map(|(copy, _)| self.version_link(copy))
             .collect::<Result<Vec<_>, _>>()?;
 
+        // Without a version that has gone or can go, "too" would do the same as "instead".
+        let can_replace = story.you_can.iter().any(Choice::replaces);
+        let is_dropped =
+            |other: &Record| matches!(other.status, Status::Cancelled | Status::Skipped);
+        let only_replaces = can_replace && others.iter().all(|(other, _)| is_dropped(other));
+
         Ok(Some(context! {
-            warning, versions, copies,
-            can_replace => story.you_can.iter().any(Choice::replaces),
+            warning, versions, copies, can_replace, only_replaces,
             cautions => self.cautions(message)?,
             newer_url => self.newer_correction_url(message)?,
             other_version => self.other_version(message)?,

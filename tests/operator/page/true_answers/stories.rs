@@ -1,6 +1,6 @@
 //! What a message's page and a search say agrees with what has happened, and with what will.
 
-use super::super::confirmations::assert_has;
+use super::super::confirmations::{assert_has, paused, version};
 use super::super::desk::{korean, text};
 use super::{Page, report, schedule, send, shop};
 use crate::support::wait;
@@ -129,4 +129,21 @@ fn a_history_has_one_step_for_how_an_unsent_message_ended() {
 
     world.exits(0, &["cancel", &schedule(world, "dropped", "0002")]);
     assert_eq!(history("id=dropped").matches("<li>").count(), 2);
+}
+
+#[test]
+fn a_correction_of_a_cancelled_message_has_one_button_that_sends() {
+    let page = paused();
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let original = version(world, "a", 1);
+    let correction = version(world, "a", 2);
+    let story = || browser.get(&format!("/message?id={correction}"));
+    assert_has(&story(), &["Send this one instead", "Send this one too"]);
+
+    world.exits(0, &["cancel", &original]);
+    assert_has(&story(), &["Send this one instead"]);
+    assert!(!story().contains("Send this one too"));
+
+    browser.post("/replace", &format!("id={correction}"));
+    assert_eq!(world.status(&correction), "PENDING");
 }
