@@ -15,7 +15,7 @@ const OVERFLOWS: &str = "[...document.querySelectorAll('body *')].filter(one => 
     return box.left < 0 || box.right > right + 1 || mustFit && one.clientWidth > 0 && one.scrollWidth > one.clientWidth + 1;
 })";
 
-const TOO_SMALL: &str = "[...document.querySelectorAll('button:not(.link, .unseen), .button, select, input:not([type=checkbox], [type=radio])')]
+const TOO_SMALL: &str = "[...document.querySelectorAll('button:not(.link, .unseen), .button, .tabs a, footer a, select, input:not([type=checkbox], [type=radio])')]
     .filter(one => one.offsetWidth && one.offsetHeight < 44)";
 
 const CLIPPED_PLACEHOLDERS: &str = "[...document.querySelectorAll('input[placeholder]')].filter(one => {
