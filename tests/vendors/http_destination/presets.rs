@@ -251,9 +251,9 @@ fn init_writes_settings_that_send_through_the_sandbox() {
 }
 
 #[test]
-fn the_manual_shows_the_shipped_settings() {
-    let manual = include_str!("../../../docs/administrators/http.md");
-    assert!(manual.contains(SENS) && manual.contains(ALIGO));
+fn the_examples_show_the_shipped_settings() {
+    assert!(include_str!("../../../examples/destinations/naver-sens.toml").contains(SENS));
+    assert!(include_str!("../../../examples/destinations/aligo.toml").contains(ALIGO));
 }
 
 #[test]

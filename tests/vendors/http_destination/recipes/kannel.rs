@@ -1,4 +1,4 @@
-//! The recipe for Kannel, and the manual's lines for `kannel.conf`, on real Kannel. It listens on
+//! The recipe for Kannel, and the example's lines for `kannel.conf`, on real Kannel. It listens on
 //! every interface, so each test has a network namespace of its own.
 
 use std::fs::File;
@@ -10,7 +10,7 @@ use serde_json::json;
 use super::super::receiver::Daemon;
 use super::super::{column, is_isolated, wait_for_status, wait_until_denied, write_secret};
 use super::smsc::{self, State};
-use super::{block, insert, world_with_recipe};
+use super::{example, insert, world_with_recipe};
 use crate::support::{World, programs, reason, wait};
 
 const GROUPS: &str = "
@@ -43,14 +43,15 @@ smsc-username = shop
 smsc-password = test
 system-type = test";
 
-/// A world with the recipe, and with a `kannel.conf` that has the manual's lines.
+/// A world with the recipe, and with a `kannel.conf` that has the example's lines.
 fn world_for(smsc: &str) -> World {
-    let world = world_with_recipe("Kannel", str::to_owned);
+    let world = world_with_recipe("kannel.toml", str::to_owned);
     write_secret(&world, "kannel.password", "p&ss");
     write_secret(&world, "kannel.hook", "0123456789abcdef0123456789abcdef");
 
     let mut groups = format!("{GROUPS}{smsc}\n");
-    for lines in block("Kannel", "text").split("\n\n") {
+    // The first paragraph is a comment.
+    for lines in example("kannel.conf").split("\n\n").skip(1) {
         let head = format!("{}\n", lines.lines().next().unwrap());
         assert!(groups.contains(&head), "{head}");
         groups = groups.replace(&head, &format!("{}\n", lines.trim_end()));

@@ -1,33 +1,43 @@
-//! The manual's recipes for Kannel and Toss Payments, taken from its page.
+//! The settings for Kannel and Toss Payments in `examples/destinations`, and the recipes in its README.
 
 mod kannel;
 mod smsc;
 mod toss;
 
-use crate::support::World;
+use onceward::internal::config::Settings;
 
-/// The first block in this language below a heading of the manual.
-fn block(heading: &str, language: &str) -> &'static str {
-    let page = include_str!("../../../../docs/administrators/http.md");
-    let (_, rest) = page.split_once(&format!("\n## {heading}\n")).unwrap();
-    let section = rest.split("\n## ").next().unwrap();
+use crate::support::{World, manual};
 
-    let (_, block) = section.split_once(&format!("```{language}\n")).unwrap();
-    block.split_once("```").unwrap().0
+fn example(file: &str) -> String {
+    std::fs::read_to_string(manual::path(&format!("examples/destinations/{file}"))).unwrap()
 }
 
-/// A world with the settings that the manual shows under this heading.
-fn world_with_recipe(heading: &str, edit: impl FnOnce(&str) -> String) -> World {
-    let recipe = block(heading, "toml");
-
+/// A world with the settings of this example.
+fn world_with_recipe(file: &str, edit: impl FnOnce(&str) -> String) -> World {
     let world = World::new();
     let listen = format!("[listen]\nsocket = '{}'\n", world.path("socket").display());
-    let recipe = edit(recipe.strip_prefix("[listen]\n").unwrap_or(recipe));
+
+    // An example's own keys of `[listen]` come first, so they join the section above.
+    let recipe = edit(&example(file).replace("\n[listen]\n", "\n"));
     world.write(
         "onceward.toml",
         &format!("[agent]\nstate_dir = 'state'\n{listen}{recipe}"),
     );
     world
+}
+
+#[test]
+fn the_recipes_of_the_readme_are_valid_settings() {
+    let readme = example("README.md");
+    let blocks = Vec::from_iter(readme.split("```toml\n").skip(1));
+    assert!(!blocks.is_empty());
+
+    for block in blocks {
+        let (recipe, _) = block.split_once("```").unwrap();
+        if let Err(error) = recipe.parse::<Settings>() {
+            panic!("{error}\n{recipe}");
+        }
+    }
 }
 
 fn insert(

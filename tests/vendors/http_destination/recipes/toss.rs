@@ -25,7 +25,7 @@ fn start_toss() -> (Receiver, World) {
         }
     });
 
-    let world = world_with_recipe("Toss Payments", |recipe| {
+    let world = world_with_recipe("toss-payments.toml", |recipe| {
         recipe.replace("https://api.tosspayments.com", receiver.origin())
     });
     write_secret(&world, "toss.key", "test_sk");
