@@ -15,7 +15,7 @@ const TIME: Duration = Duration::from_secs(20);
 /// The looks that follow a commit have ended after this.
 const SETTLING: Duration = Duration::from_millis(1_500);
 const PERCENT_MAX: f64 = 0.3;
-/// About a tenth above the figure in `performance.md`.
+/// About a tenth above the figure in `README.md`.
 const MEGABYTES_MAX: f64 = 27.0;
 
 #[derive(Clone, Copy, PartialEq, Debug)]

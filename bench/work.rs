@@ -34,7 +34,7 @@ enum Setup {
 }
 
 /// The most system calls and syncs for a message, about a tenth above the figures in
-/// `performance.md`.
+/// `README.md`.
 struct Ceilings {
     calls: f64,
     syncs: f64,
