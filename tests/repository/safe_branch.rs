@@ -1,12 +1,14 @@
-//! The page that takes a shop live says the same in both languages.
-//! `packaging/test-page` runs its commands.
+//! The pages that take a shop live say the same in both languages.
+//! `packaging/test-page` runs their commands.
 
 use std::collections::BTreeSet;
 
 use crate::support::manual;
 
-const ENGLISH: &str = "docs/administrators/safe-branch.md";
-const KOREAN: &str = "docs/administrators/safe-branch.ko.md";
+const PAGES: [&str; 2] = [
+    "docs/administrators/safe-branch",
+    "docs/administrators/phones",
+];
 
 fn read(page: &str) -> String {
     std::fs::read_to_string(manual::path(page)).expect("text")
@@ -27,11 +29,13 @@ fn spans(text: &str) -> BTreeSet<&str> {
 
 #[test]
 fn both_languages_have_the_same_commands_files_and_output() {
-    let english = read(ENGLISH).replace("language = \"en\"", "language = \"ko\"");
-    let korean = read(KOREAN);
+    for page in PAGES {
+        let english = read(&format!("{page}.md")).replace("language = \"en\"", "language = \"ko\"");
+        let korean = read(&format!("{page}.ko.md"));
 
-    assert_eq!(blocks(&korean), blocks(&english));
-    assert_eq!(spans(&korean), spans(&english));
+        assert_eq!(blocks(&korean), blocks(&english), "{page}");
+        assert_eq!(spans(&korean), spans(&english), "{page}");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The two proxies of docs/administrators/safe-branch.md. Real Caddy runs that page's Caddyfile with
+//! The two proxies of docs/administrators/phones.md. Real Caddy runs that page's Caddyfile with
 //! a local certificate authority. It also stands in for Tailscale Serve, by sending its headers.
 
 use std::fs::{self, File};
@@ -27,8 +27,7 @@ const TAILSCALE_HEADERS: &str = "{
 }";
 
 fn documented() -> String {
-    let page =
-        fs::read_to_string(manual::path("docs/administrators/safe-branch.md")).expect("text");
+    let page = fs::read_to_string(manual::path("docs/administrators/phones.md")).expect("text");
     let mut blocks = page.split("```");
     let caddyfile = blocks.find_map(|block| block.strip_prefix("caddyfile\n"));
     caddyfile.expect("the example").to_owned()
