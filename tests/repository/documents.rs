@@ -24,7 +24,7 @@ const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
 const PAGES_AT_ONCE: usize = 6;
 /// On these pages, the shop has only `onceward_log`, as after the tutorial. Elsewhere it has an
 /// outbox.
-const FOLLOWING_PAGES: [&str; 2] = ["following.md", "messages.md"];
+const FOLLOWING_PAGES: [&str; 3] = ["following.md", "frameworks.md", "messages.md"];
 
 #[test]
 #[ignore = "needs sqlite3, curl, python3, PHP, Node.js 26 and Java with sqlite-jdbc"]
@@ -141,7 +141,7 @@ fn each_row_of_the_failure_table_has_its_test() {
         .iter()
         .map(|file| fs::read_to_string(file).expect("text"))
         .collect();
-    let page = fs::read_to_string(manual::path("docs/reference/guarantees.md")).expect("text");
+    let page = fs::read_to_string(manual::path("tests/failures/README.md")).expect("text");
     let in_table: BTreeSet<u32> = page
         .lines()
         .filter_map(|line| line.strip_prefix("| F")?.split(' ').next()?.parse().ok())
@@ -176,6 +176,7 @@ fn each_korean_page_has_the_sections_and_examples_of_the_english_one() {
         "README",
         "docs/tutorial",
         "docs/administrators/safe-branch",
+        "docs/administrators/phones",
         "docs/operators/lists",
         "docs/operators/operating",
     ] {

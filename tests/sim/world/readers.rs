@@ -162,7 +162,7 @@ impl World {
     }
 
     /// A checkpoint between a failed sync and the agent's recovery can make the loss permanent. See
-    /// docs/reference/guarantees.md.
+    /// docs/reference/exceptions.md.
     fn checkpoint_unless_faulty(&mut self) {
         if self.agent.is_some() && simvfs::figures().1 == self.faults_before_start {
             self.checkpoint();
