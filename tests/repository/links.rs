@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::support::manual;
 
 /// The Markdown files outside `docs/`.
-const OTHER_PAGES: [&str; 10] = [
+const OTHER_PAGES: [&str; 12] = [
     "ARCHITECTURE.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
@@ -18,6 +18,8 @@ const OTHER_PAGES: [&str; 10] = [
     "examples/README.md",
     "examples/gateway/README.md",
     "examples/shop/README.md",
+    "monitoring/README.md",
+    "tests/failures/README.md",
 ];
 
 /// A relative link. The heading is empty if the link has no `#`.

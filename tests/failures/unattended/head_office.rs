@@ -8,7 +8,7 @@ const LISTEN: &str = "--web.listen-address=127.0.0.1:9090";
 
 /// The rest of the line of the recipe that begins so.
 fn in_manual(start: &str) -> &'static str {
-    let mut lines = include_str!("../../../docs/administrators/alerts.md").lines();
+    let mut lines = include_str!("../../../monitoring/README.md").lines();
     lines
         .find_map(|line| line.trim_start().strip_prefix(start))
         .expect(start)
