@@ -1,5 +1,5 @@
 # Prometheus in agent mode on a branch server. It scrapes Onceward on loopback and pushes the metrics to the head office, so the branch
-# needs no open port. docs/administrators/alerts.md explains the setup. Change the lines marked CHANGE.
+# needs no open port. README.md in this folder explains the setup. Change the lines marked CHANGE.
 global:
   scrape_interval: 1m
 

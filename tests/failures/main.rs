@@ -1,5 +1,5 @@
 //! Crashes, failing disks, wrong clocks, damage and restores, on the real program. Each row of the
-//! manual's failure table has a test that is named after it, such as `f17_...`.
+//! failure table in `README.md` has a test that is named after it, such as `f17_...`.
 
 #[path = "../support/postgres.rs"]
 mod postgres;

@@ -91,10 +91,9 @@ fn script(page: &str, root: &str) -> String {
     for block in page.split("```").skip(1).step_by(2) {
         let (language, text) = block.split_once('\n').expect("a block has lines");
         let program = match language {
-            // These need MySQL: see tests/integrations/jobs/application.rs. JPA is not run in CI.
+            // These need MySQL: see tests/integrations/jobs/application.rs.
             "sql" if text.contains("onceward_message") => continue,
             "sh" if text.contains("onceward_notice") => continue,
-            "java" if text.contains("OncewardMessage") => continue,
             "sh" => "source /dev/stdin",
             "sql" if text.contains("FROM v_") => {
                 "sqlite3 -bail -readonly /var/lib/onceward/inbox/inbox.db"

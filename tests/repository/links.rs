@@ -7,16 +7,20 @@ use std::path::{Path, PathBuf};
 use crate::support::manual;
 
 /// The Markdown files outside `docs/`.
-const OTHER_PAGES: [&str; 12] = [
+const OTHER_PAGES: [&str; 16] = [
     "ARCHITECTURE.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     "README.md",
     "README.ko.md",
     "SECURITY.md",
+    "bench/README.md",
     "crates/client/README.md",
     "examples/README.md",
+    "examples/destinations/README.md",
     "examples/gateway/README.md",
+    "examples/jpa/README.md",
+    "examples/queries/README.md",
     "examples/shop/README.md",
     "monitoring/README.md",
     "tests/failures/README.md",
