@@ -66,38 +66,26 @@ pub(super) fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = Input::open(&args.file);
     let context = &Context::load(settings)?;
 
-    let key = unused_key(&args);
-    let dry_run = args.dry_run;
+    let key = unused_key(&args.file, &args.covers);
 
-    let mut unused = Unused::new(context, dry_run);
+    let mut unused = Unused::new(context, args.dry_run);
     input
         .and_then(|input| import(context, input, args, &mut unused))
         .inspect_err(|refusal| {
             let cause = refusal.cause();
             unused.add_if_first(UnusedInput::new(ORIGIN, key.as_deref(), OPT_OUTS, &cause))
-        })?;
-
-    if let Some(key) = key.filter(|_| !dry_run) {
-        // The opt-outs are stored, whether or not an earlier refusal can be ended.
-        let _ = context.ask(&AcceptUnused(key));
-    }
-    Ok(())
+        })
 }
 
 /// The key under which a refusal is recorded, until the same import is complete. Standard input has
 /// no name by which to tell that.
-fn unused_key(args: &Args) -> Option<String> {
-    let name = args.file.file_name().filter(|name| *name != "-")?;
-    let Covers {
-        class,
-        channel,
-        destination,
-        ..
-    } = &args.covers;
-    let class = class.trim_start_matches(NO_CLASS);
+fn unused_key(file: &Path, covers: &Covers) -> Option<String> {
+    let name = file.file_name().filter(|name| *name != "-")?;
+    let class = Some(covers.class.as_str()).filter(|class| *class != NO_CLASS);
     Some(import_key(
         &name.to_string_lossy(),
-        [class, channel, destination],
+        class,
+        [&covers.channel, &covers.destination],
     ))
 }
 
@@ -115,15 +103,22 @@ fn import(
         conditions: &args.conditions,
         ignored: &args.ignored,
     };
-    let key = unused_key(&args);
-    let mut note =
-        |cause: &str| unused.add(UnusedInput::new(ORIGIN, key.as_deref(), OPT_OUTS, cause));
+    let given_key = unused_key(&args.file, &args.covers);
+    let mut note = |key: &Option<String>, cause: &str| {
+        unused.add(UnusedInput::new(ORIGIN, key.as_deref(), OPT_OUTS, cause))
+    };
     let sheets = table::read(reader).map_err(|error| {
-        note("no opt-out was imported, because the file cannot be read");
+        note(
+            &given_key,
+            "no opt-out was imported, because the file cannot be read",
+        );
         unreadable(&name, &error)
     })?;
     let list = List::new(&sheets, &options).map_err(|error| {
-        note(&format!("no opt-out was imported, because {error}"));
+        note(
+            &given_key,
+            &format!("no opt-out was imported, because {error}"),
+        );
         Refusal::new(
             Kind::BadData,
             format!("{}: {error}. Nothing was imported.", name.display()),
@@ -166,12 +161,24 @@ fn import(
         );
     }
 
+    let mut covers = import.request.covers;
+    let key = unused_key(&args.file, &covers);
     if import.rejected > 0 {
-        note("some rows were rejected, so their opt-outs are missing");
-        Err(Refusal::new(Kind::BadData, ""))
-    } else {
-        Ok(())
+        note(
+            &key,
+            "some rows were rejected, so their opt-outs are missing",
+        );
+        return Err(Refusal::new(Kind::BadData, ""));
     }
+
+    // A file that was refused without a class may have been meant for any.
+    covers.class = NO_CLASS.to_owned();
+    let keys = [key, unused_key(&args.file, &covers)].into_iter().flatten();
+    for key in keys.filter(|_| !args.dry_run) {
+        // The opt-outs are stored, whether or not an earlier refusal can be ended.
+        let _ = context.ask(&AcceptUnused(key));
+    }
+    Ok(())
 }
 
 /// Which messages a valid scope blocks.

@@ -79,17 +79,19 @@ impl UnusedInput {
     }
 }
 
-/// The key of the entry about an import of opt-outs. `scope` has its class, channel and destination.
-pub(crate) fn import_key(file_name: &str, scope: [&str; 3]) -> String {
-    let scope = scope.map(|part| part.trim().to_lowercase());
-    let mut parts = vec!["import", file_name];
-    parts.extend(
-        scope
-            .iter()
-            .map(String::as_str)
-            .filter(|part| !["", "all"].contains(part)),
-    );
-    shortened(&parts.join(":"))
+/// The key of the entry about an import of opt-outs. `scope` has its channel and destination. `class`
+/// is `None` if the file was refused before it could decide that.
+pub(crate) fn import_key(file_name: &str, class: Option<&str>, scope: [&str; 2]) -> String {
+    let folded = |part: &str| part.trim().to_lowercase();
+    let class = class.map(|class| match folded(class) {
+        class if class.is_empty() => "all".to_owned(),
+        class => class,
+    });
+    let scope = scope.map(folded).into_iter();
+    let scope = scope.filter(|part| !part.is_empty() && part != "all");
+
+    let parts = ["import".to_owned(), file_name.to_owned()].into_iter();
+    shortened(&Vec::from_iter(parts.chain(class).chain(scope)).join(":"))
 }
 
 /// The first clause of an error, with any values masked. Errors show values after a colon, in

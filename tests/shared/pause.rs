@@ -185,6 +185,8 @@ fn the_page_stops_all_servers_and_names_the_silent_one() {
         "Set-Cookie: ",
         ';',
     );
+    // Whoever has stopped only this server can still stop the others.
+    succeeds(world, &["pause"]);
     for (path, is_pause) in [("/stop?lang=ko", true), ("/start?lang=en", false)] {
         let form = http(&format!("GET {path}"), &cookie, "");
         let (token, servers) = (

@@ -56,24 +56,23 @@ fn print_facts(report: &ListReport, zone: &TimeZone) {
         .iter()
         .map(|(name, count)| format!("{count} {name}"))
         .collect();
-    let has_row_times = report
-        .columns
-        .iter()
-        .any(|column| column.roles.iter().any(|role| role == "time"));
-    let has_one_time = !has_row_times && (report.new == 0 || report.held < report.new);
+    let has_role = |role: &str| {
+        let mut roles = report.columns.iter().flat_map(|column| &column.roles);
+        roles.any(|one| one == role)
+    };
+    let consent = if has_role("filter") {
+        "no column is known as consent, so everybody whom the conditions select must have agreed"
+    } else {
+        "no column is used, so everybody in the file must have agreed to advertising"
+    };
+    let has_one_time = !has_role("time") && (report.new == 0 || report.held < report.new);
 
     print::facts(&[
         ("List", Some(list)),
         ("Sheet", report.sheet.clone()),
         ("Phone column", Some(report.phone_column.clone())),
         ("Key column", report.key_column.clone()),
-        (
-            "Consent",
-            report.lacks_consent.then(|| {
-                "no column is used, so everybody in the file must have agreed to advertising"
-                    .to_owned()
-            }),
-        ),
+        ("Consent", report.lacks_consent.then(|| consent.to_owned())),
         ("Destination", Some(report.destination.clone())),
         ("Time zone", zone.iana_name().map(str::to_owned)),
         (

@@ -87,7 +87,7 @@ impl ListOptions {
                     ". To send to every row instead, ignore that column",
                     ". 모든 행에 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",
                 ),
-                Some(column) if mailing.meaning(column, false).plainly_asks() => ("", ""),
+                Some(column) if mailing.plainly_has_consent(column) => ("", ""),
                 _ => (
                     ". If everybody in this file is to get the advertisement, and has agreed to it, ignore that column",
                     ". 파일의 고객 모두가 광고 수신에 동의했고 모두에게 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",

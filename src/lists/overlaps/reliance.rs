@@ -8,12 +8,14 @@ use jiff::civil::DateTime;
 
 use super::Other;
 use crate::lists::options::key::RowKey;
+use crate::lists::plan::reading::Skip;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
 use crate::lists::stored::repeats::Repeats;
 use crate::model::lifecycle::Status;
 use crate::operations::{Operator, Refusal};
+use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::ties::{self, TieKind};
 use crate::store::outbox::batches::Definition;
 
@@ -82,7 +84,25 @@ pub(super) fn end_reliance(
         duplicates.contains_key(&row.row) || repeats.lists_of(row.key).next().is_some()
     };
     let left = plan.to_send().chain(plan.to_change()).filter(is_left);
-    let numbers = left.filter_map(|row| plan.composer.number(&plan.row(row.row)).ok());
+    // The file may be one part of the list, so these rows may still be wanted.
+    let mailing = &plan.composer.mailing;
+    let is_kept = |row: &Row<'_>| {
+        matches!(
+            plan.skip_of(row),
+            Some(Skip::Excluded {
+                keeps_message: true,
+                ..
+            })
+        )
+    };
+    let hidden = mailing.sheet().hidden_rows();
+    let kept = mailing
+        .rows()
+        .filter(is_kept)
+        .chain(hidden.filter(|row| !plan.counts_as_deleted(row)));
+
+    let rows = left.map(|row| plan.row(row.row)).chain(kept);
+    let numbers = rows.filter_map(|row| plan.composer.number(&row).ok());
     let numbers = BTreeSet::from_iter(numbers.map(|number| other.key_of(&number)));
 
     ties.retain(|tie| {

@@ -136,6 +136,22 @@ impl Plan<'_> {
                 self.unreadable.add_objecting(composer, &row);
             }
         }
+
+        // So it is for the other rows of a number that such a guess covers.
+        let guessed = self.objections.guessed_numbers();
+        if !guessed.is_empty() {
+            for row in mailing
+                .rows()
+                .filter(|row| !is_excluded(row) && !composer.is_struck(row))
+            {
+                if composer
+                    .key_of(&row)
+                    .is_some_and(|key| guessed.contains(&key.number()))
+                {
+                    self.unreadable.add_objecting(composer, &row);
+                }
+            }
+        }
     }
 
     /// Validates a row. Returns it with its rendered message, or else its problems.

@@ -33,7 +33,7 @@ pub(crate) struct ListReport {
     /// The sheet of a workbook.
     pub(crate) sheet: Option<String>,
     pub(crate) columns: Vec<ColumnRoles>,
-    /// The list is advertising, and no condition selects its rows by their consent.
+    /// The list is advertising, and no condition is on a column that is known as consent.
     #[serde(default)]
     pub(crate) lacks_consent: bool,
     /// Rows are invalid because they refuse advertising, and nobody has said whether this is a

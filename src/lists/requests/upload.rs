@@ -226,8 +226,10 @@ impl ListOptions {
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
-            for key in [self.key(), uncovered::key(&self.key())] {
-                let _ = operator.accept_unused(key);
+            let _ = operator.accept_unused(self.key());
+            // A part of the list may lack the rows that were left to a cancelled one.
+            if self.update || plan.claims.repeats.has_freed || plan.missing().next().is_none() {
+                let _ = operator.accept_unused(uncovered::key(&self.key()));
             }
         }
         Ok(plan.report)

@@ -74,7 +74,7 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
         return Ok(());
     };
     let (name, title) = (mailing.describe(*column), mailing.name_of(*column));
-    let is_binding = meaning(column).plainly_asks()
+    let is_binding = mailing.plainly_has_consent(*column)
         && !(meaning(column).is_about_apps() && mailing.selects_consent());
     Err(if composer.is_advertising && is_binding {
         remark!(

@@ -124,7 +124,10 @@ impl Objections {
                     && !is_reminder
                     && let Some(key) = composer.key_of(&row)
                 {
-                    found.refusing.entry(key.number()).or_insert(row.number);
+                    let first = found.refusing.entry(key.number()).or_insert(row.number);
+                    if found.guessed.contains(first) {
+                        *first = row.number;
+                    }
                 }
             }
 
@@ -186,6 +189,15 @@ impl Objections {
         self.rows.contains_key(&row)
             || self.without_consent.contains(&row)
             || self.covered.contains_key(&row)
+    }
+
+    /// The numbers whose rows are left out although their refusal is only a guess.
+    pub(crate) fn guessed_numbers(&self) -> BTreeSet<RowKey> {
+        let guessed = self
+            .refusing
+            .iter()
+            .filter(|(_, row)| self.are_only_guesses(**row));
+        guessed.map(|(number, _)| *number).collect()
     }
 
     /// Whether the row would not object to a notice.

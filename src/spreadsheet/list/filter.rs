@@ -151,13 +151,6 @@ impl RowFilter {
         self.columns().filter(is_selected).collect()
     }
 
-    /// Whether a condition takes only the rows with a yes, whatever the column's heading is.
-    pub(super) fn asks_for_yes(&self) -> bool {
-        let is_yes = |value: &String| cell::answer(value) == Some(cell::Answer::Yes);
-        let mut all = self.0.values().map(|values| &values.wanted);
-        all.any(|wanted| !wanted.is_empty() && wanted.iter().all(is_yes))
-    }
-
     /// Whether the column has only conditions with `!=`.
     pub(crate) fn passes_any_other(&self, column: u32) -> bool {
         self.0
@@ -227,6 +220,29 @@ impl RowFilter {
         self.0.iter().filter_map(warning).collect()
     }
 
+    /// Whether a column only has the dates of a consent that is `selected`, or the dates of refusals,
+    /// which object by themselves. A date may also be all that tells who has given a second consent.
+    fn is_date_of(&self, selected: &[u32], layout: &Layout<'_>, column: u32) -> bool {
+        let title = |column: u32| layout.columns[&column].title.unwrap_or_default();
+        let has_date_heading =
+            heading::is_date(title(column)) && !has_only(layout, column, is_flag);
+        if selected.is_empty() || !has_date_heading && !has_only(layout, column, cell::is_date) {
+            return false;
+        }
+
+        let is_covered = |is_about: &dyn Fn(u32) -> bool| {
+            !is_about(column) || selected.iter().any(|one| is_about(*one))
+        };
+        let rows = layout.sheet.rows_from(layout.heading_row + 1);
+        let mut sent = rows.filter(|row| self.excludes(row).is_none());
+
+        heading::is_opposite(title(column))
+            || has_date_heading
+                && is_covered(&|one| layout.meaning(one, false).is_about_advertising)
+                && is_covered(&|one| heading::names_sms(title(one)))
+            || sent.all(|row| row.text_in(column).is_some())
+    }
+
     /// The columns that look like consent, and that are neither in a condition nor dismissed. Unless
     /// `by_values`, only their headings count.
     pub(super) fn unused_consent(&self, layout: &Layout<'_>, by_values: bool) -> Vec<u32> {
@@ -238,24 +254,7 @@ impl RowFilter {
             .take_while(|row| row.number < layout.heading_row)
             .last();
 
-        // Beside a selected consent, a date of consent adds nothing, and a date of refusal objects by
-        // itself. But a date may be all that tells who has also agreed to advertising.
         let selected = self.selected_consent(layout);
-        let is_about_advertising =
-            |column: &u32| layout.meaning(*column, false).is_about_advertising;
-        let is_its_date = |column: u32| {
-            let title = layout.columns[&column].title.unwrap_or_default();
-            let is_covered = || {
-                heading::is_opposite(title)
-                    || !is_about_advertising(&column)
-                    || selected.iter().any(is_about_advertising)
-            };
-            !selected.is_empty()
-                && (heading::is_date(title) && !has_only(layout, column, is_flag)
-                    || has_only(layout, column, cell::is_date))
-                && is_covered()
-        };
-
         let is_about_consent = |index: &u32| {
             let column = &layout.columns[index];
             let has_numbers = column.heading == Some(Heading::Phone) && column.cells == 0
@@ -281,7 +280,7 @@ impl RowFilter {
                 layout.consent == Some(*column)
                     || is_about_consent(column)
                         && !layout.meaning(*column, false).is_irrelevant
-                        && !is_its_date(*column)
+                        && !self.is_date_of(&selected, layout, *column)
             })
             .collect()
     }

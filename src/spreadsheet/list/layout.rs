@@ -63,9 +63,14 @@ impl Column<'_> {
         confidence >= required
     }
 
-    /// Whether all its numbers are toll-free. They are the sender's own, and no customer's.
+    /// Whether all its numbers are toll-free, which a customer's rarely is.
     pub(super) fn is_toll_free(&self) -> bool {
         self.numbers > 0 && self.toll_free == self.numbers
+    }
+
+    /// Whether its numbers are the sender's own: they are toll-free, and its heading raises no doubt.
+    pub(super) fn is_senders(&self) -> bool {
+        self.is_toll_free() && self.heading.is_none()
     }
 
     fn count(&mut self, text: &str, region: Region) {
@@ -296,6 +301,7 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
             Content::Text | Content::Identifier => false,
             Content::Email => true,
             Content::Phones { confidence, .. } if confidence >= Confidence::Likely => true,
+            _ if text.chars().filter(char::is_ascii_digit).count() > 8 => true,
             _ => !(has_headings && is_first_or_wider || is_range(text)),
         };
         let data: Vec<&str> = row

@@ -18,7 +18,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::content::Number;
 use crate::model::recipient::{Recipient, RecipientError, Region};
 use crate::model::remark_code;
-use crate::spreadsheet::meaning::cell::{is_annotation, is_booked, is_footer};
+use crate::spreadsheet::meaning::cell::{is_annotation, is_booked, is_footer, is_refusal};
 use crate::spreadsheet::meaning::heading::{self, Heading};
 use crate::spreadsheet::meaning::{Meaning, Topic, comparable};
 use crate::spreadsheet::table::{Row, Sheet, column_name};
@@ -153,9 +153,11 @@ impl<'a> Mailing<'a> {
         !self.filter.selected_consent(&self.layout).is_empty()
     }
 
-    /// Whether a condition selects by consent, or may do so under a heading that is not known.
-    pub(crate) fn may_select_consent(&self) -> bool {
-        self.selects_consent() || self.filter.asks_for_yes()
+    /// Whether a column plainly says who wants messages, by its heading or by one of its cells.
+    pub(crate) fn plainly_has_consent(&self, column: u32) -> bool {
+        let meaning = self.meaning(column, false);
+        let mut cells = self.rows().filter_map(|row| row.text_in(column));
+        meaning.plainly_asks() || !meaning.is_irrelevant && cells.any(is_refusal)
     }
 
     /// Whether a condition names the statuses that are sent.

@@ -294,7 +294,7 @@ impl<'a> SelectedSheet<'a> {
     fn has_unread_numbers(&self) -> bool {
         self.layout.columns.iter().any(|(index, column)| {
             column.numbers > 0
-                && !column.is_toll_free()
+                && !column.is_senders()
                 && !self.selection.columns.contains(index)
                 && !self.layout.ignored.contains(index)
         })
@@ -321,7 +321,7 @@ impl<'a> SelectedSheet<'a> {
                 "read as recipients".to_owned()
             } else if !is_read
                 && count > 0
-                && !column.is_toll_free()
+                && !column.is_senders()
                 && !layout.ignored.contains(index)
             {
                 format!("not read; cells that may hold phone numbers: {count}")

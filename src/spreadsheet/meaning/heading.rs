@@ -145,7 +145,13 @@ pub(super) fn is_about_something_else(title: &str) -> bool {
 
 /// Whether a heading is that of a date, such as `동의일자` or `Unsubscribed at`.
 pub(crate) fn is_date(title: &str) -> bool {
-    is_match!("([^메]일[자시]?|날짜|date|at)$", &comparable(title))
+    is_match!("([^메]일[자시]?|날짜|date)$", &comparable(title))
+        || is_match!("(?i:[ _](at|on))$|[a-z](At|On)$", title)
+}
+
+/// Whether a heading names text messages as such.
+pub(crate) fn names_sms(title: &str) -> bool {
+    is_match!("[slm]ms|te?xt|문자", &comparable(title))
 }
 
 /// Whether a heading is only about app pushes or KakaoTalk, so that its no need not refuse a text.
@@ -153,18 +159,33 @@ pub(super) fn is_about_apps(title: &str) -> bool {
     is_match!(
         r"(?i)push|(^|[^a-z])app([^a-z]|$)|푸[시쉬]|앱|카톡|카카오|kakao|알림톡|친구톡",
         title
-    ) && !is_match!("[slm]ms|te?xt|문자", &comparable(title))
+    ) && !names_sms(title)
 }
 
-/// Whether words about advertising cover other messages too, as `광고 및 알림` does.
+/// Whether words about advertising name notices beside it, as `알림/광고` does.
+pub(super) fn also_names_notices(text: &str) -> bool {
+    let words = text.to_lowercase().replace(" and ", "&");
+    let names_notices = |part: &str| {
+        is_match!("알림|안내|remind|notif|notice", part)
+            && !is_about_advertising(part)
+            && !is_match!("이벤트|혜택|event|알림톡|푸[시쉬]|push", part)
+    };
+    is_match!("(^|[^a-z])non([^a-z]|$)|비광고|비마케팅", &words)
+        || words
+            .split(['&', '및', '/', '·', ',', '+'])
+            .any(names_notices)
+}
+
+/// Whether words about advertising may cover other messages too, as `SMS and marketing` may.
 pub(super) fn names_more_than_advertising(text: &str) -> bool {
     let words = text.to_lowercase().replace(" and ", "&");
     let mut parts = words.split(['&', '및']);
     let has_other_part = words.contains(['&', '및']) && !parts.all(is_about_advertising);
 
     has_other_part
+        || also_names_notices(text)
         || is_match!(
-            r"(^|[^a-z])(all|any|non|incl\w*)([^a-z]|$)|_and_|전체|모든|비광고|비마케팅",
+            r"(^|[^a-z])(all|any|incl\w*)([^a-z]|$)|_and_|전체|모든",
             &words
         )
 }

@@ -201,14 +201,10 @@ impl<'a> Meaning<'a> {
 
     /// Whether a cell that refuses advertising refuses other messages too, by its words or its heading.
     pub(crate) fn refuses_more_than_advertising(&self, text: &str) -> bool {
-        let names_notices = || {
-            is_match!(
-                "(?i)알림|안내|remind|notif|notice|non|비광고|비마케팅",
-                self.title
-            )
-        };
-        self.is_about_advertising && !self.is_only_about_advertising() && names_notices()
-            || refuses_all_texts(text)
+        let is_only_advertising =
+            heading::is_about_advertising(text) && !heading::also_names_notices(text);
+        self.is_about_advertising && heading::also_names_notices(self.title)
+            || refuses_all_texts(text) && !is_only_advertising
     }
 
     /// Whether the column is only about app pushes or KakaoTalk.
@@ -293,7 +289,10 @@ impl<'a> Meaning<'a> {
 /// Whether a cell under a heading about advertising refuses other messages too.
 fn refuses_all_texts(text: &str) -> bool {
     heading::names_more_than_advertising(text)
-        || is_match!("^(stop|(donot|dont)(text|sms|contact))$", &comparable(text))
+        || is_match!(
+            "^(stop|(donot|dont)(text|sms|contact)|(문자|sms)(수신)?거부)$",
+            &comparable(text)
+        )
 }
 
 /// A heading without case, spaces and punctuation.

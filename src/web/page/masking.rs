@@ -61,21 +61,40 @@ impl Visit<'_> {
         self
     }
 
+    /// A message's key as this login may see it. `own` is its recipient, or empty.
+    pub(super) fn masked_key(
+        &self,
+        inbox: Option<&Connection>,
+        message_id: &str,
+        whole: &str,
+        own: &str,
+    ) -> String {
+        // The suffix of a conflict is a hash.
+        let key = original_key(whole).unwrap_or(whole);
+        let shown = if names_erased(inbox, message_id, IN_KEY) {
+            without_erased(key)
+        } else {
+            self.masked(key, own)
+        };
+        shown + &whole[key.len()..]
+    }
+
     /// Afterwards, the summary's key no longer finds its message.
     pub(super) fn mask_summary(&self, inbox: Option<&Connection>, message: &mut Summary) {
-        // The rest of a list's key is a hash, and so is the suffix of a conflict.
+        // The rest of a list's key is a hash.
         if message.batch().is_none() {
-            let whole = &message.dedup_key;
-            let key = original_key(whole).unwrap_or(whole);
-            let shown = if names_erased(inbox, message, IN_KEY) {
-                without_erased(key)
-            } else {
-                self.masked(key, &message.full_recipient)
-            };
-            message.dedup_key = shown + &whole[key.len()..];
+            message.dedup_key = self.masked_key(
+                inbox,
+                &message.message_id,
+                &message.dedup_key,
+                &message.full_recipient,
+            );
         }
 
-        if message.is_wiped && message.reason.is_some() && names_erased(inbox, message, IN_NOTES) {
+        if message.is_wiped
+            && message.reason.is_some()
+            && names_erased(inbox, &message.message_id, IN_NOTES)
+        {
             mask_erased([&mut message.reason]);
         }
         let own = &message.full_recipient;
@@ -93,7 +112,7 @@ impl Visit<'_> {
         let mut notes = Vec::from_iter(story.audit.iter_mut().map(|one| &mut one.note));
         notes.extend(story.attempts.iter_mut().map(|one| &mut one.reason));
         notes.extend(story.reports.iter_mut().map(|one| &mut one.text));
-        if story.message.is_wiped && names_erased(inbox, &story.message, IN_NOTES) {
+        if story.message.is_wiped && names_erased(inbox, &story.message.message_id, IN_NOTES) {
             mask_erased(notes.iter_mut().map(|note| &mut **note));
         }
         self.mask_all(notes, &story.message.full_recipient);
@@ -101,8 +120,8 @@ impl Visit<'_> {
 }
 
 /// Whether `erase` has found a number in this place of the message, or the inbox cannot tell.
-fn names_erased(inbox: Option<&Connection>, message: &Summary, place: &str) -> bool {
-    let places = inbox.and_then(|inbox| Fact::NamesErased.values(inbox, &message.message_id).ok());
+fn names_erased(inbox: Option<&Connection>, message_id: &str, place: &str) -> bool {
+    let places = inbox.and_then(|inbox| Fact::NamesErased.values(inbox, message_id).ok());
     places.is_none_or(|places| places.iter().any(|found| found == place))
 }
 

@@ -15,7 +15,10 @@ use crate::store::inbox::rules::seen::Seen;
 impl Visit<'_> {
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {
         let one = self.field("to");
-        if self.is_stopped(one) {
+        // The question also offers to stop the other servers.
+        let scope = one.map_or(Scope::All, Scope::parse);
+        let is_alone = self.operator.shared().is_empty();
+        if self.is_stopped(one) && (is_alone || self.operator.is_paused_everywhere(scope)) {
             return Ok(redirect("/"));
         }
 

@@ -50,6 +50,9 @@ fn a_refusal_of_more_than_advertising_stops_a_notice() {
     for (heading, no, stopped) in [
         ("Marketing Opt-In", "No", ""),
         ("마케팅 및 광고 수신동의", "N", ""),
+        ("마케팅 수신동의(SMS/이메일)", "N", ""),
+        ("마케팅동의", "광고 전체 거부", ""),
+        ("마케팅동의", "문자수신거부", "3 REFUSES"),
         ("Note", "광고수신거부", ""),
         ("Note", "수신거부", "3 REFUSES"),
         ("Marketing Opt-In", "STOP", "3 REFUSES"),
@@ -67,12 +70,10 @@ fn a_refusal_of_more_than_advertising_stops_a_notice() {
         );
     }
 
-    let both = desk.write(&with("광고 및 알림 수신동의", "N"));
-    says(
-        &both.run("b", "Open", "--notice"),
-        65,
-        "looks like a consent column",
-    );
+    for heading in ["광고 및 알림 수신동의", "Reminders/Marketing consent"] {
+        let both = desk.write(&with(heading, "N")).run("b", "Open", "--notice");
+        says(&both, 65, "looks like a consent column");
+    }
 }
 
 #[test]
@@ -325,6 +326,7 @@ fn an_advertisement_is_never_advised_to_ignore_a_plain_refusal() {
 
     assert!(!advice(CUSTOMERS, TEXTS));
     assert!(!advice(&with("Note", "unsubscribed"), ""));
+    assert!(!advice(&with("Customer consent", "unsubscribed"), ""));
     assert!(advice(&with("Guardian consent", "N"), ""));
 
     let csv = with("Consent", "Y");
@@ -344,5 +346,44 @@ fn the_preview_of_advertising_says_when_no_column_has_the_consent() {
     ] {
         let said = desk.run(text, text, flags).unwrapped();
         assert_eq!(said.contains("no column is used"), says_so, "{said}");
+    }
+}
+
+#[test]
+fn a_guess_in_another_row_of_her_number_only_holds_her_advertisement() {
+    for times in [REMINDERS, "--at=3d|--key-column=Visit"] {
+        let desk = Desk::new(false);
+        let _agent = desk.world.start();
+        let sheet = "Phone,Visit,야간 알림\n010-2000-0001,2036-01-15 10:00,\n";
+        let flags = format!("{times}|--advertising|--update|--cancel-most");
+        desk.write(sheet).send("a", "Sale", &flags);
+        desk.has("a", "PENDING");
+
+        desk.write(&format!("{sheet}010-2000-0001,2036-01-16 10:00,N\n"));
+        desk.send("a", "Sale", &flags);
+        desk.has("a", "HELD");
+    }
+}
+
+#[test]
+fn a_date_needs_a_decision_if_it_is_the_only_record_of_a_second_consent() {
+    let desk = Desk::new(false);
+    for (index, (heading, cells, code)) in [
+        ("SMS opt-in", ["2035-01-01", ""], 65),
+        ("SMS opt-in date", ["2035-01-01", ""], 65),
+        ("Consent to text or chat", ["Agreed", ""], 65),
+        ("SMS opt-in", ["2035-01-01", "2035-01-02"], 0),
+        ("Consent date", ["2035-01-01", ""], 0),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let [one, other] = cells;
+        desk.write(&format!(
+            "Phone,Marketing consent,{heading}\n010-2000-0001,Y,{one}\n010-2000-0002,Y,{other}\n"
+        ));
+        let name = format!("sale{index}");
+        desk.run(&name, &name, "--advertising|--where=Marketing consent=Y")
+            .exited(code);
     }
 }

@@ -131,6 +131,14 @@ fn a_complete_import_of_the_same_file_and_scope_ends_the_alert_of_a_refused_one(
         import(&desk, "b.csv", good, &[], 0);
         import(&desk, "a.csv", good, &["--class=ADVERTISING"], 0);
         import(&desk, "a.csv", good, &["--dry-run"], 0);
+        let narrowed = "Phone,Marketing consent\n010-2000-0001,N\n";
+        import(
+            &desk,
+            "a.csv",
+            narrowed,
+            &["--where=Marketing consent=N"],
+            0,
+        );
         assert!(is_open());
 
         import(&desk, "a.csv", good, &["--class=all"], 0);

@@ -153,3 +153,19 @@ fn nothing_needs_attention_if_nobody_wants_the_row() {
         assert!(!needs_attention(&desk));
     });
 }
+
+#[test]
+fn an_upload_of_another_part_of_the_list_ends_neither_its_reliance_nor_the_attention() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    desk.write(&patients(1..4)).send("a", "Class", LATER);
+    desk.write("Phone,Room\n010-2000-0003,A\n010-2000-0004,A\n010-2000-0005,A\n010-2000-0006,B\n");
+    desk.send("b", "Class", &format!("{LATER}|--where=Room=A"));
+    desk.send("b", "Class", "--where=Room=B|--update");
+
+    desk.world.exits(0, &["cancel", "--batch=a"]);
+    assert!(needs_attention(&desk));
+    desk.write("Phone,Room\n010-2000-0007,B\n")
+        .send("b", "Class", "--where=Room=B");
+    assert!(needs_attention(&desk));
+}

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+
 use super::Page;
 use super::confirmations::{assert_has, paused};
 use super::desk::text;
@@ -57,6 +59,23 @@ fn an_erased_number_is_masked_in_the_keys_of_other_recipients() {
         assert_lacks_number(&html);
         assert_has(&html, &["FAM:****01", "FAM:01081230603"]);
     }
+}
+
+#[test]
+fn an_erased_number_is_masked_in_the_matches_of_a_vendors_list() {
+    let page = Page::with(|world| world.faults(&["status=500"]));
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let id = queue(world, "FAM:01081230601", "010-8123-0602", "ERROR");
+    let file = BASE64_URL_SAFE_NO_PAD.encode(format!("reference,result\n{id},failed\n"));
+    let preview = || {
+        browser
+            .post("/reconcile", &format!("file_name=a.csv&file_base64={file}"))
+            .body
+    };
+    assert_has(&preview(), &["FAM:01081230601"]);
+
+    erase(world);
+    assert_lacks_number(&preview());
 }
 
 #[test]

@@ -260,6 +260,10 @@ impl<'a> Canceller<'a> {
         let stored = inbox::lists::batches::definitions(&*self.operator.read()?)?;
         let mut lists = Definition::parse_all(&stored);
         lists.retain(|list| takes_whole(filter, &list.key()));
+        if !lists.is_empty() {
+            let relying = inbox::lists::ties::relying_lists(&*self.operator.read()?)?;
+            lists.retain(|list| relying.contains(&list.id()));
+        }
         if lists.is_empty() {
             return Ok(());
         }

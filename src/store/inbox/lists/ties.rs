@@ -5,6 +5,8 @@
 //! `key_digest` is `Definition::id` of the uploaded list. A tie that is about the reminder's own
 //! booking has its appointment, and ends with it. Any other has the message's send time.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rusqlite::{Connection, Result, params};
@@ -40,10 +42,12 @@ pub(crate) struct Tie {
 
 impl Tie {
     /// Until when the row that was left to the message is worth sending: until its appointment, or
-    /// else the end of the message's sending day.
+    /// else the end of the message's sending day. If that message is overdue, for another day.
     pub(crate) fn matters_until_ms(&self, now_ms: i64, zone: &TimeZone) -> i64 {
-        if !self.is_of_reminder {
-            return clock::end_of_day(self.time.max(now_ms), zone);
+        if !self.is_of_reminder && self.time <= now_ms {
+            return now_ms + clock::DAY_MS;
+        } else if !self.is_of_reminder {
+            return clock::end_of_day(self.time, zone);
         }
         let offset = Timestamp::from_second(self.time).map_or(0, |at| zone.to_offset(at).seconds());
         (self.time - i64::from(offset)) * 1_000
@@ -67,6 +71,14 @@ pub(crate) fn with_prefix(inbox: &Connection, prefix: &str, kind: TieKind) -> Re
                 AND NOT EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND inbox.dedup_key = mark.dedup_key AND status = 'SENT')"
         ))?
         .query_map([prefix, kind.as_str()], read)?
+        .collect()
+}
+
+/// The lists that rely on any message.
+pub(crate) fn relying_lists(inbox: &Connection) -> Result<BTreeSet<Digest>> {
+    inbox
+        .prepare_cached("SELECT DISTINCT key_digest FROM mark WHERE kind = ?1")?
+        .query_map([TieKind::ReliedOn.as_str()], |row| row.get(0))?
         .collect()
 }
 

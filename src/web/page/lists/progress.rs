@@ -79,6 +79,13 @@ impl Visit<'_> {
             context! { count, causes, relying, is_futile => count == 0 && !changes_list }
         };
 
+        let is_futile = facts
+            .get_attr("is_futile")
+            .is_ok_and(|value| value.is_true());
+        if is_futile && self.is_opened() {
+            return Ok(redirect(&address(batch)));
+        }
+
         let values = context! { batch, action, back => address(batch), ..facts };
         Ok(self.render("lists/change.html", values))
     }

@@ -193,9 +193,11 @@ impl Visit<'_> {
         if !dry_run && rejected == 0 {
             let class = self.chosen_scope().class;
             // The opt-outs are stored, whether or not a script's refusal of this file can be ended.
-            let _ = self
-                .operator
-                .accept_unused(import_key(&file.name, [&class, "", ""]));
+            for class in [Some(class.as_str()), None] {
+                let _ = self
+                    .operator
+                    .accept_unused(import_key(&file.name, class, ["", ""]));
+            }
         }
         problems.truncate(ROWS_SHOWN);
 

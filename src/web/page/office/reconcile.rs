@@ -74,6 +74,11 @@ impl Visit<'_> {
         done.matches
             .sort_by_key(|one| matches!(one.finding, Finding::Sent | Finding::Failed));
         done.matches.truncate(ROWS_SHOWN);
+        let reader = self.operator.read()?;
+        for one in &mut done.matches {
+            one.dedup_key = self.masked_key(Some(&reader), &one.message_id, &one.dedup_key, "");
+        }
+        drop(reader);
 
         let send_times = Vec::from_iter(
             done.matches

@@ -80,5 +80,5 @@ fn a_lists_figures_count_a_resent_row_once() {
         assert_eq!(staff.rows(), 1, "{state}");
     }
     staff.open("/batches?batch=flu&do=cancel");
-    staff.sees("Nothing of this list is waiting.");
+    staff.sees("Find a customer in this list");
 }
