@@ -204,7 +204,9 @@ pub(super) fn count_uncovered(
             });
         }
         let until_ms = keys.values().copied().fold(0, i64::max);
-        plan.claims.uncovered.push((batch.key(), until_ms));
+        plan.claims
+            .uncovered
+            .push((batch.key(), batch.limit_to_deadline(until_ms)));
     }
     Ok(())
 }

@@ -95,7 +95,9 @@ fn overruled_column(plan: &Plan<'_>) -> Option<String> {
     let mut rows = mailing.rows().chain(mailing.sheet().hidden_rows());
     rows.find_map(|row| {
         let (_, column) = overruled.refusal(&row)?;
-        let is_reached = numbers.contains(&composer.key_of(&row)?.number());
+        let is_ticked = mailing.filter.asks_for(column, row.text_in(column)?)
+            && mailing.filter.excludes(&row).is_none();
+        let is_reached = is_ticked || numbers.contains(&composer.key_of(&row)?.number());
         is_reached.then(|| mailing.name_of(column))
     })
 }

@@ -227,8 +227,9 @@ impl ListOptions {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
             let _ = operator.accept_unused(self.key());
-            // A part of the list may lack the rows that were left to a cancelled one.
-            if self.update || plan.claims.repeats.has_freed || plan.missing().next().is_none() {
+            // The rows that were left to a cancelled list may be in another part of this one, or invalid.
+            let is_whole = self.update || plan.missing().next().is_none();
+            if plan.claims.repeats.has_freed || is_whole && plan.report.invalid == 0 {
                 let _ = operator.accept_unused(uncovered::key(&self.key()));
             }
         }

@@ -70,22 +70,42 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
         ));
     }
 
+    // A further consent that all selected customers have given changes nothing. If one withdraws it
+    // later, that row objects.
+    if !columns.is_empty() && mailing.selects_consent() {
+        columns.retain(|column| {
+            meaning(column).is_stated() || !mailing.has_only_answers(*column, is_running)
+        });
+    }
+
     let Some(column) = columns.first() else {
         return Ok(());
     };
     let (name, title) = (mailing.describe(*column), mailing.name_of(*column));
+    let others = Vec::from_iter(
+        columns[1..]
+            .iter()
+            .take(5)
+            .map(|other| mailing.describe(*other)),
+    )
+    .join(", ");
+    let more = if others.is_empty() {
+        others
+    } else {
+        format!(", like {others}")
+    };
     let is_binding = mailing.plainly_has_consent(*column)
         && !(meaning(column).is_about_apps() && mailing.selects_consent());
     Err(if composer.is_advertising && is_binding {
         remark!(
             remark_code::CONSENT_COLUMN,
-            "column {name} looks like a consent column. Select the values of {title} that give consent",
+            "column {name} looks like a consent column{more}. Select the values of {title} that give consent",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 동의한 값을 골라 주세요"
         )
     } else {
         remark!(
             remark_code::CONSENT_COLUMN,
-            "column {name} looks like a consent column. Select the values of {title} to send, or ignore the column",
+            "column {name} looks like a consent column{more}. Select the values of {title} to send, or ignore the column",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
         )
     })

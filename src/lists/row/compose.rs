@@ -350,6 +350,16 @@ impl<'a> Composer<'a> {
         values.join("|")
     }
 
+    /// Whether the rows are customers who are selected by their consent, and the text says nothing of
+    /// a booking or an order.
+    pub(super) fn is_only_about_customers(&self) -> bool {
+        let is_name = |(_, column): &(String, u32)| self.name_columns.contains(column);
+        self.row_times.is_none()
+            && self.key_columns.is_empty()
+            && self.variables.iter().all(is_name)
+            && self.mailing.selects_consent()
+    }
+
     /// Whether the text quotes every name column, so that equal texts imply equal names.
     pub(crate) fn shows_name(&self) -> bool {
         self.name_columns.iter().all(|column| self.quotes(*column))

@@ -2,7 +2,8 @@
 //! cancelled. Such a row is invalid. If it is hidden or excluded, an update cancels its earlier
 //! message for a fact, and holds it for a guess.
 //!
-//! A cell does not count if its column is ignored, or if a condition asks for its value.
+//! A cell does not count if its column is ignored, or if a condition asks for its value. In
+//! advertising, a plain refusal counts even then.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -11,7 +12,7 @@ use super::remark::RowRemark;
 use crate::base::text::remark::{Remark, remark};
 use crate::lists::options::key::RowKey;
 use crate::model::remark_code;
-use crate::spreadsheet::meaning::{Basis, Meaning, Objection};
+use crate::spreadsheet::meaning::{Basis, Meaning, Objection, Topic};
 use crate::spreadsheet::table::Row;
 
 /// Maximum number of different values of a column whose meaning is cached.
@@ -61,6 +62,7 @@ impl Objections {
         let mailing = &composer.mailing;
         let is_reminder = composer.has_appointments() && !composer.is_advertising;
         let advertising_counts = !is_reminder && composer.notice.is_none();
+        let is_about_customers = composer.is_only_about_customers();
         let ignored = Vec::from_iter(mailing.ignored_columns());
 
         let mut columns = BTreeMap::new();
@@ -92,6 +94,17 @@ impl Objections {
                     objection = Objection::Refusal;
                 }
 
+                // A sentence in a customer's memo is about some order, and this text is about none.
+                if objection == Objection::Void
+                    && basis == Basis::Guess
+                    && is_about_customers
+                    && mailing.topic(cell.column) == Topic::Notes
+                    && cell.text.split_whitespace().count() > 3
+                    && !mailing.filter.columns().any(|one| one == cell.column)
+                {
+                    continue;
+                }
+
                 // A condition that leaves a value out confirms that its row is not to be sent.
                 if !objection.is_refusal()
                     && mailing.filter.failing(&row).any(|one| one == cell.column)
@@ -102,7 +115,12 @@ impl Objections {
                     found.facts.insert((row.number, objection));
                 }
 
-                if mailing.filter.asks_for(cell.column, cell.text) {
+                // No condition sends an advertisement to a plain refusal.
+                let is_binding = composer.is_advertising
+                    && objection.is_refusal()
+                    && basis == Basis::Fact
+                    && !columns[&cell.column].meaning.is_about_apps();
+                if mailing.filter.asks_for(cell.column, cell.text) && !is_binding {
                     is_meant_for_cancelled |= objection == Objection::Void;
                 } else if advertising_counts || objection != Objection::NoAdvertising {
                     objections.push((objection, cell.column, basis));

@@ -63,7 +63,11 @@ impl Values {
     /// Whether one of the column's `others`, which the conditions do not name, may mean the same as
     /// a value that they do. `found` are all its values.
     fn may_miss(&self, others: &[&String], found: &BTreeSet<String>) -> bool {
-        if self.wanted.is_empty() {
+        if self.wanted.is_empty() && self.unwanted.iter().eq(["0"]) {
+            // Other amounts are meant to pass.
+            let is_amount = |value: &&String| value.contains(|digit| ('1'..='9').contains(&digit));
+            return !others.iter().all(is_amount);
+        } else if self.wanted.is_empty() {
             // An empty cell passes too, so one further value may be another way to say no.
             let unknown = others.iter().filter(|value| !is_booked(value)).count();
             let is_any_booked = unknown < others.len();
@@ -178,7 +182,14 @@ impl RowFilter {
     pub(super) fn warnings(&self, layout: &Layout<'_>, doubted: Doubted) -> Vec<Remark> {
         let warning = |(column, values): (&u32, &Values)| {
             let rows = layout.sheet.rows_from(layout.heading_row + 1);
+            // A value cannot slip through `!=` in a row that another condition leaves out.
+            let is_open = |row: &Row<'_>| {
+                doubted != Doubted::Synonyms
+                    || !values.wanted.is_empty()
+                    || self.failing(row).all(|other| other == *column)
+            };
             let found: BTreeSet<String> = rows
+                .filter(is_open)
                 .map(|row| fold(row.text_in(*column).unwrap_or_default()))
                 .collect();
 

@@ -160,6 +160,19 @@ impl<'a> Mailing<'a> {
         meaning.plainly_asks() || !meaning.is_irrelevant && cells.any(is_refusal)
     }
 
+    /// Whether each selected customer gives consent in this column, or else refuses if `may_refuse`.
+    pub(crate) fn has_only_answers(&self, column: u32, may_refuse: bool) -> bool {
+        let meaning = self.meaning(column, false);
+        let selected = self
+            .rows_with_phone()
+            .filter(|row| self.filter.excludes(row).is_none());
+        let cells =
+            BTreeSet::from_iter(selected.map(|row| row.text_in(column).unwrap_or_default()));
+        cells
+            .iter()
+            .all(|text| meaning.grants(text) || may_refuse && meaning.objection(text).is_some())
+    }
+
     /// Whether a condition names the statuses that are sent.
     pub(crate) fn selects_status(&self) -> bool {
         self.filter.columns().any(|column| {

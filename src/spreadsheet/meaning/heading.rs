@@ -4,6 +4,9 @@ use super::cell::is_void;
 use super::comparable;
 use crate::base::text::pattern::{captures, is_match};
 
+/// What stands between the subjects of a heading.
+const SEPARATORS: [char; 6] = ['&', '및', '/', '·', ',', '+'];
+
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Heading {
     Phone,
@@ -112,16 +115,22 @@ pub(super) fn plainly_concerns_texts(title: &str) -> bool {
         "^(consent(ed)?|opt(ed)?(in|out)|(un)?subscri(bed?|ption)|dn[cd]|stop|blocked|blacklist(ed)?|동의|거부|차단|철회|status|date|여부|유무|일[자시]?|yn)+$",
         &text
     );
-    (is_bare || mentions_texts(title)) && !is_match!("야간|심야|night", &text)
+    let is_only_at_night =
+        is_match!("야간|심야|night", &text) && !is_match!("포함|주간|incl|day", &text);
+    (is_bare || mentions_texts(title)) && !is_only_at_night
 }
 
 /// Whether a heading is only about another channel, such as e-mail, or about consent to something
 /// else, such as photos. Any word that is not known here may mean texts, so it makes the column count.
 pub(super) fn is_about_something_else(title: &str) -> bool {
-    let text = comparable(title);
+    // The first word of `Venue Email Marketing` says whose e-mail it is.
+    let whose = captures!(r"(?i)^([a-z]+)[ _](e-?mail[ _].*)$", title);
+    let whose =
+        whose.filter(|found| !mentions_texts(&found[1]) && Heading::of(&found[1]).is_none());
+    let text = comparable(whose.as_ref().map_or(title, |found| &found[2]));
     let Some(subject) = captures!(
         concat!(
-            "^(?:(e?mail|이?메일|우편물?|dm|postal|fax|팩스|회보|청구서|고지서)",
+            "^(?:(e?mail|이?메일|우편물?|dm|postal|(?:to|by|donot)post|fax|팩스|회보|청구서|고지서)",
             "|(전화|통화|tm|calls?|voice)",
             "|(초상권|사진|촬영|약관|규정|제3자|수술|시술|치료|마취|접종|검사|점검|자동이체",
             "|photos?|video|terms|policy|waiver|treatment|surgery|autopay)",
@@ -171,21 +180,34 @@ pub(super) fn also_names_notices(text: &str) -> bool {
             && !is_match!("이벤트|혜택|event|알림톡|푸[시쉬]|push", part)
     };
     is_match!("(^|[^a-z])non([^a-z]|$)|비광고|비마케팅", &words)
-        || words
-            .split(['&', '및', '/', '·', ',', '+'])
-            .any(names_notices)
+        || words.split(SEPARATORS).any(names_notices)
 }
 
 /// Whether words about advertising may cover other messages too, as `SMS and marketing` may.
 pub(super) fn names_more_than_advertising(text: &str) -> bool {
     let words = text.to_lowercase().replace(" and ", "&");
-    let mut parts = words.split(['&', '및']);
-    let has_other_part = words.contains(['&', '및']) && !parts.all(is_about_advertising);
+    let is_channel = |part: &str| is_match!(r"^\W*(e-?mail|이?메일|[slm]ms|texts?|문자)\W*$", part);
+    let names_channel = |part: &str| names_sms(part) || is_match!("mail|메일", part);
+    // In `SMS/Email marketing`, both are channels of the advertising.
+    let lists_channels = words
+        .split(SEPARATORS)
+        .any(|part| is_about_advertising(part) && names_channel(part));
+    let is_other =
+        |part: &str| !is_about_advertising(part) && !(lists_channels && is_channel(part));
+
+    // A slash also stands between two answers, and a bracket has channels or answers.
+    let outside = words.split(['(', '[']).next().unwrap_or_default();
+    let has_other_part = words.contains(['&', '및']) && words.split(['&', '및']).any(is_other)
+        || outside.contains(SEPARATORS)
+            && outside.split(SEPARATORS).any(|part| {
+                is_other(part)
+                    && (names_sms(part) || is_match!("(^|[^인])정보|service|서비스", part))
+            });
 
     has_other_part
         || also_names_notices(text)
         || is_match!(
-            r"(^|[^a-z])(all|any|incl\w*)([^a-z]|$)|_and_|전체|모든",
+            r"(^|[^a-z])(all|any|incl\w*)([^a-z]|$)|_and_|전체|모든|(광고|마케팅) ?(포함|외)",
             &words
         )
 }
@@ -231,7 +253,10 @@ pub(super) fn is_about_advertising(title: &str) -> bool {
     is_match!(
         "광고|마케팅|홍보|프로모션|marketing|promo|advert|newsletter|offers|^(sms|text|no)?ads?($|consent|opt|ok|yn|allowed)",
         &text
-    ) && !is_match!("promot(ed|er)|code$|코드$", &text)
+    ) && !is_match!(
+        "promot(ed|er)|(code|코드|used|applied|적용|유입)(여부|yn)?$",
+        &text
+    )
 }
 
 /// Whether a yes under this heading means no messages. A heading that names both answers, such as
@@ -241,7 +266,7 @@ pub(crate) fn is_opposite(title: &str) -> bool {
         is_match!(
             concat!(
                 "거부|거절|차단|철회|금지|불가|제외|[미비부]동의|[미비]수신|opt(ed)?out|unsub|donot|dont|dnc|dnd|stop|block|blacklist",
-                "|suppress|exclude|disagree|disabled|withdraw|revoke|no(te?xt|sms|contact|marketing|promo|ads)"
+                "|suppress|exclude|disagree|disabled|withdraw|revoke|no(te?xt|sms|contact|marketing|promo|ads|offers|coupons)|declined|사절|안받|블랙리스트"
             ),
             &comparable(part)
         )

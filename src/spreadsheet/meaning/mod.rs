@@ -88,7 +88,8 @@ impl<'a> Meaning<'a> {
     ) -> Self {
         let (is_quoted, is_stated) = (role == Role::Quoted, role == Role::Consent);
         let has_phones = Heading::of(title) == Some(Heading::Phone);
-        let is_opposite = heading::is_opposite(title);
+        let is_opposite =
+            heading::is_opposite(title) || is_stated && is_match!("(?i)^(no|skip)[ _-]", title);
         let is_consent = is_stated || !has_phones && heading::is_consent(title);
         let is_vague = is_unreadable(title)
             || heading::is_about_texts(title)
@@ -207,6 +208,11 @@ impl<'a> Meaning<'a> {
             || refuses_all_texts(text) && !is_only_advertising
     }
 
+    /// Whether a person has chosen this column as that of the consent.
+    pub(crate) fn is_stated(&self) -> bool {
+        self.is_stated
+    }
+
     /// Whether the column is only about app pushes or KakaoTalk.
     pub(crate) fn is_about_apps(&self) -> bool {
         !self.is_stated && heading::is_about_apps(self.title)
@@ -290,7 +296,7 @@ impl<'a> Meaning<'a> {
 fn refuses_all_texts(text: &str) -> bool {
     heading::names_more_than_advertising(text)
         || is_match!(
-            "^(stop|(donot|dont)(text|sms|contact)|(문자|sms)(수신)?거부)$",
+            "^(stop|(donot|dont)(text|sms|contact)|no(texts?|sms)|(문자|sms)(수신)?거부)$",
             &comparable(text)
         )
 }

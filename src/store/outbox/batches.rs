@@ -148,6 +148,12 @@ impl Definition {
         self.leads.iter().cloned().chain(current).collect()
     }
 
+    /// The earlier of this time and the deadline that all its rows have.
+    pub(crate) fn limit_to_deadline(&self, time_ms: i64) -> i64 {
+        self.expires_at_ms
+            .map_or(time_ms, |deadline_ms| deadline_ms.min(time_ms))
+    }
+
     pub(crate) fn has_had_expires(&self) -> bool {
         self.written.expires.is_some() || self.has_had_sending_day || !self.deadlines_ms.is_empty()
     }
@@ -230,7 +236,7 @@ pub(crate) fn uncover<'a>(
 
     for batch in Definition::parse_all(&inbox::lists::batches::definitions(turn)?) {
         if let Some(until_ms) = until_ms.get(&batch.id()) {
-            turn.note_uncovered(&batch.key(), *until_ms)?;
+            turn.note_uncovered(&batch.key(), batch.limit_to_deadline(*until_ms))?;
         }
     }
     Ok(())

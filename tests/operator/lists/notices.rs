@@ -51,6 +51,10 @@ fn a_refusal_of_more_than_advertising_stops_a_notice() {
         ("Marketing Opt-In", "No", ""),
         ("마케팅 및 광고 수신동의", "N", ""),
         ("마케팅 수신동의(SMS/이메일)", "N", ""),
+        ("SMS/Email marketing consent", "N", ""),
+        ("Email & SMS Marketing", "No", ""),
+        ("Marketing Y/N", "N", ""),
+        ("Marketing Opt-In", "No texts", "3 REFUSES"),
         ("마케팅동의", "광고 전체 거부", ""),
         ("마케팅동의", "문자수신거부", "3 REFUSES"),
         ("Note", "광고수신거부", ""),
@@ -70,7 +74,13 @@ fn a_refusal_of_more_than_advertising_stops_a_notice() {
         );
     }
 
-    for heading in ["광고 및 알림 수신동의", "Reminders/Marketing consent"] {
+    for heading in [
+        "광고 및 알림 수신동의",
+        "Reminders/Marketing consent",
+        "SMS/Marketing consent",
+        "SMS수신(광고포함)",
+        "정보/광고 수신동의",
+    ] {
         let both = desk.write(&with(heading, "N")).run("b", "Open", "--notice");
         says(&both, 65, "looks like a consent column");
     }
@@ -385,5 +395,28 @@ fn a_date_needs_a_decision_if_it_is_the_only_record_of_a_second_consent() {
         let name = format!("sale{index}");
         desk.run(&name, &name, "--advertising|--where=Marketing consent=Y")
             .exited(code);
+    }
+}
+
+#[test]
+fn no_condition_sends_an_advertisement_to_a_plain_refusal() {
+    let desk = Desk::new(false);
+    for (index, (heading, value, stopped)) in [
+        ("Marketing Opt-In", "No", "3 REFUSES, 2 EXCLUDED"),
+        ("No offers", "Y", "3 REFUSES, 2 EXCLUDED"),
+        ("광고 수신동의(야간 포함)", "N", "3 REFUSES, 2 EXCLUDED"),
+        ("No offers", "N", "2 EXCLUDED"),
+        ("Promo code used", "No", "2 EXCLUDED"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let name = format!("sale{index}");
+        let flags = format!("--advertising|--where={heading}={value}");
+        assert_eq!(
+            unsent(&desk.write(&with(heading, value)).send(&name, &name, &flags)),
+            stopped,
+            "{heading}"
+        );
     }
 }

@@ -163,6 +163,8 @@ fn a_condition_warns_only_if_it_may_miss_a_value() {
             false,
         ),
         ("Consent", ["Y", "N", "No"], "=Y", false),
+        ("Balance", ["0", "120", "65"], "!=0", false),
+        ("Balance", ["0", "120", "0.00"], "!=0", true),
         ("Consent", ["Y", "Yes", "Y"], "=Y", true),
         ("Opted out", ["N", "No", "Y"], "=N", true),
         (
@@ -273,4 +275,43 @@ fn errors_name_only_the_flags_that_help_and_a_hold_takes_yes() {
 
     let refused = desk.write("Name,Phone\nA,010-2000\n").run("b", "Hello", "");
     assert!(refused.code == 65 && !refused.text().contains("--skip-invalid"));
+}
+
+#[test]
+fn beside_a_selected_consent_only_a_column_that_could_change_the_recipients_needs_a_decision() {
+    let desk = Desk::new(false);
+    let sheet = |heading: &str, cell: &str| {
+        format!("Name,Phone,SMS consent,{heading}\nA,010-2000-0001,Y,{cell}\nB,010-2000-0002,N,N\n")
+    };
+    for (index, (heading, cell, code)) in [
+        ("GDPR Consent", "Y", 0),
+        ("Do Not Call", "", 0),
+        ("OK to Post", "N", 0),
+        ("Venue Email Marketing", "No", 0),
+        ("Memo", "Cancelled delivery route in Dec", 0),
+        ("GDPR Consent", "", 65),
+        ("GDPR Consent", "N", 65),
+        ("Mobile Email Opt-In", "No", 65),
+        ("Memo", "Cancelled", 65),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let name = format!("list{index}");
+        desk.write(&sheet(heading, cell))
+            .run(&name, &name, "--where=SMS consent=Y")
+            .exited(code);
+    }
+
+    // A later no costs only its row, and a memo counts where the text is about the row.
+    let flags = "--where=SMS consent=Y|--update|--cancel-most|--at=3d";
+    desk.write(&sheet("GDPR Consent", "Y"))
+        .send("a", "Hello", flags);
+    let report = desk
+        .write(&sheet("GDPR Consent", "N"))
+        .send("a", "Hello", flags);
+    assert_eq!(unsent(&report), "2 REFUSES, 3 EXCLUDED");
+    desk.write(&sheet("Memo", "Cancelled delivery route in Dec"));
+    desk.run("b", "It ships", "--where=SMS consent=Y|--key-column=Name")
+        .exited(65);
 }

@@ -169,3 +169,29 @@ fn an_upload_of_another_part_of_the_list_ends_neither_its_reliance_nor_the_atten
         .send("b", "Class", "--where=Room=B");
     assert!(needs_attention(&desk));
 }
+
+#[test]
+fn a_correction_that_is_undone_compares_the_row_again() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    two_classes(&desk, LATER, LATER);
+    desk.write(&patients(1..4)).send("a", "New", "--update");
+    assert_eq!(
+        desk.write(&patients(3..6)).send("b", "New", "--update")["duplicates"],
+        1
+    );
+
+    assert_eq!(desk.send("b", "Class", "--update")["queued"], 1);
+}
+
+#[test]
+fn the_attention_ends_with_the_lists_deadline() {
+    let desk = Desk::new(false);
+    let _agent = desk.world.start();
+    two_classes(&desk, "--at=15:00", "--at=11:00|--expires=12:00");
+    desk.world.exits(0, &["cancel", "--batch=a"]);
+    assert!(needs_attention(&desk));
+
+    desk.world.skip(3 * HOUR);
+    assert!(!needs_attention(&desk));
+}

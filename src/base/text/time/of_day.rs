@@ -32,6 +32,10 @@ pub(super) fn since_midnight(text: &str) -> Result<SignedDuration, TimeError> {
         "midnight" | "자정" => return duration(24, 0, 0),
         _ => {}
     }
+    // The British `2.30pm`. Without its suffix, it could be a date or an amount.
+    if let Some(found) = captures!(r"^([0-9]{1,2})\.([0-9]{2} ?[ap]\.?m\.?)$", text) {
+        return since_midnight(&format!("{}:{}", &found[1], &found[2]));
+    }
 
     let found = captures!(
         concat!(

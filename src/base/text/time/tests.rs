@@ -13,7 +13,7 @@ fn read(text: &str, towards: Towards) -> Result<String, TimeError> {
 fn spellings_of_one_time_agree() {
     let spellings = "2026-12-01 18:30|2026-12-01T11:30:00+02:00|2026-12-01T09:30[Europe/London]|2026/12/1 18:30:00|\
         2026. 12. 1. 오후 6:30|2026.12.01(화) 18:30|2026년 12월 1일 화요일 오후 6시 30분|26년12월1일 18시30분|12월 1일 저녁 6시 반|\
-        내일 18:30|Tomorrow at 6:30 p.m.|6:30pm tomorrow|202612011830|20261201 183000|Dec 1st, 2026 6:30\u{202f}PM|\
+        내일 18:30|Tomorrow at 6:30 p.m.|6:30pm tomorrow|1 Dec 2026 6.30pm|202612011830|20261201 183000|Dec 1st, 2026 6:30\u{202f}PM|\
         Tue, 01 Dec 2026 09:30:00 GMT|2026-12-01 18:30 KST|2026-12-01 18:30:00 +0900|2026-12-01 04:30 UTC-5|\
         2026-12-01 04:30:00 -0500| ２０２６－１２－０１　１８：３０ |1796117400000|25h50m|PT25H50M|in 25 hours 50 minutes|1일 1시간 50분 후";
     for text in spellings.split('|') {

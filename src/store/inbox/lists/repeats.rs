@@ -43,6 +43,11 @@ impl Turn<'_> {
         text: Digest,
         due_ms: i64,
     ) -> Result<()> {
+        // Only the latest text counts.
+        self.prepare_cached(
+            "DELETE FROM main.mark WHERE dedup_key = ?1 AND kind = ?2 AND key_digest = ?3",
+        )?
+        .execute(params![key, KIND, list])?;
         self.prepare_cached("INSERT OR IGNORE INTO main.mark VALUES (?1, ?2, ?3, 1, ?5, ?4)")?
             .execute(params![key, KIND, due_ms, list, text])
             .map(drop)

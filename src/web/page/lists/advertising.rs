@@ -56,6 +56,8 @@ impl Visit<'_> {
         let was_notice = known.is_some_and(|known| !known.advertising);
         context! {
             everybody => EVERYBODY,
+            // Choosing a column loads the form again, and its ticks are the next step.
+            is_reloaded => form.advertising && answer("edit").is_some() && answer("picked") == Some("1"),
             is_for_everybody => answer("consent") == Some(EVERYBODY),
             has_proposed_times => self.has_proposed_times(form, survey),
             keeps_times => answer("timing").is_some_and(|timing| timing != AT_ONCE),
