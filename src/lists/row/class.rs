@@ -89,23 +89,22 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
             .map(|other| mailing.describe(*other)),
     )
     .join(", ");
-    let more = if others.is_empty() {
-        others
-    } else {
-        format!(", like {others}")
+    let also = match others.as_str() {
+        "" => String::new(),
+        _ => format!(". These columns need a decision too: {others}"),
     };
     let is_binding = mailing.plainly_has_consent(*column)
         && !(meaning(column).is_about_apps() && mailing.selects_consent());
     Err(if composer.is_advertising && is_binding {
         remark!(
             remark_code::CONSENT_COLUMN,
-            "column {name} looks like a consent column{more}. Select the values of {title} that give consent",
+            "column {name} looks like a consent column. Select the values of {title} that give consent{also}",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 동의한 값을 골라 주세요"
         )
     } else {
         remark!(
             remark_code::CONSENT_COLUMN,
-            "column {name} looks like a consent column{more}. Select the values of {title} to send, or ignore the column",
+            "column {name} looks like a consent column. Select the values of {title} to send, or ignore the column{also}",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
         )
     })

@@ -130,9 +130,9 @@ pub(super) fn is_about_something_else(title: &str) -> bool {
     let text = comparable(whose.as_ref().map_or(title, |found| &found[2]));
     let Some(subject) = captures!(
         concat!(
-            "^(?:(e?mail|이?메일|우편물?|dm|postal|(?:to|by|donot)post|fax|팩스|회보|청구서|고지서)",
+            "^(?:(e?mail|[이e]?메일|우편물?|dm|postal|(?:to|by|donot)post|fax|팩스|회보|청구서|고지서)",
             "|(전화|통화|tm|calls?|voice)",
-            "|(초상권|사진|촬영|약관|규정|제3자|수술|시술|치료|마취|접종|검사|점검|자동이체",
+            "|(초상권|사진|촬영|약관|규정|제3자|수술|시술|치료|마취|접종|검사|점검|자동이체|cms",
             "|photos?|video|terms|policy|waiver|treatment|surgery|autopay)",
             "|수신|동의서?|거부|차단|허용|여부|유무|상태|이력|일[자시]?|광고|마케팅|알림|이용|활용|제공|취소|환불|및",
             "|consent|agreed?|accept(?:s|ed)?|opt(?:ed)?(?:in|out)|(?:un)?subscri(?:bed?|ption)|permission|allowed|donot",

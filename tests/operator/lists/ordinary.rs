@@ -287,6 +287,8 @@ fn beside_a_selected_consent_only_a_column_that_could_change_the_recipients_need
         ("GDPR Consent", "Y", 0),
         ("Do Not Call", "", 0),
         ("OK to Post", "N", 0),
+        ("e메일 수신여부", "F", 0),
+        ("CMS동의", "X", 0),
         ("Venue Email Marketing", "No", 0),
         ("Memo", "Cancelled delivery route in Dec", 0),
         ("GDPR Consent", "", 65),
@@ -302,6 +304,13 @@ fn beside_a_selected_consent_only_a_column_that_could_change_the_recipients_need
             .run(&name, &name, "--where=SMS consent=Y")
             .exited(code);
     }
+
+    desk.write(&sheet("Guardian consent,GDPR Consent", "N,N"));
+    says(
+        &desk.run("two", "Hi", "--where=SMS consent=Y"),
+        65,
+        "a decision too: E (GDPR Consent)",
+    );
 
     // A later no costs only its row, and a memo counts where the text is about the row.
     let flags = "--where=SMS consent=Y|--update|--cancel-most|--at=3d";
