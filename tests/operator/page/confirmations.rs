@@ -170,6 +170,8 @@ fn cancelling_the_rest_of_a_list_asks_again_after_a_resend() {
     upload(world, "flu", &[("Kim", "0400")], &[]);
     wait("it is rejected", || world.count("FAILED") == 1);
     world.exits(0, &["pause"]);
+    upload(world, "flu", &[("Lee", "0001")], &[]);
+    wait("it waits", || world.count("PENDING") == 1);
 
     let path = "/batches?batch=flu&do=cancel";
     let question = browser.get(path);
@@ -178,7 +180,7 @@ fn cancelling_the_rest_of_a_list_asks_again_after_a_resend() {
     let again = confirm(&browser, path, &question);
     assert_eq!((again.status, world.count("CANCELLED")), (409, 0));
     confirm(&browser, path, &again.body);
-    assert_eq!(world.count("CANCELLED"), 1);
+    assert_eq!(world.count("CANCELLED"), 2);
 }
 
 #[test]

@@ -54,10 +54,11 @@ fn links_in_a_chat_open_the_page() {
         open_from_a_chat(&page, &browser, path);
         shows(&browser, HOME);
     }
-    open_from_a_chat(&page, &browser, "/resend?show=undelivered");
+    open_from_a_chat(&page, &browser, "/stop");
     shows(&browser, "another site");
     browser.click("main .main");
-    shows(&browser, "sent again");
+    shows(&browser, "Stop sending");
+    assert!(browser.is("document.querySelector('form.ask')?.action.endsWith('/stop')"));
 }
 
 #[test]
