@@ -124,12 +124,13 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 30] = [
+const COMMANDS_ALONE: [&str; 31] = [
     "forget_refusals",
     "find_in_other_sources",
     "opt_out_job",
     "why_stopped",
     "note_unused",
+    "accept_unused",
     "enqueue_job",
     "preview_job",
     "preview_list_job",
