@@ -92,6 +92,8 @@ fn a_file_that_belongs_under_another_name_has_a_button_for_that() {
     wait_for(world, "PENDING", "1 2 3");
 
     let refused = form(&format!("{MEMBERS}Dan,010-2000-0004\n")).next();
+    // Enter must preview what was typed, and not drop it.
+    assert!(refused.html.find(">Preview<").unwrap() < refused.html.find("name=\"which\"").unwrap());
     let added = refused.says("Add this file to “members”").press("which");
     added.next().says("Schedule 1 message?").press("confirm");
     wait_for(world, "PENDING", "1 2 3 4");
