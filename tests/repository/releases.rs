@@ -80,3 +80,13 @@ fn every_earlier_release_has_its_commit_and_fixtures() {
         assert!(fixture.exists(), "{} is missing", fixture.display());
     }
 }
+
+/// Cargo resets `strip` in a package's override, so the profile's own value does not reach the program.
+#[test]
+fn the_profiles_for_users_strip_the_program() {
+    let manifest: toml::Table = read("Cargo.toml").parse().expect("TOML");
+    for name in ["release", "dist"] {
+        let strip = manifest["profile"][name]["package"]["onceward"].get("strip");
+        assert_eq!(strip.and_then(toml::Value::as_bool), Some(true), "{name}");
+    }
+}
