@@ -3,7 +3,8 @@
 //!
 //! A question with nothing left to ask therefore leads to the screen that has its button, which shows
 //! how things are now. Where an action stays possible after it is done, as a change of time does, the
-//! link has the field `was`: a count that the action changes.
+//! link has the field `was`: a count that the action changes. If a colleague makes the action possible
+//! again, only the browser knows that it has answered, so `script.js` skips the question.
 
 use super::Visit;
 use super::resend::copy_id;

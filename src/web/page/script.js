@@ -215,12 +215,14 @@ function resume(emptyForm, fields) {
   form.submit();
 }
 
+const markAnswered = () => history.replaceState({ isAnswered: true }, "", location.href);
+
 const step = find("[data-resumes]");
 if (step && location.search === RESUME && history.state?.fields) {
   resume(step, history.state.fields);
 } else if (step ? step.dataset.resumes === "never" : find("[data-posted]") && !find("[data-goes-on]")) {
   // Back leads to the empty form. The history keeps nothing that was posted, such as an erased customer's number.
-  history.replaceState(null, "", location.href);
+  markAnswered();
 } else if (step) {
   let typing;
   const keep = () => {
@@ -240,9 +242,14 @@ if (step && location.search === RESUME && history.state?.fields) {
   });
 }
 
-// WebKit would show an answered question as it was left, so Back asks the server again. See back.rs.
-find("body:not([data-posted]) form.ask:not([data-resumes], [enctype])")?.addEventListener("submit", () => {
-  addEventListener("pageshow", ({ persisted }) => { if (persisted) location.reload(); });
+// Back skips an answered question, even if a colleague has made its action possible again. A form that must be filled in
+// is no such question. Any other screen is loaded again if the browser shows it as it was left, unless that loses a file.
+const wayOut = find("body:not([data-posted]) form.ask:not([data-resumes], [enctype]) > a.button");
+const isQuestion = wayOut && !find("form.ask [required]");
+if (isQuestion) find("form.ask").addEventListener("submit", markAnswered);
+addEventListener("pageshow", ({ persisted }) => {
+  if (isQuestion && history.state?.isAnswered) location.replace(wayOut.href);
+  else if (persisted && !step && !find("form[enctype]")) location.reload();
 });
 
 // The notice of a refused click must not return with Back, after a later click that has worked.

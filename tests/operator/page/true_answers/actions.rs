@@ -170,3 +170,60 @@ fn an_advertisement_shows_the_time_at_which_it_goes() {
     }
     assert_eq!(staff.text().matches("changed the time").count(), 1);
 }
+
+/// Presses Back, and waits for a screen with this text that is no question.
+#[track_caller]
+fn go_back_to(staff: &Staff<'_>, expected: &str) {
+    staff.browser.go_back();
+    let is_there = format!(
+        "!document.querySelector('form.ask') && document.querySelector('main')?.innerText.includes('{expected}')"
+    );
+    wait(expected, || staff.browser.is(&is_there));
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn back_skips_an_answered_question_although_a_colleague_has_undone_the_action() {
+    let page = shop();
+    let (world, staff) = (&page.world, Staff::at(&page));
+    let [a, b, c, d] = ["0001", "0002", "0003", "0004"].map(|key| schedule(world, key, key));
+
+    staff.open(&format!("/message?id={a}")).press("Put on hold");
+    staff.press("Put this message on hold");
+    world.exits(0, &["release", &a]);
+    go_back_to(&staff, "What happened");
+
+    world.exits(0, &["hold", &a, &b]);
+    staff.open("/list?show=HELD").press("Cancel all");
+    staff.press("Cancel 2 messages").open("/");
+    world.exits(0, &["hold", &c, &d]);
+    go_back_to(&staff, "Cancel all");
+    staff.browser.go_back();
+    staff.browser.wait_for("main:not(:has(form.ask))");
+    assert_eq!(world.status(&c), "HELD");
+
+    // A new click still asks, and so does Back to a question that was not answered.
+    staff.open("/list?show=HELD").press("Cancel all").open("/");
+    staff.browser.go_back();
+    staff.browser.wait_for("form.ask");
+    staff.press("Cancel 2 messages");
+    assert_eq!(world.status(&c), "CANCELLED");
+
+    world.exits(0, &["pause"]);
+    staff.open("/start").press("Start sending");
+    world.exits(0, &["pause", "--note", "wrong text"]);
+    go_back_to(&staff, "wrong text");
+}
+
+#[test]
+#[ignore = "needs Chromium and chromedriver"]
+fn back_shows_the_opt_outs_as_they_are_now() {
+    let page = shop();
+    let staff = Staff::at(&page);
+    staff.open("/opt-outs?number=01020000001");
+    staff.sees("has not opted out");
+    staff.press("Add a number").press("Add the opt-out");
+
+    go_back_to(&staff, "has opted out");
+    go_back_to(&staff, "has opted out");
+}
