@@ -135,7 +135,7 @@ pub(crate) fn masked_by_part(text: &str, part: &str) -> String {
         } else if found.contains('@') {
             "****".into()
         } else {
-            format!("****{}", &plain[plain.len() - 2..])
+            format!("{}****{}", serial_before(found), &plain[plain.len() - 2..])
         }
     });
 
@@ -144,6 +144,14 @@ pub(crate) fn masked_by_part(text: &str, part: &str) -> String {
     } else {
         masked.into_owned()
     }
+}
+
+/// What precedes a whole number and is too short to be one, as `1842:` in `1842:01022225678`.
+fn serial_before(digits: &str) -> &str {
+    let before = digits.trim_end_matches(|character: char| character.is_ascii_digit());
+    let is_short = before.chars().filter(char::is_ascii_digit).count() < OWN_CHARS_MIN;
+    let is_whole = digits.len() - before.len() > DIGITS_MIN;
+    if is_short && is_whole { before } else { "" }
 }
 
 fn is_separator(character: char) -> bool {
@@ -196,6 +204,19 @@ fn find(text: &str, digits: &str) -> Option<Range<usize>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_serial_before_an_erased_number_stays() {
+        for (key, expected) in [
+            ("ORDER:1842:01022225678", "ORDER:1842:****78"),
+            ("REJ2-01022225678", "REJ2-****78"),
+            ("K:010:2222:5678", "K:****78"),
+            ("K:010-22225678", "K:****78"),
+            ("K:2222-5678:202701051430", "K:****30"),
+        ] {
+            assert_eq!(masked_by_part(key, ""), expected);
+        }
+    }
 
     #[test]
     fn numbers_are_masked_and_other_digits_stay() {
