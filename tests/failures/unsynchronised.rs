@@ -55,6 +55,17 @@ fn a_row_that_was_seen_to_arrive_goes_at_once_by_any_clock() {
 }
 
 #[test]
+fn the_end_of_the_wait_for_the_clock_is_not_promised_as_the_send_time() {
+    let world = unsynchronised("");
+    let _agent = world.start();
+    let offer = world.insert_with("offer", &[("class", "'ADVERTISING'")]);
+    waits_for_the_clock(&world, &offer);
+
+    let said = world.command(&["show", &offer]).unwrapped();
+    assert!(said.contains("It is checked again by"), "{said}");
+}
+
+#[test]
 fn a_jump_after_the_arrival_voids_that_evidence() {
     let world = unsynchronised("");
     let _agent = world.start();

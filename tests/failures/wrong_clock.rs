@@ -284,7 +284,7 @@ fn a_clock_from_before_the_build_is_named_as_the_cause() {
     for command in [&["status"][..], &["check"], &["show", &id], &["purge"]] {
         let said = world.command(command).unwrapped();
         assert!(said.contains("before this program was built"), "{said}");
-        for wrong in ["ten minutes", ", the first ", "at the latest", "future"] {
+        for wrong in ["ten minutes", ", the first ", "checked again", "future"] {
             assert!(!said.contains(wrong), "{said}");
         }
     }

@@ -449,15 +449,13 @@ impl Telling<'_> {
                 until_ms, reason, ..
             } => {
                 let until = obstacles.time(until_ms.max(record.due_ms));
-                let latest = if is_about_the_clock(&reason) {
-                    " at the latest"
+                // Another wait, such as for the advertising hours, can follow that for the clock.
+                let waits = if is_about_the_clock(&reason) {
+                    "checked again by"
                 } else {
-                    ""
+                    "deferred until"
                 };
-                format!(
-                    "It is deferred until {until}{latest}: {}.",
-                    words::reason(&reason)
-                )
+                format!("It is {waits} {until}: {}.", words::reason(&reason))
             }
             Verdict::Skip(reason) => format!("It will be SKIPPED: {}.", words::reason(&reason)),
             Verdict::Expire(reason) => format!("It will be EXPIRED: {}.", words::reason(&reason)),
