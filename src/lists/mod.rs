@@ -60,7 +60,7 @@ pub(crate) use self::options::key::BatchName;
 pub(crate) use self::overlaps::repeats::waiting_batch;
 pub(crate) use self::report::lines::Line;
 pub(crate) use self::report::outlook::Waiting;
-pub(crate) use self::report::{ListReport, RelatedReminder, RowAction, RowChange};
+pub(crate) use self::report::{Counts, ListReport, RelatedReminder, RowAction, RowChange};
 pub(crate) use self::requests::progress::{BatchRow, Batches, ListBatches, Progress, ShowBatch};
 pub(crate) use self::requests::single::SingleMessage;
 pub(crate) use self::requests::survey::{Column, Survey};

@@ -7,7 +7,7 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::remedies::is_refusal;
-use crate::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
+use crate::lists::{BatchName, BatchRow, Counts, ListBatches, ShowBatch};
 use crate::model::lifecycle::Status;
 use crate::model::wait::WaitReason;
 use crate::operations::messages::actions::lift::OperatorHold;
@@ -49,7 +49,7 @@ impl Visit<'_> {
             ..change.clone()
         })?;
 
-        let remaining = self.stoppable(batch, change.action)?;
+        let remaining = stoppable(&self.run(&ShowBatch::of(batch))?.counts, change.action);
         let mark = if remaining + changed.left > 0 {
             "&partly=1"
         } else if changed.changed + changed.still_held + changed.lists == 0 {
@@ -68,11 +68,12 @@ impl Visit<'_> {
         let facts = if change.action == Action::Release {
             self.plan_to_continue(batch, change)?
         } else {
-            let count = self.stoppable(batch, change.action)?;
+            let progress = self.run(&ShowBatch::of(batch))?;
+            let count = stoppable(&progress.counts, change.action);
             let causes = self.holds_to_cancel(&change)?;
             let is_on_hold = self.list_hold(batch)?.is_some();
             let changes_list = match change.action {
-                Action::Cancel => is_on_hold || self.run(&ShowBatch::of(batch))?.is_uncovered,
+                Action::Cancel => is_on_hold || progress.is_uncovered,
                 _ => !is_on_hold,
             };
             let relying = self.warn_of_lists_relying_on(batch)?;
@@ -159,17 +160,6 @@ impl Visit<'_> {
             is_futile => plan.changed + plan.still_held + plan.lists == 0,
             may_repeat => plan.may_repeat,
             unverified => plan.unverified,
-        })
-    }
-
-    /// The messages on all servers that an action is meant to stop.
-    fn stoppable(&self, batch: &str, action: Action) -> Result<u32, Refusal> {
-        let counts = self.run(&ShowBatch::of(batch))?.counts;
-
-        Ok(match action {
-            Action::Hold => counts.waiting,
-            Action::Cancel => counts.waiting + counts.held,
-            Action::Release | Action::ReleaseNow => 0,
         })
     }
 
@@ -327,4 +317,13 @@ impl Visit<'_> {
 
 fn address(batch: &str) -> String {
     format!("/batches?batch={}", url_encode(batch))
+}
+
+/// The messages on all servers that an action is meant to stop.
+fn stoppable(counts: &Counts, action: Action) -> u32 {
+    match action {
+        Action::Hold => counts.waiting,
+        Action::Cancel => counts.waiting + counts.held,
+        Action::Release | Action::ReleaseNow => 0,
+    }
 }
