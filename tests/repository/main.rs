@@ -13,4 +13,5 @@ mod local_package;
 mod offline;
 mod releases;
 mod safe_branch;
+mod size;
 mod tutorial;
